@@ -28,15 +28,16 @@ struct Options {
   /// While the whole process uses less memory than this, no client is refused.
   int64_t plentiful_bytes = 0;
   const MemoryGauge* gauge = nullptr;  ///< borrowed; null: `memory_bytes` alone decides
-  /// Writes that are proposed and not yet applied. A write waits for about so much work of each member's.
+  /// The limit on writes that are proposed but not yet applied. A write waits behind about this much work
+  /// from each member.
   Cost write_window = 25'000;
   int64_t threads = 1;                   ///< I/O threads, and about as many for long reads
   const Clock* clock = &SystemClock();   ///< borrowed
   Logger* logger = &NullLogger();        ///< borrowed
-  metrics::Registry* metrics = nullptr;  ///< borrowed; may be null. Not read after the admission is gone.
+  metrics::Registry* metrics = nullptr;  ///< borrowed; may be null. Must not be read after ~Admission.
 };
 
-/// What the connections of one user, certificate or address share. Thread-safe.
+/// The state shared by the connections of one user, certificate or address. Thread-safe.
 struct Account {
   uint64_t id = 0;
   std::string name;  ///< "user alice", "certificate apiserver" or "address 10.0.0.7"
@@ -66,7 +67,7 @@ class Admission : public std::enable_shared_from_this<Admission> {
   Turnstile& long_reads() { return long_reads_; }
   ResponseMemory& responses() { return *responses_; }
 
-  /// Whether the process uses less than so many quarters of Options::plentiful_bytes.
+  /// Whether the process uses less than `quarters` / 4 of Options::plentiful_bytes.
   bool UsesLessThan(int64_t quarters) const {
     return options_.gauge != nullptr &&
            options_.gauge->used_bytes() < options_.plentiful_bytes / 4 * quarters;

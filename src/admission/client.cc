@@ -6,13 +6,13 @@
 namespace kvorum::admission {
 namespace {
 
-/// An account may hold so many times the memory that is still free.
+/// An account may hold this multiple of the free memory.
 constexpr int64_t kAccountFactor = 7;
-/// A connection may hold so many times what its account may still take.
+/// A connection may hold this multiple of the account's remaining allowance.
 constexpr int64_t kConnectionFactor = 3;
 constexpr size_t kMaxOtherUsers = 32;
 
-/// How much more a holder may take before it holds `factor` times what is left of `free_bytes`.
+/// How many more bytes a holder may take before holding `factor` times the remainder of `free_bytes`.
 int64_t RoomOf(int64_t held_bytes, int64_t free_bytes, int64_t factor) {
   return (factor * free_bytes - held_bytes) / (factor + 1);
 }

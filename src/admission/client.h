@@ -12,11 +12,11 @@
 
 namespace kvorum::admission {
 
-/// One connection, as admission sees it. Shared by the connection and its requests, and used on the
+/// The admission state of one connection. Shared by the connection and its requests, and used on the
 /// connection's thread only. A light client touches nothing that other threads write.
 class Client {
  public:
-  /// What a connection may always hold, as a part of its fixed cost.
+  /// A connection may always hold this much, which counts as fixed cost.
   static constexpr int64_t kFreeBytes = 32 << 10;
 
   /// See Admission::NewClient.
@@ -54,7 +54,7 @@ class Client {
            FitsProcess(static_cast<int64_t>(bytes));
   }
 
-  /// Counts usage for `kvorumctl top`. `key` is only asked for a sample of the requests.
+  /// Counts usage for `kvorumctl top`. Calls `key` only for a sample of the requests.
   void Count(const Usage& usage, MonotonicTime now, absl::FunctionRef<std::string_view()> key) {
     usage_ += usage;
     if (usage_.cost >= kSampleCost || now >= next_record_) Record(PrefixOf(key()), now);
@@ -79,11 +79,11 @@ class Client {
   const uint64_t id_;
   const std::string remote_;
   std::shared_ptr<Account> account_;  // shared by the account's connections
-  std::string user_;                  // empty until there is one
+  std::string user_;                  // empty until a user has authenticated
   std::map<std::string, std::unique_ptr<Client>, std::less<>> other_users_;
   bool closed_ = false;
   int64_t held_bytes_ = 0;
-  int64_t published_bytes_ = 0;  // as the account and the admission count it
+  int64_t published_bytes_ = 0;  // included in the totals of Account and Admission
   Usage usage_;                  // not yet recorded
   std::string last_prefix_;
   MonotonicTime next_record_;

@@ -14,7 +14,7 @@ namespace kvorum::admission {
 /// that stay busy get equal shares of the cost. An idle flow has no state. Not thread-safe.
 class FairOrder {
  public:
-  /// Adds the flow if it is new. `cost` is that of its next request.
+  /// Sets the cost of the flow's next request, and adds the flow if necessary.
   void Set(uint64_t flow, Cost cost);
   void Remove(uint64_t flow);
   /// REQUIRES: there is a flow
@@ -23,7 +23,7 @@ class FairOrder {
   void ServeNext();
 
  private:
-  /// Of a flow's next request, in virtual time: the cost that each busy flow has been given.
+  /// A flow's next request in virtual time, which is the cost served so far to each busy flow.
   struct Span {
     double start = 0;
     double finish = 0;

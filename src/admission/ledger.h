@@ -39,7 +39,7 @@ class Ledger {
     std::string name;
     Usage recent;
     int64_t total_written_bytes = 0;
-    std::string prefix;  ///< the one with most of the cost, if any has
+    std::string prefix;  ///< the prefix that causes most of the cost, if any does
     std::string remote;  ///< the last address
   };
   struct Report {

@@ -19,7 +19,7 @@ absl::StatusOr<Reservation> ResponseMemory::TryReserve(int64_t bytes) {
   if (reserved_[kShare] + bytes <= room_bytes) return Take(kShare, bytes);
   const bool may_be_sole = bytes > room_bytes && reserved_[kSole] == 0;
   if (gauge_ == nullptr) return may_be_sole ? Take(kSole, bytes) : nullptr;
-  // What is reserved may not be allocated yet.
+  // Reserved memory may not be allocated yet.
   const int64_t used_bytes = gauge_->used_bytes() + reserved_[kSpare] + reserved_[kSole];
   // A slow reader's response is both reserved and allocated, and must not block the others for that reason.
   if (used_bytes + bytes <= plentiful_bytes_ + std::min(reserved_[kSole], plentiful_bytes_ / 2))

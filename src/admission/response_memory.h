@@ -22,7 +22,7 @@ using Reservation = std::shared_ptr<const void>;
 /// with its reservations. Thread-safe.
 class ResponseMemory : public std::enable_shared_from_this<ResponseMemory> {
  public:
-  /// Less is a part of a request's fixed cost, and needs no reservation.
+  /// Smaller responses count as a request's fixed cost, and need no reservation.
   static constexpr int64_t kUnreservedBytes = 16 << 10;
 
   /// `share_bytes` can always be reserved, and more while the process stays below `plentiful_bytes`. `gauge`

@@ -39,7 +39,7 @@ class Turnstile {
     ~Ticket() {
       if (state_ != nullptr) Release();
     }
-    /// Leaves the charge to lapse: for work that goes on although nobody waits for it any more.
+    /// Lets the charge lapse instead of being released, for work that continues after the caller has left.
     void Abandon() { state_.reset(); }
 
    private:
@@ -51,7 +51,7 @@ class Turnstile {
     uint64_t period_ = 0;
   };
 
-  /// A place in the queue. Destroying it, on the executor that was given to Wait, leaves the queue.
+  /// A position in the queue. The destructor leaves the queue, and must run on the executor passed to Wait.
   class Place {
    public:
     Place(Place&&) noexcept = default;
@@ -62,10 +62,10 @@ class Turnstile {
     friend class Turnstile;
     explicit Place(std::shared_ptr<Waiter> waiter) : waiter_(std::move(waiter)) {}
 
-    std::shared_ptr<Waiter> waiter_;  // shared with the queue, and then with the task that admits it
+    std::shared_ptr<Waiter> waiter_;  // shared with the queue, and then with the admitting task
   };
 
-  /// Whose turn a request takes.
+  /// Identifies the flow that a request belongs to.
   struct Owner {
     uint64_t account = 0;
     uint64_t connection = 0;
@@ -78,7 +78,7 @@ class Turnstile {
   std::optional<Ticket> TryEnter(Cost cost, MonotonicTime now);
   /// Charges for work that is already done, whether or not the window is full.
   Ticket Charge(Cost cost, MonotonicTime now);
-  /// Calls `enter` on `home` when it is the request's turn, never inside this call.
+  /// Calls `enter` on `home` when the request is admitted, never inside this call.
   Place Wait(Owner owner, Cost cost, Executor& home, absl::AnyInvocable<void(Ticket)> enter);
 
   size_t waiting() const;

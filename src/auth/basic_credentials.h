@@ -11,7 +11,8 @@ struct BasicCredentials {
   std::string password;
 };
 
-/// Of an Authorization header, as Go reads it: the scheme in any case, padded base64, a colon after the name.
+/// Parses an Authorization header as Go does: a case-insensitive scheme, then "name:password" in padded
+/// base64.
 std::optional<BasicCredentials> ParseBasicCredentials(std::string_view header);
 
 }  // namespace kvorum::auth

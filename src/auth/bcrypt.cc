@@ -13,10 +13,10 @@ namespace kvorum::auth {
 namespace {
 
 constexpr size_t kHashLength = 60;
-constexpr size_t kLetter = 2;  // where the variant's letter stands
+constexpr size_t kLetter = 2;  // offset of the variant letter
 
-/// The C library's bcrypt. 'b' is the plain algorithm: 'a' and 'y' differ there for passwords that never were
-/// in use, and in etcd not at all.
+/// Calls the C library's bcrypt with the plain variant, 'b'. In that library, 'a' and 'y' differ only for
+/// passwords that do not occur in practice. etcd treats all three alike.
 std::optional<std::string> Crypt(const std::string& password, std::string setting) {
   if (password.find('\0') != std::string::npos) return std::nullopt;
   setting[kLetter] = 'b';
@@ -49,7 +49,7 @@ std::optional<std::string> HashPassword(const std::string& password, int cost) {
 
 std::optional<int> CostOf(std::string_view hash) {
   constexpr std::string_view kAlphabet = "./ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789";
-  constexpr size_t kSalt = 7;  // where it begins
+  constexpr size_t kSalt = 7;  // offset of the salt
   if (hash.size() != kHashLength || !hash.starts_with("$2") || hash[3] != '$' || hash[kSalt - 1] != '$' ||
       hash.find_first_not_of(kAlphabet, kSalt) != std::string_view::npos) {
     return std::nullopt;

@@ -7,15 +7,16 @@
 
 namespace kvorum::auth {
 
-// bcrypt as etcd writes and reads it ("$2a$10$…"). Both functions take some 50 ms at a cost of 10.
+// bcrypt in etcd's format ("$2a$10$…"). Hashing or checking takes about 50 ms at a cost of 10.
 
 using Salt = std::array<char, 16>;
 
-/// Null for a password that a C string cannot hold. REQUIRES: 4 <= cost <= 31
+/// Returns nullopt if the password contains NUL.
+/// REQUIRES: 4 <= cost <= 31
 std::optional<std::string> HashPassword(const std::string& password, int cost, const Salt& salt);
-/// The same under a new salt.
+/// The same with a random salt.
 std::optional<std::string> HashPassword(const std::string& password, int cost = 10);
-/// False too for a hash that is none.
+/// Also returns false for a malformed hash.
 bool PasswordMatches(const std::string& password, const std::string& hash);
 
 /// The cost of a hash that PasswordMatches can read; null for any other text.

@@ -4,8 +4,8 @@
 
 namespace kvorum::auth {
 
-// What the log's requests and clients are refused with, in etcd's internal texts (docs/reference/apply.md,
-// "Users and roles").
+// Errors for log entries and clients, with etcd's internal messages (docs/reference/apply.md, "Users and
+// roles").
 
 absl::Status RootUserMissingError();
 absl::Status RootRoleMissingError();

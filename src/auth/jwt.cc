@@ -71,7 +71,7 @@ KeyPtr ReadPrivateKey(const std::string& pem) {
   return KeyPtr(PEM_read_bio_PrivateKey(Memory(pem).get(), nullptr, nullptr, nullptr));
 }
 
-/// Of a public key or a certificate.
+/// `pem` holds a public key or a certificate.
 KeyPtr ReadPublicKey(const std::string& pem) {
   if (KeyPtr key(PEM_read_bio_PUBKEY(Memory(pem).get(), nullptr, nullptr, nullptr)); key != nullptr)
     return key;
@@ -180,7 +180,7 @@ class JwtTokens::Key {
   std::optional<std::string> Sign(std::string_view text) const {
     if (method_.family == Family::kHmac) return Mac(text);
     const DigestPtr context(EVP_MD_CTX_new());
-    EVP_PKEY_CTX* options = nullptr;  // the context's
+    EVP_PKEY_CTX* options = nullptr;  // owned by `context`
     size_t size = 0;
     const auto* in = reinterpret_cast<const unsigned char*>(text.data());
     if (EVP_DigestSignInit(context.get(), &options, Digest(), nullptr, private_.get()) != 1 ||
@@ -207,7 +207,7 @@ class JwtTokens::Key {
       signature = *std::move(der);
     }
     const DigestPtr context(EVP_MD_CTX_new());
-    EVP_PKEY_CTX* options = nullptr;  // the context's
+    EVP_PKEY_CTX* options = nullptr;  // owned by `context`
     EVP_PKEY* const key = private_ != nullptr ? private_.get() : public_.get();
     return EVP_DigestVerifyInit(context.get(), &options, Digest(), nullptr, key) == 1 &&
            SetPadding(options, RSA_PSS_SALTLEN_AUTO) &&
@@ -219,7 +219,7 @@ class JwtTokens::Key {
  private:
   explicit Key(const Method& method) : method_(method) {}
 
-  /// Null for the method that has its own.
+  /// Null for Ed25519, which has a built-in digest.
   const EVP_MD* Digest() const { return method_.family == Family::kEd25519 ? nullptr : method_.digest(); }
 
   bool SetPadding(EVP_PKEY_CTX* options, int salt_length) const {
@@ -251,7 +251,7 @@ struct JwtTokens::Claims {
   WallTime end = WallTime::max();
 };
 
-/// Two halves: when the newer is full it takes the older's place.
+/// Two generations. When full, the newer generation replaces the older.
 struct JwtTokens::Cache {
   static constexpr size_t kMostInHalf = 4096;
 
@@ -293,7 +293,7 @@ std::optional<JwtTokens::Claims> JwtTokens::Verify(std::string_view token) const
 
   boost::system::error_code error;
   const boost::json::value parsed_head = boost::json::parse(*head, error);
-  // "none" and other methods than ours are no way in.
+  // Accept only the configured algorithm, and never "none".
   const auto* const fields = error ? nullptr : parsed_head.if_object();
   const auto* const alg = fields == nullptr ? nullptr : fields->if_contains("alg");
   if (alg == nullptr || !alg->is_string() || std::string_view(alg->as_string()) != key_->method()) {
@@ -311,14 +311,14 @@ std::optional<JwtTokens::Claims> JwtTokens::Verify(std::string_view token) const
   };
   const auto* const user = claims->if_contains("username");
   const std::optional<double> revision = number("revision");
-  constexpr double kMost = 9.0e15;  // whole numbers end there
+  constexpr double kMost = 9.0e15;  // a double holds exact integers up to here
   if (user == nullptr || !user->is_string() || !revision || !(*revision >= 0 && *revision < kMost)) {
     return std::nullopt;
   }
   Claims found{
       .identity = {.user = std::string(user->as_string()), .revision = static_cast<uint64_t>(*revision)}};
   const auto time = [](double seconds) {
-    constexpr double kMostSeconds = 9.0e9;  // what a WallTime holds
+    constexpr double kMostSeconds = 9.0e9;  // the range of WallTime
     return WallTime(std::chrono::duration_cast<std::chrono::nanoseconds>(
         std::chrono::duration<double>(std::clamp(seconds, 0.0, kMostSeconds))));
   };

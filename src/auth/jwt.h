@@ -12,15 +12,15 @@
 
 namespace kvorum::auth {
 
-/// Tokens that say by themselves whose they are (JSON Web Tokens, "jwt" of --auth-token): every member with
-/// the key knows them, also after a restart. Thread-safe.
+/// JSON Web Tokens (--auth-token jwt). Any member with the key can verify them, even after a restart.
+/// Thread-safe.
 class JwtTokens {
  public:
   struct Options {
     /// HS256, RS256, PS256, ES256, the same with 384 and 512, EdDSA.
     std::string sign_method;
-    // The files' contents, in PEM; of HS… the private one is the secret itself. With a public key alone
-    // tokens are verified, and none are made.
+    // The PEM contents of the key files. For the HS methods, `private_key` is the raw secret. With only a
+    // public key, tokens can be verified but not issued.
     std::string public_key;
     std::string private_key;
     std::chrono::nanoseconds ttl = std::chrono::minutes(5);
@@ -32,8 +32,8 @@ class JwtTokens {
 
   /// Errors: VerifyOnlyError.
   absl::StatusOr<std::string> Make(std::string_view user, uint64_t revision) const;
-  /// Who logged in with it, at which revision of the permissions; null where the signature is wrong or its
-  /// time over. A token that was right is remembered: its signature costs more than most requests.
+  /// Returns the user and the auth revision of the login, or nullopt for an invalid or expired token. Valid
+  /// tokens are cached, because checking a signature costs more than most requests.
   std::optional<Identity> Find(std::string_view token);
 
  private:

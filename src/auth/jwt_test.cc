@@ -36,7 +36,7 @@ std::string Pem(Write write) {
   return pem;
 }
 
-/// A new key for a signing method; of HS… the secret.
+/// Generates a key pair for a signing method, or a secret for the HS methods.
 KeyPair KeyFor(std::string_view method) {
   if (method.starts_with("HS")) return {.private_key = "secret", .public_key = ""};
   EVP_PKEY* const key = method == "EdDSA"   ? EVP_PKEY_Q_keygen(nullptr, nullptr, "ED25519")
@@ -71,7 +71,7 @@ TEST(JwtTokens, OfEveryMethodNameTheirUserUntilTheirTimeIsOver) {
     const bool symmetric = key.public_key.empty();
     const auto verifies =
         symmetric ? Tokens(method, key, clock) : Tokens(method, {"", key.public_key}, clock);
-    for (int times = 0; times < 2; ++times) {  // the second time it is remembered
+    for (int times = 0; times < 2; ++times) {  // the second lookup hits the cache
       const std::optional<Identity> identity = verifies->Find(token);
       ASSERT_TRUE(identity) << method;
       EXPECT_EQ(identity->user, "älice \"x\"");

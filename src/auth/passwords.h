@@ -17,33 +17,32 @@ enum class Verdict : uint8_t {
   kBusy,  ///< too many passwords wait to be checked
 };
 
-/// Checks and hashes passwords on an executor, never in the caller's time: bcrypt takes some 50 ms. Equal
-/// questions that wait together are one; pairs that were found right are remembered, as digests under a key
-/// of this object's own, until others take their place. What waits is bounded, for each user and for all.
-/// Thread-safe.
+/// Checks and hashes passwords on a separate executor, because bcrypt takes about 50 ms. Identical concurrent
+/// checks are merged. Correct passwords are kept in a bounded cache, as digests under a key that only this
+/// object has. The queue is bounded per user and in total. Thread-safe.
 class Passwords {
  public:
-  /// `executor` is borrowed, and may run what it was given after the end of this object. `cost`: of new
-  /// hashes, 4 to 31.
+  /// `executor` is borrowed, and may still run tasks after this object is destroyed. `cost` is the bcrypt
+  /// cost of new hashes, from 4 to 31.
   explicit Passwords(Executor* executor, int cost = 10);
   ~Passwords();
 
-  /// A check under way. Destroyed on the asker's executor, it ends the check.
+  /// A check in progress. The destructor cancels the check, and must run on the caller's executor.
   class Ticket {
    public:
     virtual ~Ticket() = default;
   };
-  /// Runs once: inside the call where no password has to be checked, else later on the asker's executor,
-  /// unless the ticket was destroyed before. It may destroy the ticket.
+  /// Runs once: synchronously if bcrypt is not needed, and otherwise later on the caller's executor, unless
+  /// the ticket was destroyed. May destroy the ticket.
   using Done = absl::AnyInvocable<void(Verdict)>;
 
-  /// Whether `password` belongs to `hash`, the one of `user`. `asker`: on which the call is made. No ticket
-  /// where the verdict was there at once.
+  /// Checks `password` against the `hash` of `user`. `asker` is the calling executor. Returns null if `done`
+  /// has already run.
   std::unique_ptr<Ticket> Check(std::string_view user, const std::string& hash, const std::string& password,
                                 Executor& asker, Done done);
 
-  /// `done` runs on `asker` with the hash, under a new salt; null for a password with a NUL character. False:
-  /// too much waits, and `done` is not called.
+  /// Runs `done` on `asker` with a freshly salted hash, or with nullopt if the password contains NUL. If the
+  /// queue is full, returns false and never calls `done`.
   bool Hash(std::string password, Executor& asker, absl::AnyInvocable<void(std::optional<std::string>)> done);
 
  private:

@@ -15,7 +15,7 @@ std::string EndOf(std::string_view key, std::string_view end) {
   return next;
 }
 
-/// Whether what ends at `to` reaches `key`.
+/// Whether an interval that ends at `to` extends at least to `key`.
 bool Reaches(std::string_view to, std::string_view key) { return to.empty() || to >= key; }
 
 }  // namespace

@@ -6,17 +6,15 @@
 
 namespace kvorum::auth {
 
-/// The end of a range of everything from its key on.
+/// The range end that means "all keys from the start key on".
 inline constexpr std::string_view kOpenEnd("\0", 1);
 
-/// A set of keys as the union of ranges. Ranges are named as in requests: an empty `end` stands for the one
-/// key.
+/// A union of key ranges. As in requests, an empty `end` means a single key.
 class RangeSet {
  public:
   /// Quick for ranges that come in the order of their keys.
   void Add(std::string_view key, std::string_view end);
-  /// Whether each key of the range is in the set, by whichever of its ranges. A range that ends before it
-  /// begins counts as its first key, as in etcd.
+  /// Whether the union covers every key of the range. As in etcd, an inverted range counts as just `key`.
   bool Contains(std::string_view key, std::string_view end) const;
   bool empty() const { return intervals_.empty(); }
 
@@ -24,9 +22,9 @@ class RangeSet {
     std::string from;
     std::string to;  ///< exclusive; empty: no end
   };
-  /// In order, and apart from each other.
+  /// Sorted and disjoint.
   const std::vector<Interval>& intervals() const { return intervals_; }
-  /// The one that has `key`, or null.
+  /// Returns the interval that contains `key`, or null.
   const Interval* Find(std::string_view key) const;
 
  private:

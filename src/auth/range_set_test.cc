@@ -41,7 +41,7 @@ TEST(AuthRangeSet, HasNoEndWhereNoneIsGiven) {
   EXPECT_FALSE(bounded.Contains("m", "\0"s));
 }
 
-// Held against a set of single keys: letters "a" to "p", of which a range covers some.
+// Compares with a model: a set of the single-letter keys "a" to "p".
 RC_GTEST_PROP(AuthRangeSet, IsTheUnionOfItsRanges, ()) {
   const auto letter = [](int i) { return std::string(1, static_cast<char>('a' + i)); };
   RangeSet set;

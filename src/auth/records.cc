@@ -13,7 +13,7 @@ void AppendText(std::string& out, uint32_t field, std::string_view text) {
   if (!text.empty()) wire::AppendBytes(out, field, text);
 }
 
-/// Calls `take(field)` for each field, which is false for one of the wrong type.
+/// Calls `take(field)` for each field. `take` returns false if the field has the wrong type.
 template <typename Take>
 bool Scan(std::string_view encoded, Take take) {
   Reader reader(encoded);

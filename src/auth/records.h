@@ -10,12 +10,12 @@
 
 namespace kvorum::auth {
 
-// Users and roles as the database has them, byte for byte as etcd's (docs/reference/backend-schema.md,
-// "Tables"). Names are bytes: members of etcd up to 3.6 take those that are not UTF-8.
+// The database records of users and roles, byte for byte as in etcd (docs/reference/backend-schema.md,
+// "Tables"). Names are bytes, because etcd up to 3.6 accepts invalid UTF-8.
 
 struct User {
   std::string name;
-  std::string password;            ///< its bcrypt hash; empty where there is none
+  std::string password;            ///< the bcrypt hash, or empty
   std::vector<std::string> roles;  ///< sorted
   /// Logs in by certificate alone. Null in records of etcd before 3.4.
   std::optional<bool> no_password;
@@ -25,7 +25,7 @@ struct User {
 
 struct Permission {
   enum Type : int32_t { kRead = 0, kWrite = 1, kReadWrite = 2 };
-  int32_t type = kRead;  ///< another number than these gives nothing
+  int32_t type = kRead;  ///< an unknown number grants nothing
   std::string key;
   std::string range_end;
 
@@ -43,11 +43,11 @@ struct Role {
 
 Bytes Encode(const User& user);
 Bytes Encode(const Role& role);
-/// Null where the record is malformed.
+/// These return nullopt for a malformed record.
 std::optional<User> DecodeUser(std::string_view record);
 std::optional<Role> DecodeRole(std::string_view record);
 
-/// A permission is a message of its own in responses and requests.
+/// Permissions also occur as separate messages in requests and responses.
 std::string Encode(const Permission& permission);
 std::optional<Permission> DecodePermission(std::string_view encoded);
 

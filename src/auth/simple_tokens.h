@@ -15,17 +15,17 @@
 
 namespace kvorum::auth {
 
-/// The tokens that clients got for their passwords ("simple" of --auth-token): each member learns of them
-/// from the log and forgets those that are not used. Thread-safe.
+/// The tokens issued at login (--auth-token simple). Each member learns the tokens from the Raft log, and
+/// drops unused ones. Thread-safe.
 class SimpleTokens {
  public:
   static constexpr std::chrono::seconds kDefaultTtl{300};
 
-  /// `clock` is borrowed. A token that was not asked for in `ttl` is forgotten.
+  /// `clock` is borrowed. A token expires after `ttl` without use.
   SimpleTokens(const Clock* clock, std::chrono::nanoseconds ttl) : clock_(*clock), ttl_(ttl) {}
 
   void Assign(std::string_view token, std::string_view user);
-  /// Whose token it is; null for an unknown one, or one whose time is over. Gives it its whole time again.
+  /// Returns the token's user and restarts the TTL. Returns nullopt for an unknown or expired token.
   std::optional<std::string> Find(std::string_view token);
   void ForgetUser(std::string_view user);
   void ForgetIf(absl::FunctionRef<bool(std::string_view user)> ended);
@@ -35,7 +35,7 @@ class SimpleTokens {
  private:
   struct Token {
     std::string user;
-    std::atomic<MonotonicTime> end;  ///< set by those who use it, who do not exclude each other
+    std::atomic<MonotonicTime> end;  ///< atomic, because Find writes under a reader lock
   };
 
   void ForgetEnded(MonotonicTime now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
@@ -45,7 +45,7 @@ class SimpleTokens {
 
   mutable absl::Mutex mutex_;
   absl::node_hash_map<std::string, Token> tokens_ ABSL_GUARDED_BY(mutex_);
-  /// By an end that was theirs once: a token that was used since stands there too early, and is put back.
+  /// Tokens by expiry time. Find does not update this map, so an entry can be early, and is then reinserted.
   std::multimap<MonotonicTime, std::string> ends_ ABSL_GUARDED_BY(mutex_);
 };
 

@@ -37,7 +37,7 @@ bool Has(const std::vector<std::string>& sorted, std::string_view name) {
   return std::binary_search(sorted.begin(), sorted.end(), name);
 }
 
-/// False where it was not there.
+/// Returns false if `name` was absent.
 bool Drop(std::vector<std::string>& names, std::string_view name) {
   return std::erase_if(names, [name](const std::string& other) { return other == name; }) != 0;
 }
@@ -241,7 +241,7 @@ absl::Status Store::GrantPermission(std::string_view role, const Permission& per
   std::vector<Permission>& list = changed.permissions;
   const auto by_key = [](const Permission& a, std::string_view key) { return a.key < key; };
   const auto at = std::lower_bound(list.begin(), list.end(), permission.key, by_key);
-  // Of several with this key only the first is compared, as in etcd.
+  // As in etcd, only the first permission with this key is compared.
   if (at != list.end() && at->key == permission.key && at->range_end == permission.range_end) {
     at->type = permission.type;
   } else {
@@ -280,7 +280,7 @@ void Store::StoreRole(Role role) {
   backend_.Put(Bucket::kAuthRoles, role.name, Encode(role));
   auto stored = std::make_shared<const Role>(std::move(role));
   absl::MutexLock lock(&mutex_);
-  roles_[stored->name].swap(stored);  // the old one is freed after the lock
+  roles_[stored->name].swap(stored);  // the old role is freed after unlocking
   RaiseRevision();
 }
 
@@ -302,7 +302,7 @@ std::optional<std::string> Store::HashOf(std::string_view user, const NewPasswor
     std::string hash;
     return absl::Base64Unescape(encoded, &hash) ? std::optional(std::move(hash)) : std::nullopt;
   }
-  // Everybody who applies the entry comes to the same salt, and no two passwords have one.
+  // Every member derives the same salt from the entry, and no two passwords share a salt.
   const std::string unique = fmt::format("{}/{}", revision(), user);
   std::array<unsigned char, SHA256_DIGEST_LENGTH> digest{};
   SHA256(reinterpret_cast<const unsigned char*>(unique.data()), unique.size(), digest.data());
@@ -311,7 +311,7 @@ std::optional<std::string> Store::HashOf(std::string_view user, const NewPasswor
   return HashPassword(std::string(password.clear), kBcryptCost, salt);
 }
 
-// ---- Questions.
+// ---- Queries.
 
 absl::Status Store::CheckRange(const Caller& caller, Access access, std::string_view key,
                                std::string_view range_end) const {
@@ -401,7 +401,7 @@ std::shared_ptr<const Rights> Store::RightsOf(std::string_view user) const {
     }
     as_of = revision();
   }
-  // Without the lock: it takes the longer, the more permissions there are.
+  // Merge without the lock, because the time grows with the number of permissions.
   auto rights = std::make_shared<const Rights>(root ? Rights{.root = true} : Merge(roles));
   absl::MutexLock lock(&mutex_);
   if (revision() == as_of) rights_.emplace(user, rights);

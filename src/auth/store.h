@@ -26,18 +26,17 @@ inline constexpr std::string_view kRoot = "root";
 /// The record of Bucket::kAuth that is 1 while authentication is on.
 inline constexpr std::string_view kEnabledKey = "authEnabled";
 
-/// Who asks, and at which revision of the permissions that was found out; as the header of a log entry has
-/// it.
+/// A user, and the auth revision at which the user was identified, as in the header of a log entry.
 struct Caller {
   std::string_view user;
-  uint64_t revision = 0;  ///< 0: nobody has logged in
+  uint64_t revision = 0;  ///< 0: anonymous
 };
 
-/// The same, to keep.
+/// A Caller that owns the user name.
 struct Identity {
   std::string user;
   uint64_t revision = 0;
-  bool by_token = false;  ///< else by a certificate, which a new password does not end
+  bool by_token = false;  ///< otherwise by certificate, which stays valid after a password change
 
   operator Caller() const { return {.user = user, .revision = revision}; }  // NOLINT: one is the other
 };
@@ -46,15 +45,15 @@ enum class Access : uint8_t { kRead, kWrite };
 
 class Store;
 
-/// A set of keys: gives its first one that is not less than the argument.
+/// Represents a set of keys: returns the first key that is not less than the argument.
 using FirstKey = absl::FunctionRef<std::optional<std::string>(std::string_view)>;
 
-/// That a caller may read some keys: whoever reads keys for a client wants one, and asks it again before the
-/// answer leaves. Only a Store makes them. It outlives them.
+/// Proof that a caller may read some keys. Code that reads for a client needs a permit, and calls Check
+/// before sending the response. Only a Store issues permits, and the Store must outlive them.
 class ReadPermit {
  public:
-  /// OldRevisionError where users or permissions changed since: what was read may have been written for other
-  /// eyes.
+  /// Returns OldRevisionError if users or permissions have changed, because the data that was read may no
+  /// longer be meant for the caller.
   absl::Status Check() const;
 
  private:
@@ -65,30 +64,29 @@ class ReadPermit {
   uint64_t revision_;  ///< 0: authentication was off
 };
 
-/// What one user may do at one revision of the permissions.
+/// One user's merged permissions at one auth revision.
 struct Rights {
   bool root = false;
   RangeSet read;
   RangeSet write;
 };
 
-/// A password as it comes in a log entry.
+/// The password fields of a log entry.
 struct NewPassword {
   std::string_view clear;        ///< written by etcd before 3.5
-  std::string_view hash_base64;  ///< of its bcrypt hash; counts where it is there
+  std::string_view hash_base64;  ///< the bcrypt hash; takes precedence if set
 };
 
-/// Users, roles and their permissions, and whether they count (docs/reference/apply.md, "Users and roles").
-/// Changed from log entries, by the writer's thread, to the same effect on every member, Kvorum's or etcd's;
-/// asked from any thread. Each change raises the revision, by which others see whether what they know still
-/// holds.
+/// Users, roles, permissions, and whether authentication is enabled (docs/reference/apply.md, "Users and
+/// roles"). The writer's thread applies log entries, with the same effect on Kvorum and etcd members. Any
+/// thread may read. Each change raises the revision, so that readers can detect stale decisions.
 ///
 /// Errors are those of auth/errors.h; a change that is refused changes nothing.
 class Store {
  public:
   Store(backend::Backend* backend, Logger* logger) : backend_(*backend), logger_(*logger) {}
 
-  /// Goes over to what the backend has. Errors: DataLoss for a record that cannot be read.
+  /// Replaces the state with the backend's. Errors: DataLoss for a malformed record.
   absl::Status Load();
 
   // From the log.
@@ -107,35 +105,36 @@ class Store {
 
   // Thread-safe.
 
-  /// Without a lock, as `revision()`: asked for each request.
+  /// Lock-free, like revision(), because every request calls both.
   bool enabled() const { return enabled_.load(std::memory_order_acquire); }
   uint64_t revision() const { return revision_.load(std::memory_order_acquire); }
-  /// A number that is another one after each change of users and permissions, and of whether they count.
+  /// Changes whenever users or permissions change, or authentication is enabled or disabled.
   uint64_t state() const { return 2 * revision() + (enabled() ? 1 : 0); }
 
-  /// Whether `caller` may touch each key of a range (named as in requests). OK while authentication is off.
+  /// Checks the caller's access to every key of a range, given as in requests. OK while authentication is
+  /// off.
   absl::Status CheckRange(const Caller& caller, Access access, std::string_view key,
                           std::string_view range_end) const;
-  /// As CheckRange for each key of a set. One key is looked at for each range that the caller may touch,
-  /// however many the set has in it.
+  /// Like CheckRange for every key of a set. Looks up only one key per permitted range, however large the set
+  /// is.
   absl::Status CheckKeys(const Caller& caller, Access access, FirstKey first_key) const;
   absl::StatusOr<ReadPermit> PermitRead(const Caller& caller, std::string_view key,
                                         std::string_view range_end) const;
-  /// All that `caller` may touch, with the permit to read it.
+  /// All keys that a caller may access, and a permit to read them.
   struct Reach {  // NOLINT(cppcoreguidelines-pro-type-member-init): a permit is always given
     RangeSet keys;
     ReadPermit permit;
   };
-  /// Errors: as CheckRange, but for a caller who may touch nothing.
+  /// Errors: as for CheckRange, except that a user without permissions gets an empty set.
   absl::StatusOr<Reach> ReachOf(const Caller& caller, Access access) const;
-  /// Whether a login at `login.revision` still counts: OldRevisionError where the user was deleted or got
-  /// another password since, or may have before this member started.
+  /// Returns OldRevisionError if the user was deleted or changed password after `login.revision`, or may have
+  /// done so before this member started.
   absl::Status CheckLogin(const Caller& login) const;
   /// Whether `user` may change users and settings.
   absl::Status CheckAdmin(std::string_view user) const;
 
   std::optional<User> FindUser(std::string_view name) const;
-  /// Null: there is none. Shared with the store, which replaces it at a change.
+  /// Returns null for an unknown role. Shared with the store, which replaces roles instead of modifying them.
   std::shared_ptr<const Role> FindRole(std::string_view name) const;
   std::vector<std::string> UserNames() const;
   std::vector<std::string> RoleNames() const;
@@ -147,12 +146,12 @@ class Store {
   /// Null: no such user.
   std::shared_ptr<const Rights> RightsOf(std::string_view user) const;
   void StoreUser(User user) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  /// And raises the revision.
+  /// Also raises the revision.
   void StoreRole(Role role) ABSL_LOCKS_EXCLUDED(mutex_);
   /// After each change.
   void RaiseRevision() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void SaveEnabled(bool enabled) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  /// The stored hash; null where it is no base64.
+  /// Returns the hash to store, or nullopt for invalid base64.
   std::optional<std::string> HashOf(std::string_view user, const NewPassword& password) const;
 
   backend::Backend& backend_;
@@ -163,9 +162,9 @@ class Store {
   mutable absl::Mutex mutex_;
   Users users_ ABSL_GUARDED_BY(mutex_);
   Roles roles_ ABSL_GUARDED_BY(mutex_);
-  /// For each user, the revision from which on the password is known to be what it is.
+  /// For each user, the revision since which the password is known to be unchanged.
   std::map<std::string, uint64_t, std::less<>> password_since_ ABSL_GUARDED_BY(mutex_);
-  /// Of users that were asked for since the last change.
+  /// A cache by user, cleared at each change.
   mutable absl::flat_hash_map<std::string, std::shared_ptr<const Rights>> rights_ ABSL_GUARDED_BY(mutex_);
 };
 

@@ -12,7 +12,7 @@ namespace {
 
 using ::testing::ElementsAre;
 
-/// "secret" at the lowest cost, as a request brings it.
+/// The hash of "secret" at the lowest cost, encoded as in a request.
 std::string Base64Hash() { return "JDJhJDA0JEhlbGxvSGVsbG9IZWxsb0hlbC4="; }
 
 class AuthStore : public ::testing::Test {
@@ -74,7 +74,7 @@ TEST_F(AuthStore, RaisesTheRevisionWithEachChangeAndNoRefusal) {
   ASSERT_TRUE(store_.AddRole("r").ok());
   ASSERT_TRUE(store_.GrantRole("joe", "r").ok());
   EXPECT_EQ(store_.revision(), 4u);
-  ASSERT_TRUE(store_.GrantRole("joe", "r").ok());  // he has it
+  ASSERT_TRUE(store_.GrantRole("joe", "r").ok());  // already granted
   EXPECT_EQ(store_.revision(), 4u);
   EXPECT_EQ(Text(store_.RevokePermission("r", "k", "")), "auth: permission is not granted to the role");
   EXPECT_EQ(Text(store_.GrantPermission("r", {.key = "b", .range_end = "a"})),

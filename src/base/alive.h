@@ -5,9 +5,9 @@
 
 namespace kvorum {
 
-/// Tells the tasks that an object leaves behind whether it is still there. A part of the object, declared
-/// last where others use it until they are gone; its tasks hold a handle, which may pass through other
-/// threads, and ask it on the object's executor.
+/// Lets pending tasks check whether their owner still exists. The owner has an Alive as a member, declared
+/// last so that the handles expire before the other members are destroyed. A Handle may pass through other
+/// threads, but must be tested on the owner's executor.
 class Alive {
  public:
   class Handle {
@@ -25,7 +25,7 @@ class Alive {
   Alive(const Alive&) = delete;
   Alive& operator=(const Alive&) = delete;
 
-  /// Nothing is to come back any more.
+  /// Makes all handles false.
   void End() { *alive_ = false; }
   Handle handle() const { return Handle(alive_); }
 

@@ -1,5 +1,5 @@
-// What Boost calls instead of throwing in a build without exceptions. Weak, because a program that links the
-// client library may have its own.
+// Boost calls these functions instead of throwing in a build without exceptions. They are weak, because a
+// program that links the client library may define them too.
 
 #include <boost/throw_exception.hpp>
 #include <exception>

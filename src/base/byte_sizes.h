@@ -6,7 +6,7 @@
 
 namespace kvorum {
 
-/// The size of data as clients, snapshot files and etcd see it.
+/// The uncompressed size of data, as seen by clients, snapshot files and etcd.
 using PlainBytes = StrongInt<struct PlainBytesTag, int64_t>;
 /// The size of data in the database, where values may be compressed. The quota counts this size.
 using StoredBytes = StrongInt<struct StoredBytesTag, int64_t>;

@@ -14,16 +14,16 @@
 namespace kvorum {
 namespace {
 
-/// Sleeps while `word` is `expected`, until somebody wakes its waiters; false at `deadline`, which may be
+/// Sleeps until woken, provided that `word` equals `expected`. Returns false at `deadline`, which may be
 /// null.
 bool Sleep(std::atomic<uint32_t>* word, uint32_t expected, const timespec* deadline) {
-  // Of these operations the one with a bit set takes a point in time, of CLOCK_MONOTONIC.
+  // Unlike FUTEX_WAIT, FUTEX_WAIT_BITSET takes an absolute CLOCK_MONOTONIC time.
   const long result = syscall(SYS_futex, word, FUTEX_WAIT_BITSET_PRIVATE, expected, deadline, nullptr,
                               FUTEX_BITSET_MATCH_ANY);
   return result == 0 || errno != ETIMEDOUT;
 }
 
-/// The kernel looks at the address alone: what it belonged to may be gone.
+/// The kernel uses only the address, so the CondVar may already be destroyed.
 void Wake(std::atomic<uint32_t>* word) { syscall(SYS_futex, word, FUTEX_WAKE_PRIVATE, INT_MAX); }
 
 timespec TimespecOf(MonotonicTime time) {

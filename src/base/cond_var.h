@@ -9,11 +9,10 @@
 
 namespace kvorum {
 
-/// A condition variable of an absl::Mutex whose deadlines are the monotonic clock's. Waits of Abseil that
-/// have a deadline follow the wall clock: one that is set back prolongs them. A waiter may also wake for no
-/// reason.
+/// A condition variable for absl::Mutex with monotonic deadlines. Abseil's own deadlines follow the wall
+/// clock, so a backward clock step prolongs them. Spurious wake-ups are possible.
 ///
-/// Everything but the construction happens with the mutex held.
+/// REQUIRES: the mutex is held for all calls
 class CondVar {
  public:
   CondVar() = default;
@@ -21,25 +20,25 @@ class CondVar {
   CondVar& operator=(const CondVar&) = delete;
 
   void Wait(absl::Mutex* mutex) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex);
-  /// False where the deadline has passed.
+  /// Returns false if the deadline has passed.
   bool WaitUntil(absl::Mutex* mutex, MonotonicTime deadline) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex);
 
-  /// Wakes whoever waits; no system call where nobody does. They need the mutex next: a WakingLock gives it
-  /// back before it wakes them.
+  /// Wakes all waiters, and makes no system call if there are none. To unlock the mutex first, use
+  /// WakingLock.
   void SignalAll();
 
  private:
   friend class WakingLock;
 
-  /// Ends the waits that have begun, once they are woken. Null where there are none.
+  /// Marks the current waits as signalled. Returns the futex word to wake, or null if there are no waiters.
   std::atomic<uint32_t>* EndWaits();
 
-  std::atomic<uint32_t> signals_{0};  // the kernel compares it, without the mutex
+  std::atomic<uint32_t> signals_{0};  // the futex word, which the kernel reads without the mutex
   uint32_t waiters_ = 0;
 };
 
-/// Holds a mutex, and wakes those who wait for one condition only when it has given the mutex back, so that
-/// they do not run into it.
+/// A scoped lock that wakes the waiters of one condition after unlocking, so that they do not block on the
+/// mutex.
 class ABSL_SCOPED_LOCKABLE WakingLock {
  public:
   explicit WakingLock(absl::Mutex* mutex) ABSL_EXCLUSIVE_LOCK_FUNCTION(mutex) : mutex_(mutex) {

@@ -96,7 +96,7 @@ void DirectReader::Collect() {
 }
 
 void DirectReader::Finish() {
-  // Where more wait, half of the reads keep the disk busy while these are submitted.
+  // If more reads are queued, wait for only half, so that the disk stays busy during the next submission.
   for (Submit(); under_way() > 0; Submit()) TakeEnded(waiting_.empty() ? under_way() : under_way() / 2);
 }
 

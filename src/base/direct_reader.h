@@ -15,7 +15,7 @@ namespace kvorum {
 
 /// A read from a file that was opened with O_DIRECT.
 struct DirectRead {
-  /// Of the offset, and of the buffer's address and size.
+  /// Applies to the offset, and to the buffer's address and size.
   static constexpr size_t kAlignment = 4096;
 
   int fd = -1;
@@ -24,23 +24,24 @@ struct DirectRead {
   bool filled = false;  ///< the result: all of the buffer was read
 };
 
-/// Makes many direct reads at once, without threads. It uses Linux's io_submit, because containers usually
+/// Runs many direct reads concurrently, without threads. Uses Linux's io_submit, because containers usually
 /// forbid io_uring. Not thread-safe.
 class DirectReader {
  public:
   static constexpr size_t kMostUnderWay = 128;
 
-  /// Null where the system refuses, for example because fs.aio-max-nr is used up.
+  /// Returns null if the kernel refuses, for example because fs.aio-max-nr is used up.
   static std::unique_ptr<DirectReader> New();
-  /// Waits for the reads under way, and drops all callbacks.
+  /// Waits for the reads in flight, and drops all callbacks.
   ~DirectReader();
   DirectReader(const DirectReader&) = delete;
   DirectReader& operator=(const DirectReader&) = delete;
 
-  /// The read waits for Submit. One of the calls below calls `done`, if any, when it has succeeded or failed.
+  /// Queues a read for Submit. Submit, Collect or Finish calls `done`, if set, when the read has succeeded or
+  /// failed.
   /// REQUIRES: `read` lives until then
   void Add(DirectRead* read, absl::AnyInvocable<void()> done = nullptr);
-  /// Begins those that wait, as far as there is room. It is much cheaper for many than for each.
+  /// Starts as many queued reads as there are free slots. One batch is much cheaper than single submissions.
   void Submit();
   /// For epoll: has an edge whenever a read ends.
   int event_fd() const { return event_fd_; }
@@ -57,7 +58,7 @@ class DirectReader {
 
   DirectReader(aio_context_t context, int event_fd);
   size_t under_way() const { return kMostUnderWay - free_slots_.size(); }
-  /// Waits for `least` reads to end, unless a signal comes.
+  /// Waits for `min_reads` reads to end, unless a signal arrives.
   void TakeEnded(size_t least);
 
   const aio_context_t context_;

@@ -11,13 +11,13 @@ namespace kvorum {
 enum class FileState : uint8_t {
   kSound,
   kAbsent,
-  kUnreadable,  ///< which may pass
+  kUnreadable,  ///< possibly transient
   kDamaged,
   kForeign,  ///< of another program, or of a later release
-  kUnknown,  ///< the process has lacked something: rights, memory, descriptors
+  kUnknown,  ///< the process lacked permissions, memory or descriptors
 };
 
-/// What the result of reading a file says about the file.
+/// Derives a file's state from the result of a read.
 inline FileState Classify(const absl::Status& read) {
   if (read.ok()) return FileState::kSound;
   if (HasTag(read, StatusTag::kUnreadable)) return FileState::kUnreadable;
@@ -31,13 +31,13 @@ inline bool CallsForRepair(const absl::Status& read) {
   return Classify(read) == FileState::kUnreadable || Classify(read) == FileState::kDamaged;
 }
 
-/// For a file that has to be there.
+/// For a file that must exist.
 inline absl::Status AbsentIsDamaged(const absl::Status& read) {
   return Classify(read) == FileState::kAbsent ? absl::DataLossError(read.message()) : read;
 }
 
-/// `status` is that of a read which has failed with `error`. The last two are how ext4 and XFS report their
-/// own damage.
+/// Tags `status` as kUnreadable if the read's errno, `error`, points to the disk. ext4 and XFS report their
+/// own corruption as EBADMSG and EUCLEAN.
 inline absl::Status OfFailedRead(int error, absl::Status status) {
   const bool is_the_disk = error == EIO || error == EBADMSG || error == EUCLEAN;
   return is_the_disk ? Tagged(StatusTag::kUnreadable, std::move(status)) : status;

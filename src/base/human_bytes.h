@@ -9,7 +9,7 @@
 
 namespace kvorum {
 
-/// A size as etcd's tools print it: "25 kB", "2.1 GB".
+/// Formats a size as etcd's tools do: "25 kB", "2.1 GB".
 inline std::string HumanBytes(uint64_t bytes) {
   if (bytes < 10) return fmt::format("{} B", bytes);
   constexpr std::string_view kUnits[] = {"B", "kB", "MB", "GB", "TB", "PB", "EB"};

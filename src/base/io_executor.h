@@ -6,11 +6,12 @@ namespace kvorum {
 
 struct DirectRead;
 
-/// An executor that must never wait for a disk, and so can read files without waiting.
+/// An executor that must never block on a disk, and therefore offers asynchronous reads.
 class IoExecutor : public Executor {
  public:
-  /// Begins `read`. `done` runs on this executor, never inside the call, when it has succeeded or failed.
-  /// To be called on this executor. REQUIRES: `read` lives until then
+  /// Starts `read`. On success or failure, `done` runs on this executor, never inside the call.
+  /// REQUIRES: called on this executor
+  /// REQUIRES: `read` lives until `done` runs
   virtual void Read(DirectRead* read, Task done) = 0;
 };
 

@@ -10,7 +10,7 @@ class MemoryGauge {
  public:
   virtual ~MemoryGauge() = default;
 
-  /// What the kernel cannot reclaim. May be a millisecond old.
+  /// Memory that the kernel cannot reclaim. The value may be a millisecond old.
   virtual int64_t used_bytes() const = 0;
   /// Beyond this, the kernel kills the process.
   virtual int64_t limit_bytes() const = 0;

@@ -6,8 +6,8 @@
 
 namespace kvorum {
 
-/// The bytes of memory that this process may use, page cache included: the machine's, or less where one of
-/// its control groups (version 1 or 2) says so. `root` stands before /proc and /sys.
+/// The bytes that this process may use, including page cache: the minimum of the machine's memory and the
+/// control groups' limits (version 1 or 2). `root` is prepended to /proc and /sys.
 uint64_t MemoryLimit(const std::string& root = "");
 
 /// Measures this process against MemoryLimit. Without /proc, half of the limit counts as used.

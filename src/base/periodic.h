@@ -8,8 +8,8 @@
 
 namespace kvorum {
 
-/// Runs a task again and again, first one interval after Start. To be used on its executor only, which must
-/// not run it after this object is gone.
+/// Runs a task periodically, starting one interval after Start. Use only on the executor. Stop the timer or
+/// the executor before destroying this object.
 class Periodic {
  public:
   Periodic(Executor* executor, std::chrono::nanoseconds interval, std::function<void()> task)

@@ -4,8 +4,8 @@
 
 namespace kvorum {
 
-/// The end of the range of all keys with a prefix; one zero byte, which is no end, where nothing follows
-/// them.
+/// Returns the range end for all keys with `prefix`. If no key sorts after them, returns "\0", which means
+/// unbounded.
 inline std::string PrefixEnd(std::string prefix) {
   while (!prefix.empty() && prefix.back() == '\xff') prefix.pop_back();
   if (prefix.empty()) return std::string(1, '\0');

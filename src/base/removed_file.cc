@@ -15,12 +15,13 @@ namespace kvorum {
 namespace {
 
 constexpr off_t kFreedStepBytes = off_t{2} << 20;
-/// On average. Files must not go more slowly than new ones are written.
+/// An average. Old files must be freed at least as fast as new files are written.
 constexpr std::chrono::milliseconds kFreedStepTime(8);
 
-/// The system grants a write lease only to the one who has a file open alone.
+/// The kernel grants a write lease only if the file is open nowhere else.
 bool IsOpenHereAlone(int fd) {
-  // Whoever opens it during the lease, through /proc, causes a signal: SIGIO would end the process.
+  // Opening the file through /proc during the lease raises a signal. The default, SIGIO, would kill the
+  // process.
   return ::fcntl(fd, F_SETSIG, SIGURG) == 0 && ::fcntl(fd, F_SETLEASE, F_WRLCK) == 0 &&
          ::fcntl(fd, F_SETLEASE, F_UNLCK) == 0;
 }
@@ -34,7 +35,7 @@ void FreeGradually(int fd, absl::FunctionRef<bool()> hurry) {
   const MonotonicTime deadline = clock.Now() + file.st_size / kFreedStepBytes * kFreedStepTime;
   for (off_t size = file.st_size - kFreedStepBytes; size > 0 && !hurry(); size -= kFreedStepBytes) {
     const MonotonicTime start = clock.Now();
-    // A file system with a journal frees the blocks only when it commits.
+    // A journaling file system frees the blocks only at a commit.
     if (::ftruncate(fd, size) != 0 || ::fdatasync(fd) != 0) return;
     const MonotonicTime end = clock.Now();
     if (end >= deadline) return;

@@ -16,7 +16,7 @@ size_t PageBytes() {
   return bytes;
 }
 
-/// From the start of their first page.
+/// Extends `bytes` back to a page boundary.
 std::span<char> PagesOf(std::string_view bytes) {
   const size_t before = reinterpret_cast<uintptr_t>(bytes.data()) % PageBytes();
   return {const_cast<char*>(bytes.data()) - before, before + bytes.size()};

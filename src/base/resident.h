@@ -4,17 +4,16 @@
 
 namespace kvorum {
 
-/// Whether these bytes are in memory, so that using them waits for no disk. Costs a system call. True where
-/// the system does not tell.
+/// Whether `bytes` can be read without disk I/O. Costs a system call, and returns true if that call fails.
 bool IsInMemory(std::string_view bytes);
 
-/// Where these bytes are a mapped file's, the system begins to read them.
+/// Starts reading `bytes` from disk, if they belong to a mapped file.
 void AskDiskFor(std::string_view bytes);
 
-/// IsInMemory, and where they are not, AskDiskFor.
+/// Returns IsInMemory, and calls AskDiskFor if the result is false.
 bool BringIntoMemory(std::string_view bytes);
 
-/// Waits for the disk where these bytes are not in memory.
+/// Faults in the pages of `bytes`.
 void WaitUntilInMemory(std::string_view bytes);
 
 /// Maps the pages of newly allocated memory with one system call, instead of one page fault each. Has no

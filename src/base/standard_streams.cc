@@ -9,8 +9,8 @@ namespace kvorum {
 void OpenStandardStreams() {
   for (int stream = STDIN_FILENO; stream <= STDERR_FILENO; ++stream) {
     if (fcntl(stream, F_GETFD) != -1 || errno != EBADF) continue;
-    // The lowest free number is given, which is this one. Where there are no devices, a directory takes its
-    // place: nothing can be written to it.
+    // open() returns the lowest free descriptor, which is `stream`. Without /dev, a directory serves as a
+    // placeholder that rejects writes.
     int opened = open("/dev/null", O_RDWR);
     if (opened < 0) opened = open("/", O_RDONLY | O_DIRECTORY);
     if (opened != stream) _exit(1);

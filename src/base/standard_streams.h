@@ -4,9 +4,8 @@
 
 namespace kvorum {
 
-/// Opens what is closed of standard input, output and error, to nowhere: else the next file that is opened,
-/// maybe one of a data directory, would get their number, and with it every line that is printed. What main()
-/// does first.
+/// Opens /dev/null for each closed standard stream. Otherwise the next opened file, perhaps a data file,
+/// would get that descriptor and all printed output. Call this first in main().
 void OpenStandardStreams();
 
 /// Writes the text to standard error in one piece, which no other thread's lines can tear.

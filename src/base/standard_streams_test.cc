@@ -11,7 +11,7 @@
 namespace kvorum {
 namespace {
 
-/// What a process gives back that begins with these streams closed and then opens a file.
+/// Returns the exit status of a child process that starts with these streams closed and then opens a file.
 int FirstNumberWithout(std::initializer_list<int> closed) {
   const pid_t child = fork();
   if (child == 0) {

@@ -8,13 +8,13 @@
 
 namespace kvorum {
 
-/// Tells causes apart that share a status code, so that no decision hangs on the text of a message.
+/// Distinguishes causes that share a status code, so that no decision depends on the text of a message.
 enum class StatusTag : uint8_t {
   kUnreadable,   ///< the disk has answered a read with an error
   kBadChecksum,  ///< of a record of the database
-  kForgotten,    ///< a member's log is shorter than it once was
+  kForgotten,    ///< a member's log has lost entries
   kConflict,     ///< a member's committed entries differ from the leader's
-  kWaiting,      ///< a start is to be tried again
+  kWaiting,      ///< the startup should be retried
   kMismatch,     ///< a member's keys differ from another member's
 };
 

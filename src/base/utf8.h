@@ -5,14 +5,14 @@
 
 namespace kvorum {
 
-/// Length of the well-formed UTF-8 sequence at the front of `text`, which begins with a byte >= 0x80; 0 where
-/// there is none (RFC 3629 §4).
+/// Returns the length of the well-formed UTF-8 sequence (RFC 3629 §4) at the front of `text`, or 0.
+/// REQUIRES: `text` starts with a byte >= 0x80
 size_t Utf8SequenceLength(std::string_view text);
 
 /// Well-formed UTF-8: no overlong forms, no surrogates, nothing over U+10FFFF.
 bool IsUtf8(std::string_view text);
 
-/// `text` with U+FFFD for each byte that is no UTF-8, as Go does it.
+/// Replaces each byte of invalid UTF-8 with U+FFFD, as Go does.
 std::string ToUtf8(std::string_view text);
 
 }  // namespace kvorum

@@ -39,7 +39,7 @@ TEST(Files, HaveThePageInBothForms) {
   EXPECT_TRUE(has_index);
 }
 
-/// Keeps what is answered.
+/// Records the response.
 class Answer final : public http::ResponseWriter {
  public:
   http::Loop& loop() override { KVORUM_CHECK(false, "nothing is answered later"); }

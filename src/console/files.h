@@ -5,10 +5,10 @@
 
 namespace kvorum::console {
 
-/// A file of src/console/page, as it was when the program was built.
+/// A file of src/console/page, embedded at build time.
 struct File {
   std::string_view name;
-  std::string_view sum;  ///< of its content, in hexadecimal
+  std::string_view sum;  ///< the content's hash, in hexadecimal
   std::string_view content;
   std::string_view gzipped;
 };

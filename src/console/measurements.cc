@@ -8,7 +8,7 @@ namespace {
 
 constexpr double kPercentile = 0.99;
 
-/// To three digits, which is what a plot shows and what makes its JSON short.
+/// Rounds to three significant digits, which suffice for a plot and keep the JSON short.
 float Rounded(double value) {
   if (value == 0) return 0;
   const double scale = std::pow(10, 2 - std::floor(std::log10(std::abs(value))));

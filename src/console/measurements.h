@@ -12,7 +12,7 @@
 
 namespace kvorum::console {
 
-/// What a member measured in the last hour, in 360 samples of 20 bytes. Thread-safe.
+/// A member's measurements of the last hour, in 360 samples of 20 bytes. Thread-safe.
 class MeasurementRing {
  public:
   static constexpr std::chrono::seconds kInterval{10};
@@ -27,17 +27,17 @@ class MeasurementRing {
   };
 
   void Add(int64_t unix_seconds, const Sample& sample);
-  /// Those after a time, in seconds since 1970.
+  /// Returns the samples taken after `unix_seconds`.
   kvorumpb::Measurements Since(int64_t unix_seconds) const;
 
  private:
   mutable absl::Mutex mutex_;
   std::array<Sample, kSamples> samples_ ABSL_GUARDED_BY(mutex_);
-  size_t count_ ABSL_GUARDED_BY(mutex_) = 0;  ///< of all that were added
+  size_t count_ ABSL_GUARDED_BY(mutex_) = 0;  ///< samples ever added
   int64_t last_ ABSL_GUARDED_BY(mutex_) = 0;
 };
 
-/// Makes samples of a member's metrics: what happened since the one before. Of one thread.
+/// Samples a member's metrics. Each sample covers the time since the previous one. Not thread-safe.
 class Sampler {
  public:
   /// Borrowed.
@@ -50,7 +50,7 @@ class Sampler {
     std::vector<uint64_t> cumulative;
   };
   static void Sum(const metrics::Histogram& histogram, Counts* counts);
-  /// The 99th percentile of what was observed between two counts, in milliseconds.
+  /// The 99th percentile of the observations between two counts, in milliseconds.
   static float Percentile(const Counts& before, const Counts& now);
 
   member::Member& member_;

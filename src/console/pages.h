@@ -9,12 +9,12 @@ namespace kvorum::console {
 
 struct PagesOptions {
   member::Member* member = nullptr;  ///< borrowed
-  /// The port speaks plain HTTP to other machines: without users it shows nothing.
+  /// The port serves plain HTTP to other machines, so the console is off unless authentication is enabled.
   bool exposed = false;
 };
 
-/// The console's files, under /console/. They are the same for everybody: what they show they ask the JSON
-/// gateway for, as whoever is logged in. Thread-safe.
+/// Serves the console's static files under /console/. The page fetches all data from the JSON gateway, as the
+/// logged-in user. Thread-safe.
 std::unique_ptr<http::Handler> NewPages(const PagesOptions& options);
 
 }  // namespace kvorum::console

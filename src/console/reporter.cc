@@ -22,7 +22,7 @@ Reporter::Reporter(const Options& options)
 void Reporter::Start() {
   options_.executor->Post([this] {
     measured_ = options_.executor->clock().Now();
-    sampler_.Take(MeasurementRing::kInterval);  // what happened before the start is no part of the first
+    sampler_.Take(MeasurementRing::kInterval);  // keeps earlier activity out of the first sample
     timer_.Start();
   });
 }

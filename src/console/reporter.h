@@ -24,12 +24,12 @@ class Reporter {
   /// Everything is borrowed.
   explicit Reporter(const Options& options);
 
-  /// From now on measures.
+  /// Starts sampling.
   void Start();
   kvorumpb::Measurements Since(int64_t unix_seconds) const { return ring_.Since(unix_seconds); }
 
-  /// Asks all members, and gives a kvorumpb.MembersResponse without a header. `done` runs once, on any
-  /// thread, within seconds.
+  /// Polls all members. `done` gets a kvorumpb.MembersResponse without a header, once, on any thread, within
+  /// seconds.
   void Report(int64_t since_unix_seconds, absl::AnyInvocable<void(std::string body)> done);
 
  private:

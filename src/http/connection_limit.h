@@ -76,8 +76,8 @@ class ConnectionLimit::Slot final : public std::enable_shared_from_this<Slot> {
       : limit_(std::move(limit)), address_(std::move(address)), executor_(executor) {}
   ~Slot() { limit_->Release(*this); }
 
-  /// The same socket, which holds this slot until it is closed, and breaks when a newcomer takes the slot. On
-  /// the connection's executor.
+  /// Returns a stream that holds this slot until closed, and breaks if a newcomer takes the slot. On the
+  /// connection's executor.
   std::unique_ptr<ByteStream> Wrap(std::unique_ptr<ByteStream> socket);
 
  private:

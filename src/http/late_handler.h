@@ -13,7 +13,7 @@
 
 namespace kvorum::http {
 
-/// Stands for a handler that is made after the ports were bound: 503 until it is set.
+/// A placeholder for a handler that is created after the ports are bound. Responds with 503 until Set.
 class LateHandler final : public Handler {
  public:
   /// Responds in place of the plain 503.
@@ -48,13 +48,14 @@ class LateHandler final : public Handler {
     }
     return CollectBody(writer, 0, [](const std::string&) {});
   }
-  /// One path that is answered from the beginning. REQUIRES: no request has come
+  /// Lets `handler` serve `path` during startup, and also after Set if `stays`.
+  /// REQUIRES: no request has arrived
   void SetDoor(std::string_view path, Handler* handler, bool stays) {
     door_path_ = path;
     door_ = handler;
     door_stays_ = stays;
   }
-  /// With one page that does answer.
+  /// Sets the text of the 503 response, and a page that is served at `page_path` until Set.
   void Excuse(std::string excuse, std::string_view page_path, std::string page) {
     const absl::MutexLock lock(&mutex_);
     excuse_ = std::move(excuse);

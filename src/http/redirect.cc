@@ -11,7 +11,7 @@ void RedirectTo(int status, std::string_view clean_path, const Request& request,
     return writer.Reply(status, std::move(headers), "");
   }
   headers.emplace_back("content-type", "text/html; charset=utf-8");
-  // HEAD has no length here: the page is made for GET alone.
+  // A HEAD response has no content-length, because the page is generated only for GET.
   if (request.method == "HEAD") return writer.SendOnlyHead(status, headers);
   writer.Reply(status, std::move(headers),
                RedirectPage(target, status == 301 ? "Moved Permanently" : "Temporary Redirect"));

@@ -6,9 +6,8 @@
 
 namespace kvorum::http {
 
-/// Answers a request whose path is not clean as Go's request multiplexer does: sends it to `clean_path`
-/// (CleanPath of the decoded path) with the same query. `status`: 301 of what etcd 3.4 serves alone, else
-/// 307, with which a POST stays one.
+/// Redirects to `clean_path` (CleanPath of the decoded path) with the same query, as Go's request multiplexer
+/// does. `status` is 301 for routes that only etcd 3.4 serves, and otherwise 307, which preserves a POST.
 void RedirectTo(int status, std::string_view clean_path, const Request& request, ResponseWriter& writer);
 
 }  // namespace kvorum::http

@@ -5,7 +5,7 @@
 namespace kvorum::http {
 namespace {
 
-/// Of a connection of a server without admission.
+/// The limit per connection on a server without admission control.
 constexpr size_t kKeptLimit = 64 << 20;
 /// A smaller body fits into an HTTP/2 stream's first window, so its client cannot be held back.
 constexpr size_t kLargeBodyBytes = 48 << 10;

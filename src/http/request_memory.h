@@ -10,11 +10,12 @@
 
 namespace kvorum::http {
 
-/// What one exchange keeps in memory, and its turn for a large body. Implements ResponseWriter::Keep and
-/// ResponseWriter::ExpectInput for both protocols. On the connection's loop only.
+/// Accounts for the memory of one exchange, and waits for admission of a large body. Implements
+/// ResponseWriter::Keep and ResponseWriter::ExpectInput for both protocols. On the connection's loop only.
 class RequestMemory {
  public:
-  /// A content-length is not checked against any limit yet, so it reserves no more than this.
+  /// The most that a content-length can reserve, because the length has not been checked against any limit
+  /// yet.
   static constexpr size_t kMaxAnnouncedBytes = 4 << 20;
 
   explicit RequestMemory(Session* session) : session_(*session) {}

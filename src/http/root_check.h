@@ -13,7 +13,7 @@ enum class RootVerdict : uint8_t {
   kOpen,     ///< authentication is off
   kRoot,     ///< the caller has the root role
   kDenied,   ///< 401
-  kUnknown,  ///< it cannot be found out now: 503
+  kUnknown,  ///< the check is not possible now: 503
 };
 
 /// Finds out whether a plain HTTP request comes from an administrator, for handlers that know no users.

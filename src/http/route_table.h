@@ -7,8 +7,8 @@
 
 namespace kvorum::http {
 
-/// What serves which path. A pattern is a whole path, or a prefix followed by '*'. Filled before it is used;
-/// then thread-safe.
+/// Maps paths to targets. A pattern is a whole path, or a prefix followed by '*'. Thread-safe once all routes
+/// are added.
 template <typename Target>
 class RouteTable {
  public:
@@ -16,7 +16,7 @@ class RouteTable {
     routes_.emplace_back(std::move(pattern), std::move(target));
   }
 
-  /// The first that matches, or null.
+  /// Returns the first matching target, or null.
   const Target* Find(std::string_view path) const {
     for (const auto& [pattern, target] : routes_) {
       const std::string_view text = pattern;

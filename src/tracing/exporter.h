@@ -13,8 +13,8 @@
 
 namespace kvorum::tracing {
 
-/// Sends spans to a collector by OTLP over gRPC, one request at a time. What the collector does not take is
-/// dropped and counted, so that no request ever waits for it.
+/// Sends spans to a collector by OTLP over gRPC, one request at a time. Spans that the collector does not
+/// accept are dropped and counted, so that no client ever waits for the collector.
 class Exporter {
  public:
   struct Options {
@@ -49,8 +49,8 @@ class Exporter {
   Spans waiting_ ABSL_GUARDED_BY(mutex_);
 
   http::SystemLoop loop_{"tracing"};
-  std::optional<grpc::Channel> channel_;  // nothing after the end
-  absl::AnyInvocable<void()> on_idle_;    // set at the end, until all is sent or the time is up
+  std::optional<grpc::Channel> channel_;  // reset at shutdown
+  absl::AnyInvocable<void()> on_idle_;    // set during shutdown, until all spans are sent or time is up
   bool is_sending_ = false;
   bool is_failing_ = false;
 };

@@ -17,7 +17,7 @@ struct Parent {
   std::string span_id;
   bool is_sampled = false;
 };
-/// Reads the header `traceparent`. Nothing if it is malformed.
+/// Parses the header `traceparent`. Returns nullopt for malformed input.
 std::optional<Parent> ParseTraceParent(std::string_view text);
 
 /// Encoded for `field` of a span or a resource.
@@ -32,8 +32,8 @@ struct Spans {
 /// The span of one gRPC call on the server, and those of its stages. For one thread at a time.
 class Trace {
  public:
-  /// Null unless the call is sampled: as the caller says, or else so many in a million. The headers may be
-  /// null.
+  /// Returns null unless the call is sampled. A valid `traceparent` decides, and otherwise `per_million`. The
+  /// headers may be null.
   static std::unique_ptr<Trace> Begin(const std::string_view* traceparent, const std::string_view* tracestate,
                                       int64_t per_million);
 

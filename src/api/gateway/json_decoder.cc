@@ -25,13 +25,13 @@ using google::protobuf::Message;
 
 constexpr std::string_view kDigits = "0123456789";
 
-/// What may not stand right behind a number or a word.
+/// Characters that must not directly follow a number or a literal.
 bool IsWordCharacter(char c) {
   return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '-' || c == '+' ||
          c == '.' || c == '_';
 }
 
-/// A JSON number as a decimal integer; nothing where it is no whole number, or one of more than 20 digits.
+/// Converts a JSON number to a decimal integer. Returns nullopt for a fraction, or for more than 20 digits.
 std::optional<std::string> WholeNumber(std::string_view number) {
   const bool negative = number.starts_with('-');
   if (negative) number.remove_prefix(1);
@@ -50,7 +50,7 @@ std::optional<std::string> WholeNumber(std::string_view number) {
     const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), exponent);
     if (error != std::errc()) return std::nullopt;
   }
-  // So many of the digits stand before the decimal point.
+  // The number of digits before the decimal point.
   const int64_t whole = static_cast<int64_t>(point) + exponent;
   constexpr int64_t kMaxDigits = 20;
   if (whole <= static_cast<int64_t>(digits.find_last_not_of('0')) ||
@@ -72,7 +72,7 @@ std::optional<Integer> ParseInteger(std::string_view number) {
   return value;
 }
 
-/// The number that a string begins with, as Go finds it there.
+/// Returns the number at the start of `text`, by Go's rules, or an empty string.
 std::string_view NumberIn(std::string_view text) {
   if (text.empty() || (text[0] != '-' && kDigits.find(text[0]) == std::string_view::npos)) return {};
   const absl::StatusOr<size_t> length = JsonValueLength(text);
@@ -82,8 +82,8 @@ std::string_view NumberIn(std::string_view text) {
   return text.substr(0, *length);
 }
 
-/// Whether the UTF-16 surrogates among the escapes of a string's `inside` come in pairs. Else the first that
-/// is alone, with what follows it.
+/// Finds the first unpaired UTF-16 surrogate among the escapes in a string's content, and returns the text
+/// after that escape.
 std::optional<std::string_view> LoneSurrogate(std::string_view inside) {
   const auto unit = [inside](size_t at) {
     uint32_t value = 0;
@@ -207,7 +207,7 @@ absl::Status Decoder::Skip() {
 
 absl::Status Decoder::ReadMessage(Message* message) {
   if (!Consume(Token::kBeginObject)) return UnexpectedToken();
-  // By the index of a field, and of a oneof; etcd's messages have 15 at most.
+  // Bit sets, by field index and by oneof index. etcd's messages have at most 15 fields.
   uint64_t fields_seen = 0;
   uint64_t oneofs_seen = 0;
   while (!Consume(Token::kEndObject)) {
@@ -333,7 +333,7 @@ absl::Status DecodeJson(std::string_view json, Message* message) {
 }
 
 absl::Status WhyNoObject(std::string_view json) {
-  // An array may be long in coming, and is wrong from its first character on.
+  // An array is wrong from the first character, so there is no need to wait for the rest.
   absl::Status syntax = json[0] == '[' ? absl::OkStatus() : JsonValueLength(json).status();
   if (syntax.ok()) return Decoder(json).UnexpectedToken();
   if (syntax.message() == "unexpected end of JSON input") {

@@ -7,17 +7,18 @@
 
 namespace kvorum::api_gateway {
 
-/// White space between JSON's parts.
+/// JSON's white space.
 inline bool IsSpace(char c) { return c == ' ' || c == '\t' || c == '\n' || c == '\r'; }
 
-/// Fills `message`, which is empty, from the JSON value that `json` begins with, as etcd's gateway does (Go's
-/// encoding/json, then protojson): names as declared or in lowerCamelCase, each once; whole numbers in any
-/// notation, also as strings; bytes in either alphabet of base64; unknown names, and unknown names of an
-/// enum's values, ignored. Errors: InvalidArgument in Go's words. Not for messages with maps: etcd has none.
+/// Decodes the JSON value at the start of `json` as etcd's gateway does (encoding/json, then protojson). A
+/// field may occur once, under the declared or the lowerCamelCase name. Integers may use any notation or be
+/// quoted, and bytes may use either base64 alphabet. Unknown fields and enum names are ignored.
+/// Errors: InvalidArgument with Go's message.
+/// REQUIRES: `message` is empty, and has no map fields (etcd uses none)
 absl::Status DecodeJson(std::string_view json, google::protobuf::Message* message);
 
-/// What Go says of `json`, which begins with something else than an object, or with one that is not whole.
-/// REQUIRES: it does not begin with white space
+/// Returns Go's error for input that does not start with a complete object.
+/// REQUIRES: `json` does not start with white space
 absl::Status WhyNoObject(std::string_view json);
 
 }  // namespace kvorum::api_gateway

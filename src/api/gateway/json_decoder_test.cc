@@ -9,11 +9,11 @@ namespace {
 
 using Type = const google::protobuf::Descriptor* (*)();
 
-/// What a body becomes.
+/// A request body and the expected result.
 struct Row {
   Type type;
   std::string_view body;
-  std::string_view message;  ///< as protobuf writes it for people, or '!' and the error
+  std::string_view message;  ///< in protobuf text format, or '!' and the error
 };
 
 constexpr Type kRange = &etcdserverpb::RangeRequest::descriptor;
@@ -281,7 +281,7 @@ const Row kRows[] = {
 };
 // clang-format on
 
-/// As the gateway takes a unary call's body.
+/// Decodes the body of a unary call as the gateway does.
 absl::StatusOr<std::string> Take(const google::protobuf::Descriptor& type, std::string_view body) {
   JsonSplitter splitter(1 << 20);
   splitter.Feed(body);

@@ -11,7 +11,7 @@
 namespace kvorum::api_gateway {
 namespace {
 
-/// Such a message is converted at once.
+/// Messages up to this size are converted in one step.
 constexpr size_t kSmallMessageBytes = 8 << 10;
 /// Unless memory is tight, so is a unary response of this size, which then has a content-length.
 constexpr size_t kWholeResponseBytes = 1 << 20;

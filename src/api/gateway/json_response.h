@@ -46,7 +46,7 @@ class JsonResponse {
   std::list<Bytes> pieces_;
   size_t used_bytes_ = 0;  // of the first piece
   size_t waiting_bytes_ = 0;
-  ptrdiff_t kept_bytes_ = 0;            // as told to the writer
+  ptrdiff_t kept_bytes_ = 0;            // reported to ResponseWriter::Keep
   std::optional<JsonPrinter> printer_;  // inside a message
   bool is_paced_ = false;               // that message is sent in parts
   std::string json_;                    // not sent yet

@@ -24,7 +24,7 @@ bool Has(const http::Request& request, std::string_view name, std::string_view w
   return std::search(value->begin(), value->end(), wanted.begin(), wanted.end(), same) != value->end();
 }
 
-/// What proves that the server read the client's key (RFC 6455 §4.2.2).
+/// The value of Sec-WebSocket-Accept (RFC 6455 §4.2.2).
 std::string AcceptFor(std::string_view key) {
   const std::string text = std::string(key) + "258EAFA5-E914-47DA-95CA-C5AB0DC85B11";
   unsigned char digest[SHA_DIGEST_LENGTH];
@@ -60,7 +60,7 @@ struct Post final : http::Request {
   }
 
   std::string authorization;
-  const std::shared_ptr<const http::Request> outer;  // holds the other texts
+  const std::shared_ptr<const http::Request> outer;  // owns the other strings
 };
 
 class WebSocket final : public http::RequestSink, private http::ResponseWriter {
@@ -164,7 +164,7 @@ class WebSocket final : public http::RequestSink, private http::ResponseWriter {
     if (!receiving_) Flush();
   }
 
-  /// Says goodbye and closes.
+  /// Sends a Close frame and ends the response.
   void Finish() {
     if (std::exchange(over_, true)) return;
     wslay_event_queue_close(frames_, WSLAY_CODE_NORMAL_CLOSURE, nullptr, 0);
@@ -208,7 +208,7 @@ class WebSocket final : public http::RequestSink, private http::ResponseWriter {
   std::string line_;            // of the response, incomplete
   bool is_fragmented_ = false;  // a part of that line was sent
   bool receiving_ = false;
-  bool has_all_ = false;  // of the body
+  bool has_all_ = false;  // the request body is complete
   bool response_ended_ = false;
   bool over_ = false;
   std::unique_ptr<http::RequestSink> sink_;  // last: uses this as its writer

@@ -7,13 +7,13 @@
 
 namespace kvorum::api_gateway {
 
-/// Whether a request asks for a WebSocket, which is there over HTTP/1.1 alone.
+/// Whether the request is a WebSocket upgrade. Only HTTP/1.1 supports these.
 bool IsWebSocket(const http::Request& request);
 
-/// Serves a POST of the same path over a WebSocket: each message of the client is a piece of its body, a line
-/// of its own, and each line of the response is a message back. `one_message`: the first one is all of the
-/// body. A token may come as the subprotocol "Bearer, TOKEN", for browsers cannot send headers. REQUIRES:
-/// IsWebSocket(request)
+/// Serves a POST to the same path over a WebSocket. Each client message becomes a line of the request body,
+/// and each response line becomes a message. With `one_message`, the first message is the whole body.
+/// Browsers cannot set headers, so a token may be sent as the subprotocol "Bearer, TOKEN".
+/// REQUIRES: IsWebSocket(request)
 std::unique_ptr<http::RequestSink> StartWebSocket(http::Handler& handler, const http::Request& request,
                                                   http::ResponseWriter& writer, size_t max_message_bytes,
                                                   bool one_message);

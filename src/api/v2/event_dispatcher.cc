@@ -8,8 +8,8 @@
 namespace kvorum::api_v2 {
 namespace {
 
-/// Watches that are served before others have their turn. What is written for them is in as many blocks of
-/// memory, which a loop keeps for the next turn when they are not more.
+/// Watches served before yielding to other work. Each response takes one memory block, and a loop keeps up to
+/// this many blocks for the next turn.
 constexpr size_t kDeliveriesPerTurn = 32;
 
 }  // namespace
@@ -43,7 +43,7 @@ void EventDispatcher::Forget(KeyWatch* watch) {
 }
 
 void EventDispatcher::Deliver() {
-  // Each of the two batches that is not empty has a call of this posted.
+  // One call of Deliver is posted for each non-empty batch.
   if (!std::exchange(turn_begun_, true)) loop_.AtTurnEnd(shared_from_this());
   if (delivering_.watches.empty()) {
     absl::MutexLock lock(&mutex_);

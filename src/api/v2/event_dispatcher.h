@@ -11,17 +11,18 @@ namespace kvorum::api_v2 {
 
 class KeyWatch;
 
-/// Carries events from the writer's thread to the watches of one loop: one post for all that came since the
-/// last. Shared with the posted task, which may outlive the handler.
+/// Passes events from the writer's thread to the watches of one loop, with one posted task per batch. Shared
+/// with that task, which may outlive the handler.
 class EventDispatcher final : public http::TurnEnd, public std::enable_shared_from_this<EventDispatcher> {
  public:
   explicit EventDispatcher(http::Loop* loop) : loop_(*loop) {}
 
-  /// On the writer's thread. `body`: null: no more comes.
+  /// Runs on the writer's thread. A null `body` ends the watch.
   void Dispatch(KeyWatch* watch, const std::shared_ptr<const std::string>& body);
-  /// Nothing is delivered to `watch` any more. On the loop. REQUIRES: nothing is put for it any more
+  /// Drops the pending deliveries to `watch`. Runs on the loop.
+  /// REQUIRES: no further Dispatch for `watch`
   void Forget(KeyWatch* watch);
-  /// Differs between turns of the loop. What was delivered in an earlier one was offered to the system since.
+  /// Changes between turns of the loop. Events delivered in an earlier turn have been offered to the socket.
   uint32_t turn() const { return turn_; }
 
   void OnTurnEnd() override;
@@ -40,13 +41,13 @@ class EventDispatcher final : public http::TurnEnd, public std::enable_shared_fr
   };
 
   void Post();
-  /// A part of what waits; the rest has its turn after others.
+  /// Delivers a limited number of events, and posts a task for the rest.
   void Deliver();
 
   http::Loop& loop_;
   absl::Mutex mutex_;
   Batch waiting_ ABSL_GUARDED_BY(mutex_);
-  // The loop's: the batch under way.
+  // The current batch. Owned by the loop.
   Batch delivering_;
   size_t next_watch_ = 0;
   size_t next_run_ = 0;

@@ -8,14 +8,14 @@
 
 namespace kvorum::api_v2 {
 
-/// Encoding JSON takes a few times as long as sending it.
+/// Encoding JSON costs a few times as much as sending the result.
 inline admission::Usage UsageOfJson(int64_t requests, size_t bytes) {
   return {.requests = requests,
           .cost = admission::kRequestCost + 3 * admission::TransferCost(bytes),
           .sent_bytes = static_cast<int64_t>(bytes)};
 }
 
-/// Counts usage for `kvorumctl top`. `client` may be null. `path` is the key as the store names it.
+/// Counts usage for `kvorumctl top`. `client` may be null. `path` is the key's full path in the store.
 inline void CountUsage(admission::Client* client, std::string_view path, const admission::Usage& usage,
                        MonotonicTime now) {
   if (client == nullptr) return;

@@ -21,7 +21,7 @@ OpenKeysWarning::OpenKeysWarning(member::Member* member, Executor* executor, Log
 bool OpenKeysWarning::applies() const {
   if (!member_.auth().enabled()) return false;
   if (!table_.enabled()) return true;
-  // Until somebody takes its permissions away, the role of those who do not log in permits everything.
+  // The guest role, which applies to anonymous clients, permits everything by default.
   const std::shared_ptr<const Role> guest = table_.FindRole(kGuest);
   return guest != nullptr && guest->Allows("/", /*write_access=*/true, /*recursive=*/true);
 }

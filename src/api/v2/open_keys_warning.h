@@ -8,8 +8,8 @@
 
 namespace kvorum::api_v2 {
 
-/// Warns while the v3 API needs a login and the v2 API, which has users of its own, does not: who has enabled
-/// the one easily believes that both are locked. Thread-safe.
+/// Warns while the v3 API requires a login and the v2 API does not. The v2 API has separate users, but an
+/// operator can easily assume that both APIs are protected. Thread-safe.
 class OpenKeysWarning {
  public:
   /// All borrowed. The executor has stopped when this is destroyed, and the metrics are not read any more.
@@ -24,7 +24,7 @@ class OpenKeysWarning {
   const AuthTable table_;
   Executor& executor_;
   Logger& logger_;
-  MonotonicTime next_warning_ = MonotonicTime::min();  // of the executor
+  MonotonicTime next_warning_ = MonotonicTime::min();  // owned by the executor
 };
 
 }  // namespace kvorum::api_v2

@@ -54,7 +54,7 @@ void RemoveSecrets(Message& message) {
   }
 }
 
-/// What was asked for, in Protocol Buffers' text form.
+/// Returns the request in protobuf text format, without secrets.
 std::string TextOf(std::string_view method, std::string_view request) {
   std::string name(method.substr(1));
   std::replace(name.begin(), name.end(), '/', '.');

@@ -10,18 +10,18 @@
 
 namespace kvorum::api_v3 {
 
-/// Who did what, from where, and whether he was allowed to: a line for each call. Never a value, a password
-/// or a token. Thread-safe.
+/// Logs a line for each call, with the user, address, request and outcome. Never logs values, passwords or
+/// tokens. Thread-safe.
 class AuditLog {
  public:
   enum class Scope : uint8_t {
-    kChanges,  ///< calls that change something, logins, and whatever was refused for want of a right
+    kChanges,  ///< changes, logins, and calls that failed authentication or authorization
     kAll,      ///< reads and watches, too
   };
-  /// `logger` is borrowed, and has nothing else to write.
+  /// `logger` is borrowed, and used only for the audit log.
   AuditLog(Logger* logger, Scope scope) : logger_(*logger), scope_(scope) {}
 
-  /// `user`: empty where nobody logged in.
+  /// `user` is empty for an anonymous caller.
   void Record(const grpc::CallInfo& info, std::string_view user, std::string_view request,
               const absl::Status& status);
 

@@ -17,7 +17,7 @@ using ::testing::Not;
 using ::testing::StartsWith;
 using testing::TestServer;
 
-/// Keeps the lines: the message, then each field that has something.
+/// Records each line as the message followed by the non-empty fields.
 class KeptLines final : public Logger {
  public:
   bool Enabled(LogLevel) const override { return true; }

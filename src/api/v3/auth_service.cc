@@ -23,12 +23,12 @@ namespace {
 
 using apply::RequestKind;
 
-/// bcrypt looks at no more of a password, and Go's refuses it.
+/// bcrypt ignores further bytes, and Go's implementation rejects longer passwords.
 constexpr size_t kMaxPasswordBytes = 72;
-/// A member of etcd ends when a longer name is to be stored, and again at each start.
+/// An etcd member crashes when storing a longer name, and again at each restart.
 constexpr size_t kMaxNameBytes = 32768;
 
-/// Of a hash that a client brings: each login takes twice as long for each step, and others wait for it.
+/// For hashes supplied by clients. Each step doubles the time of a login, which delays other logins.
 constexpr int kMaxGivenCost = 16;
 constexpr size_t kMaxPermissionsOfRole = 100'000;
 
@@ -41,7 +41,7 @@ absl::Status NameTooLongError() {
       fmt::format("etcdserver: a name can have {} bytes at most", kMaxNameBytes));
 }
 
-/// A method whose request is agreed on as it is, but for fields that nobody knows.
+/// Returns a handler that parses the request and proposes the re-encoded message.
 template <typename Request>
 auto Proposes(RequestKind kind) {
   return [kind](Call call) {
@@ -63,14 +63,14 @@ absl::Status CheckGivenHash(const std::string& encoded, int own_cost) {
   return absl::InvalidArgumentError(fmt::format("etcdserver: the cost of hashedPassword is over {}", most));
 }
 
-/// Proposes a request with the hash that it has. None: nobody can log in by password.
+/// Proposes a request with the hash that the client supplied. An empty hash disables password logins.
 template <typename Request>
 void ProposeWithHash(Call call, RequestKind kind, Request request) {
   request.set_password(member::PasswordForEtcd34(call.member().cluster().version(), nullptr, &SystemEntropy));
   if (!request.hashedpassword().empty()) {
     const absl::Status usable = CheckGivenHash(request.hashedpassword(), call.core().options().bcrypt_cost);
     if (!usable.ok()) return call.FailWith(usable);
-    // In the one spelling that every member reads.
+    // Use canonical base64, which every member can decode.
     std::string hash;
     absl::Base64Unescape(request.hashedpassword(), &hash);
     request.set_hashedpassword(absl::Base64Escape(hash));
@@ -78,7 +78,7 @@ void ProposeWithHash(Call call, RequestKind kind, Request request) {
   Propose(std::move(call), kind, request.SerializeAsString());
 }
 
-/// Proposes a request with the hash of its password: the log gets the password itself only for etcd 3.4.
+/// Hashes the password and proposes the request. The entry contains the plain password only for etcd 3.4.
 template <typename Request>
 void HashAndPropose(Call call, RequestKind kind, Request request) {
   if (request.password().size() > kMaxPasswordBytes) {
@@ -128,7 +128,7 @@ void UserChangePassword(Call call) {
 
 // ---- Permissions.
 
-/// Whether the role has more rights on the keys of the request than it asks for.
+/// Whether the role still has wider access to the request's range than the request grants.
 bool KeepsMore(const auth::Store& store, const etcdserverpb::AuthRoleGrantPermissionRequest& request) {
   const std::shared_ptr<const auth::Role> role = store.FindRole(request.name());
   const auth::Permission wanted{.type = request.perm().permtype()};
@@ -138,8 +138,9 @@ bool KeepsMore(const auth::Store& store, const etcdserverpb::AuthRoleGrantPermis
          });
 }
 
-/// Of a role's permissions that begin at one key, a grant replaces only the first, on members of every
-/// release; else it adds another. So a wider one that is still there is revoked, and the grant is made again.
+/// In all releases, a grant replaces only the first of a role's permissions with the same start key, and
+/// otherwise adds a permission. If a wider permission remains, this handler revokes the range and grants
+/// again.
 void RoleGrantPermission(Call call) {
   etcdserverpb::AuthRoleGrantPermissionRequest request;
   if (!Parse(call.request(), &request)) return call.FailWith(MalformedRequestError());
@@ -170,7 +171,7 @@ void RoleGrantPermission(Call call) {
 
 // ---- Logging in.
 
-/// What makes a simple token hard to guess.
+/// The unguessable part of a simple token.
 std::string RandomLetters() {
   constexpr std::string_view kLetters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
   constexpr size_t kLength = 16;
@@ -184,7 +185,7 @@ std::string RandomLetters() {
   return text;
 }
 
-/// One login on its way: the password is checked here, and the log tells every member of the token.
+/// A login in progress. This member checks the password, and the Raft log distributes the token.
 struct Login {
   Call call;
   etcdserverpb::AuthenticateRequest request;
@@ -200,7 +201,7 @@ void MakeToken(const std::shared_ptr<Login>& login, uint64_t revision) {
   if (jwt == nullptr) wire::AppendBytes(entry, 3, RandomLetters());
   ProposeAs(std::move(login->call), {}, RequestKind::kAuthenticate, entry,
             [login, revision, jwt](Call answered, apply::Result result) {
-              // The password that was right may be another one by now.
+              // The password may have changed since the check.
               if (answered.member().auth().revision() != revision) {
                 login->call = std::move(answered);
                 return CheckPassword(login);
@@ -223,7 +224,7 @@ void CheckPassword(const std::shared_ptr<Login>& login) {
   const std::optional<auth::User> user = store.FindUser(login->request.name());
   if (!user) return call.Fail(auth::AuthenticationFailedError());
   if (user->no_password.value_or(false)) return call.Fail(auth::NoPasswordUserError());
-  call.OnCancel([waiting = std::weak_ptr<Login>(login)] {  // which has the call
+  call.OnCancel([waiting = std::weak_ptr<Login>(login)] {  // weak, because the login owns the call
     if (const std::shared_ptr<Login> ended = waiting.lock()) ended->ticket.reset();
   });
   login->ticket =

@@ -110,7 +110,7 @@ TEST_F(ApiV3Auth, LogsInWhoKnowsThePassword) {
     etcdserverpb::AuthenticateRequest request;
     request.set_name(name);
     request.set_password(password);
-    // What the client sends besides, here the token of a login that is over, does not count.
+    // An expired token that accompanies the login is ignored.
     return server_.Call<etcdserverpb::AuthenticateResponse>("/etcdserverpb.Auth/Authenticate", request,
                                                             {{"token", "old.1"}});
   };

@@ -10,7 +10,7 @@
 namespace kvorum::api_v3 {
 namespace {
 
-/// A cluster version that has the API: 3.0 to our own; or none yet.
+/// Whether the cluster version is still unset, or between 3.0 and this member's version.
 bool IsKnownVersion(std::string_view version) {
   if (version.empty()) return true;
   const std::optional<cluster::Version> known = cluster::ParseVersion(version);
@@ -18,8 +18,8 @@ bool IsKnownVersion(std::string_view version) {
   return known && known->major == own.major && known->minor <= own.minor;
 }
 
-/// Refuses a call of a connection that holds too much memory. Lease renewals, probes and the question who
-/// causes the load always pass, and so do the steps of a call that has passed.
+/// Refuses a call if the connection holds too much memory. Lease renewals, health probes, `kvorumctl top` and
+/// the inner calls of an admitted call always pass.
 absl::Status CheckMemory(const grpc::CallInfo& info, grpc::MethodKind kind) {
   admission::Client* const client = info.client();
   if (client == nullptr || client->Fits(0) || IsInner(info)) return absl::OkStatus();
@@ -47,7 +47,7 @@ absl::Status CallAdmission::Admit(const grpc::CallInfo& info, grpc::MethodKind k
   if (MethodStats* stats = metrics_.Find(info.method)) stats->started->Add();
   if (!Capable()) return NotCapableError();
   KVORUM_RETURN_IF_ERROR(CheckMemory(info, kind));
-  // A serializable Range is let through by its handler, which alone sees the request.
+  // Only the Range handler sees whether a request is serializable, so that handler decides.
   if (!member_.serves() && info.method != "/etcdserverpb.Maintenance/Status" &&
       info.method != "/etcdserverpb.Maintenance/Snapshot" && info.method != "/etcdserverpb.KV/Range" &&
       !info.method.starts_with("/kvorumpb.Console/")) {
@@ -58,7 +58,7 @@ absl::Status CallAdmission::Admit(const grpc::CallInfo& info, grpc::MethodKind k
   metrics_.CountRequest(kind, version);
   const std::string_view* has_leader = info.Find("hasleader");
   if (has_leader == nullptr || *has_leader != "true") return absl::OkStatus();
-  // Clients come here the moment that the leader dies, and some end for good where they are refused.
+  // Admit calls during an election: clients arrive as soon as the leader dies, and some give up if refused.
   const member::MemberStatus status = member_.status();
   return status.leader == MemberId(0) && !status.is_electing ? NoLeaderError() : absl::OkStatus();
 }
@@ -68,7 +68,7 @@ absl::Status CallAdmission::AdmitUser(const grpc::CallInfo& info, Audience audie
   KVORUM_RETURN_IF_ERROR(gate_.Admit(info, audience));
   if (user_limits_ == nullptr) return absl::OkStatus();
   const absl::StatusOr<auth::Identity> caller = gate_.Identify(info);
-  // Whoever is nobody is told so where that matters.
+  // Bad credentials are reported later, by the handlers that need an identity.
   return caller.ok() ? user_limits_->Take(caller->user, request_bytes) : absl::OkStatus();
 }
 

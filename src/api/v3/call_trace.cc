@@ -15,7 +15,7 @@ void Tracing::AddWrite(tracing::Trace& trace, MonotonicTime proposed, uint64_t i
   const MonotonicTime now = SystemClock().Now();
   trace.AddAttribute("kvorum.log_index", static_cast<int64_t>(index));
   trace.AddStage("queue", proposed, *appended);
-  // The disks of the others may have been quicker.
+  // The entry may have been committed before this member's disk has synced.
   trace.AddStage("log", *appended, stage_times.When(kDurable, index).value_or(now));
   trace.AddStage("replication", *appended, *committed);
   trace.AddStage("apply", *committed, now);

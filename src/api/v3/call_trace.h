@@ -9,7 +9,7 @@
 
 namespace kvorum::api_v3 {
 
-/// What a server with tracing has. Thread-safe.
+/// The state of distributed tracing. Thread-safe.
 struct Tracing {
   tracing::Exporter exporter;
   replication::StageTimes stage_times{};

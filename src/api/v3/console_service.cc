@@ -75,7 +75,7 @@ void Add(const std::vector<KeyTree::Entry>& found, Entries* entries) {
   }
 }
 
-/// Reads names on a thread for long reads and answers with `respond(call, what was read)`.
+/// Runs `read(tree)` on a thread for long reads, and replies with `respond(call, result)`.
 template <typename Read, typename Respond>
 void ReadTree(Call call, Read read, Respond respond) {
   const absl::StatusOr<auth::Identity> caller = call.Identify();

@@ -50,14 +50,14 @@ void Campaign(grpc::Server* server, Call call) {
   });
 }
 
-/// A transaction for who still leads.
+/// A transaction that succeeds only if `leader` is still the leader.
 TxnRequest IfLeading(const LeaderKey& leader) { return lock::IfMadeAt(leader.key(), leader.rev()); }
 
 void Proclaim(grpc::Server* server, Call call) {
   v3electionpb::ProclaimRequest request;
   if (!Parse(call.request(), &request)) return call.FailWith(MalformedRequestError());
   if (!request.has_leader()) return call.FailWith(LeaderMissingError());
-  // Revision 0 would be true of a key that is not there, and make it.
+  // Revision 0 would match a missing key, and the put would create that key.
   if (request.leader().rev() <= 0) return call.FailWith(absl::UnknownError(kNotLeader));
   TxnRequest txn = IfLeading(request.leader());
   etcdserverpb::PutRequest* const put = txn.add_success()->mutable_request_put();
@@ -106,7 +106,7 @@ void Leader(grpc::Server* server, Call call) {
                            });
 }
 
-/// One Observe: the leader, each value that it proclaims, and who follows it.
+/// Serves an Observe stream, which reports each leader and each proclaimed value.
 class ObserveHandler final : public grpc::StreamHandler {
  public:
   ObserveHandler(Core* core, MethodStats* stats, grpc::Server* server, grpc::StreamWriter& writer)
@@ -141,7 +141,7 @@ class ObserveHandler final : public grpc::StreamHandler {
                                         });
   }
 
-  /// Watches the leader, or where there is none everybody who may become it.
+  /// Watches the leader's key, or all candidates if there is no leader.
   void Follow(int64_t revision) {
     etcdserverpb::WatchRequest request;
     auto* const create = request.mutable_create_request();
@@ -162,7 +162,7 @@ class ObserveHandler final : public grpc::StreamHandler {
     bool changed = response.canceled();
     for (const mvccpb::Event& event : response.events()) {
       if (changed) break;
-      // Whoever came first leads, and is found in the queue.
+      // The oldest candidate becomes the leader, so the queue has to be read again.
       changed = leader_.empty() || event.type() == mvccpb::Event::DELETE;
       if (!changed) Tell(response.header(), event.kv());
     }
@@ -193,7 +193,7 @@ class ObserveHandler final : public grpc::StreamHandler {
   StreamCounter counter_;
   const InnerCalls calls_;
   std::string prefix_;
-  std::string leader_;  // its key; empty: nobody leads
+  std::string leader_;  // the leader's key; empty if there is no leader
   bool ended_ = false;
   std::unique_ptr<InnerCall> call_;
 };

@@ -11,7 +11,7 @@ namespace {
 
 constexpr uint32_t kAnyField = 0;
 
-/// The first field of bytes with that number; its number is 0 if there is none.
+/// Returns the first length-delimited field with that number, or else a field with number 0.
 wire::Field FirstField(std::string_view message, uint32_t number) {
   wire::Reader reader(message);
   for (wire::Field field; reader.Next(&field);) {

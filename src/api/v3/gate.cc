@@ -12,7 +12,7 @@
 namespace kvorum::api_v3 {
 namespace {
 
-/// The token of a call: gRPC's clients send it as "token", HTTP's as a header.
+/// gRPC clients send the token as "token", and HTTP clients as "authorization".
 std::optional<std::string_view> TokenOf(const grpc::CallInfo& info) {
   const std::string_view* token = info.Find("token");
   if (token == nullptr) token = info.Find("authorization");
@@ -84,7 +84,7 @@ Door DoorOf(std::string_view method) {
 absl::StatusOr<auth::Identity> Gate::Identify(const grpc::CallInfo& info) const {
   const auth::Store& store = member_.auth();
   if (!store.enabled()) return auth::Identity();
-  // Before the rest is asked for: what changes meanwhile makes it an old one.
+  // Read the revision first, so that a concurrent change makes the identity stale.
   const uint64_t revision = store.revision();
   if (const std::optional<std::string_view> token = TokenOf(info)) {
     if (credentials_.jwt != nullptr) {
@@ -99,7 +99,7 @@ absl::StatusOr<auth::Identity> Gate::Identify(const grpc::CallInfo& info) const 
     if (!user) return auth::InvalidTokenError();
     return auth::Identity{.user = *std::move(user), .revision = revision, .by_token = true};
   }
-  // A gateway elsewhere shows its own certificate for all of its clients.
+  // An external gateway presents one certificate on behalf of all clients.
   if (!credentials_.certificates || info.request == nullptr || info.request->common_name.empty() ||
       info.Find("grpcgateway-accept") != nullptr) {
     return auth::Identity();
@@ -127,14 +127,14 @@ bool Gate::IsAhead(const grpc::CallInfo& info) const {
 }
 
 absl::Status Gate::CheckLease(const grpc::CallInfo& info, auth::Access access, LeaseId lease) const {
-  // One that is not there is answered as gone.
+  // A missing lease has no keys and passes, so that the handler can report the lease as gone.
   return CheckKeySet(info, access,
                      [&](std::string_view from) { return member_.lessor().FirstKey(lease, from); });
 }
 
 absl::Status Gate::CheckKeys(const grpc::CallInfo& info, auth::Access access,
                              std::span<const std::string> keys) const {
-  // Those of etcd's leaders come in any order.
+  // An etcd leader returns a lease's keys in any order.
   std::vector<std::string_view> sorted(keys.begin(), keys.end());
   std::ranges::sort(sorted);
   return CheckKeySet(info, access, [&sorted](std::string_view from) -> std::optional<std::string> {

@@ -14,20 +14,20 @@
 
 namespace kvorum::api_v3 {
 
-/// Whom a method is for while authentication is on (docs/reference/v3-api.md, "Authentication").
+/// The callers that may use a method while authentication is on (docs/reference/v3-api.md, "Authentication").
 enum class Audience : uint8_t {
   kAnybody,
-  kUsers,           ///< whoever says who he is
+  kUsers,           ///< any authenticated user
   kAdministrators,  ///< users with the role root
-  /// Decided where the keys are known: reads ask for an auth::ReadPermit, writes are decided at their place
-  /// in the log (member/auth_requests.h).
+  /// Depends on the request's keys. Reads need an auth::ReadPermit, and writes are checked when applied
+  /// (apply/auth_requests.h).
   kByRequest,
 };
 
-/// Whether a call waits until this member has everything that the cluster had acknowledged when the call
-/// came: before that it may not know of a changed password, or that authentication is on at all.
+/// Whether a call waits for a linearizable read before the caller is checked. Without that read, the member
+/// may not know that a password has changed, or that authentication is enabled.
 enum class Confirmation : uint8_t {
-  /// The log or the handler sees to it, or the member speaks of itself and has to do so without a majority.
+  /// The Raft log or the handler orders the check, or the method is local and must work without a quorum.
   kNone,
   kWhileClosed,  ///< while authentication is on, as far as this member knows
   kAlways,
@@ -36,20 +36,21 @@ enum class Confirmation : uint8_t {
 struct Door {
   Audience audience = Audience::kAdministrators;
   Confirmation confirmation = Confirmation::kAlways;
-  /// The field of the request by which a caller does without the confirmation; 0: there is none.
+  /// The number of the request field that lets a caller skip the confirmation, or 0.
   uint32_t serializable_field = 0;
 };
 /// A method that is not listed is for administrators, and always confirmed.
 Door DoorOf(std::string_view method);
 
-/// How callers may say who they are.
+/// The accepted kinds of credentials.
 struct Credentials {
   bool simple_tokens = true;
-  auth::JwtTokens* jwt = nullptr;  ///< borrowed; tokens are these then
-  bool certificates = false;       ///< a client's certificate names its user, where there is no token
+  auth::JwtTokens* jwt = nullptr;  ///< borrowed; if set, replaces simple tokens
+  bool certificates = false;       ///< without a token, the client certificate names the user
 };
 
-/// Finds out who asks, and keeps out whom a method is not for. Thread-safe.
+/// Authenticates callers and enforces access rules. The gate is closed while authentication is enabled.
+/// Thread-safe.
 class Gate {
  public:
   Gate(member::Member* member, const Credentials& credentials)
@@ -57,19 +58,20 @@ class Gate {
 
   bool closed() const { return member_.auth().enabled(); }
 
-  /// Nobody while authentication is off, and where the call has no credentials. Errors: InvalidTokenError;
-  /// OldRevisionError for a token from before its user's password was changed.
+  /// Returns an empty identity if authentication is off or the call has no credentials.
+  /// Errors: InvalidTokenError; OldRevisionError if the token predates a password change.
   absl::StatusOr<auth::Identity> Identify(const grpc::CallInfo& info) const;
   absl::Status Admit(const grpc::CallInfo& info, Audience audience) const;
-  /// The call has a token of a login that this member has not heard of yet: a confirmed read brings it.
+  /// Whether the call's token is from a login that this member has not applied yet. A confirmed read catches
+  /// up.
   bool IsAhead(const grpc::CallInfo& info) const;
-  /// Whether a read has to be confirmed before the caller is judged.
+  /// Whether a read has to be confirmed before the caller is checked.
   bool Confirms(const grpc::CallInfo& info, Confirmation confirmation) const {
     return confirmation == Confirmation::kAlways ||
            (confirmation == Confirmation::kWhileClosed && closed()) || IsAhead(info);
   }
 
-  /// Whether the caller may touch every key that hangs on a lease.
+  /// Checks the caller's access to every key attached to the lease.
   absl::Status CheckLease(const grpc::CallInfo& info, auth::Access access, LeaseId lease) const;
   absl::Status CheckKeys(const grpc::CallInfo& info, auth::Access access,
                          std::span<const std::string> keys) const;

@@ -63,7 +63,7 @@ class ApiV3Gate : public ::testing::Test {
   TestServer server_{{.member = &member_, .metrics = &registry_}};
 };
 
-// Whatever is added to the services is closed until somebody says for whom it is.
+// A new method requires a login unless an access rule says otherwise.
 TEST_F(ApiV3Gate, NobodyIsAnsweredWithoutALogin) {
   for (const auto* file : {RangeRequest::descriptor()->file(), v3lockpb::LockRequest::descriptor()->file(),
                            v3electionpb::LeaderRequest::descriptor()->file()}) {
@@ -112,7 +112,7 @@ TEST_F(ApiV3Gate, TransactionsThatOnlyReadAreNoWayAround) {
             absl::PermissionDeniedError("etcdserver: permission denied"));
   txn.clear_failure();
   EXPECT_TRUE(server_.Call<etcdserverpb::TxnResponse>("/etcdserverpb.KV/Txn", txn, kAlice).ok());
-  txn.add_compare()->set_key("x");  // its answer tells of the value, too
+  txn.add_compare()->set_key("x");  // a comparison also reveals the value
   EXPECT_FALSE(server_.Call<etcdserverpb::TxnResponse>("/etcdserverpb.KV/Txn", txn, kAlice).ok());
 }
 
@@ -179,7 +179,7 @@ TEST_F(ApiV3Gate, LeasesTellOfKeysAndAreKeptOnlyByTheirWriters) {
   EXPECT_EQ(keep.End(), absl::PermissionDeniedError("etcdserver: permission denied"));
 }
 
-// The login was answered by another member: this one has to hear of it before it judges.
+// Another member handled the login, so this member must catch up before checking the token.
 TEST_F(ApiV3Gate, ALoginElsewhereIsWaitedFor) {
   member_.confirm_at_once = false;
   EXPECT_EQ(Get("a", "", {{"token", "late.100"}}).code(), absl::StatusCode::kUnauthenticated);

@@ -11,7 +11,7 @@ namespace kvorum::api_v3 {
 namespace {
 
 constexpr int64_t kMostChanges = 1000;
-/// Of one response; a value that is larger alone is sent all the same.
+/// Per response. A single larger value is still sent.
 constexpr size_t kMostBytes = mvcc::Store::kChangesBytes;
 
 void AnswerChanges(Call call, const kvorumpb::ChangesRequest& request) {

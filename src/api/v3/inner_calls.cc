@@ -29,18 +29,18 @@ struct InnerRequest final : http::Request {
   }
 
   const std::string method_name;
-  const std::shared_ptr<const http::Request> caller;  // holds the texts
+  const std::shared_ptr<const http::Request> caller;  // owns the strings
   const LateResult late;
 };
 
-/// Where the server writes a response to. What it says is handed on in a later turn of the loop: it may say
-/// it while it is being called.
+/// Receives the response of an inner call. The server may respond synchronously, so the callbacks are
+/// deferred to a later turn of the loop.
 class Exchange final : public InnerCall, private http::ResponseWriter {
  public:
   Exchange(http::Loop* loop, InnerCalls::OnMessage on_message, InnerCalls::OnEnd on_end)
       : loop_(*loop), told_(std::make_shared<Told>(std::move(on_message), std::move(on_end))) {}
   ~Exchange() override {
-    alive_.End();  // before the sink is told
+    alive_.End();  // before the sink is notified
     if (sink_ != nullptr && !std::exchange(over_, true)) sink_->OnAbort();
   }
 
@@ -56,7 +56,7 @@ class Exchange final : public InnerCall, private http::ResponseWriter {
   }
 
  private:
-  /// Who is told; may destroy the exchange meanwhile.
+  /// A callback may destroy the exchange.
   struct Told {
     Told(InnerCalls::OnMessage message, InnerCalls::OnEnd end)
         : on_message(std::move(message)), on_end(std::move(end)) {}
@@ -116,7 +116,7 @@ std::unique_ptr<InnerCall> InnerCalls::Start(std::string_view method, std::strin
     Done done;
     std::string response;
   };
-  auto answer = std::make_shared<Answer>();  // of the two callbacks
+  auto answer = std::make_shared<Answer>();  // shared by the two callbacks
   answer->done = std::move(done);
   auto exchange = std::make_unique<Exchange>(
       loop_, [answer](std::string_view message) { answer->response = message; },

@@ -15,32 +15,34 @@
 
 namespace kvorum::api_v3 {
 
-/// A call that a service makes for its caller, in the same process. Destroyed, it is cancelled.
+/// An in-process call that a service makes on behalf of a caller. The destructor cancels the call.
 class InnerCall {
  public:
   virtual ~InnerCall() = default;
 };
 
 bool IsInner(const grpc::CallInfo& info);
-/// What a call that waits for a lock or an election holds in memory, with its inner calls.
+/// The memory held by a call that waits for a lock or an election, including inner calls.
 inline constexpr size_t kWaiterBytes = 8 << 10;
 
-/// Told, on the caller's loop, of a write that is applied after its call has timed out.
+/// Called on the caller's loop if a write is applied after the call has timed out.
 using LateResult = std::function<void(const apply::Result&)>;
-/// Of an inner call that has one; else null.
+/// Returns null unless `info` is an inner call with a LateResult.
 const LateResult* LateResultOf(const grpc::CallInfo& info);
-/// For how long the member goes on after an outage has cut a lock's request short (docs/locks.md).
+/// How long the member keeps trying to clean up after an outage has interrupted a lock request
+/// (docs/locks.md).
 inline constexpr std::chrono::minutes kCleanupTime(10);
 
-/// Calls to the same server with the credentials of a caller: admitted, limited and applied as if he had made
-/// them himself. On the caller's loop only.
+/// Makes calls to the same server with a caller's credentials. The calls are admitted, limited and applied
+/// like the caller's own. On the caller's loop only.
 class InnerCalls {
  public:
   /// `server` is borrowed.
   InnerCalls(grpc::Server* server, const grpc::CallInfo& caller, http::Loop* loop)
       : server_(server), caller_(caller.request), loop_(loop) {}
 
-  /// `done` runs once, in a later turn of the loop, unless the call was destroyed; it may destroy it.
+  /// `done` runs once, in a later turn of the loop, unless the call was destroyed. `done` may destroy the
+  /// call.
   using Done = absl::AnyInvocable<void(absl::StatusOr<std::string>)>;
   [[nodiscard]] std::unique_ptr<InnerCall> Start(std::string_view method, std::string_view request, Done done,
                                                  LateResult late = nullptr) const;

@@ -34,7 +34,7 @@ void ProposeUntil(MonotonicTime end, member::Member& member, http::Loop& loop, c
 void InnerKeyCalls::Write(const TxnRequest& request, std::function<void(absl::StatusOr<TxnResponse>)> done) {
   Start<TxnRequest, TxnResponse>("/etcdserverpb.KV/Txn", request, done,
                                  [this, done](const apply::Result& result) {
-                                   call_.reset();  // the error may still be on its way
+                                   call_.reset();  // the timeout error may still be pending
                                    TxnResponse response;
                                    if (!Parse(result.body, &response)) return;
                                    response.mutable_header()->set_revision(result.revision);
@@ -54,7 +54,7 @@ void InnerKeyCalls::Watch(const etcdserverpb::WatchCreateRequest& request,
   etcdserverpb::WatchRequest wanted;
   *wanted.mutable_create_request() = request;
   auto shared =
-      std::make_shared<Done<etcdserverpb::WatchResponse>>(std::move(told));  // by both ends of the call
+      std::make_shared<Done<etcdserverpb::WatchResponse>>(std::move(told));  // shared by both callbacks
   call_ = calls_.Open(
       "/etcdserverpb.Watch/Watch", wanted.SerializeAsString(),
       [shared](std::string_view message) {

@@ -11,8 +11,7 @@
 
 namespace kvorum::api_v3 {
 
-/// The requests of a lock or an election as inner calls: made by the server with its caller's credentials. On
-/// the caller's loop.
+/// Runs the requests of a lock or an election as inner calls. On the caller's loop only.
 class InnerKeyCalls final : public lock::KeyCalls {
  public:
   InnerKeyCalls(grpc::Server* server, const Call& call)
@@ -51,15 +50,14 @@ class InnerKeyCalls final : public lock::KeyCalls {
   const InnerCalls calls_;
   member::Member& member_;
   http::Loop& loop_;
-  std::unique_ptr<InnerCall> call_;  // under way
+  std::unique_ptr<InnerCall> call_;  // the call in progress
 };
 
-/// Answers a call with what one inner call gives: `answer(Call, response)`.
+/// Makes one inner call, and then runs `answer(Call, response)` or fails the call.
 template <typename Response, typename Request, typename Answer>
 void CallInner(const InnerCalls& calls, Call call, std::string_view method, const Request& request,
                Answer answer) {
-  auto under_way =
-      std::make_shared<std::unique_ptr<InnerCall>>();  // shared with its own end, which lets it go
+  auto under_way = std::make_shared<std::unique_ptr<InnerCall>>();  // shared with the callbacks
   call.OnCancel([under_way] { under_way->reset(); });
   *under_way = calls.Start<Response>(
       method, request,

@@ -12,9 +12,9 @@ namespace kvorum::api_v3 {
 /// For a long read that was not measured.
 inline constexpr admission::Cost kTypicalLongReadCost = 2000;
 
-/// Runs `read(cancelled)`, which gives an absl::StatusOr, on a thread for long reads when it is the caller's
-/// turn. Back on the call's loop, the call fails with its error or goes on with `then(Call, value)`.
-/// `cancelled` is set when the caller has left; a read that has not begun by then never does.
+/// Runs `read(cancelled)`, which returns an absl::StatusOr, on a thread for long reads once the call is
+/// admitted. Back on the call's loop, either fails the call or runs `then(Call, value)`. `cancelled` is set
+/// when the caller leaves, and a read that has not started by then is skipped.
 template <typename Read, typename Then>
 void ReadOffLoop(Call waiting, admission::Cost cost, Read read, Then then) {
   auto begin = [cost, read = std::move(read), then = std::move(then)](Call call, Ticket ticket) mutable {

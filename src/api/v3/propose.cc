@@ -14,15 +14,15 @@ namespace {
 
 using AfterWrite = absl::AnyInvocable<void(Call, apply::Result)>;
 
-/// The writes that one turn of a loop has read. They go to the member together, so that the first one does
-/// not wake its threads and start a write of the log by itself.
+/// Batches the writes that arrive in one turn of a loop, so that the first write does not wake the member's
+/// threads and start a WAL write alone.
 class TurnProposals final : public http::TurnEnd {
  public:
   explicit TurnProposals(member::Member& member) : member_(member) {}
 
   /// On `loop`.
   static void Add(http::Loop& loop, member::Member& member, member::Proposal proposal) {
-    thread_local std::weak_ptr<TurnProposals> newest;  // the loop holds it until the turn ends
+    thread_local std::weak_ptr<TurnProposals> newest;  // owned by the loop until the turn ends
     std::shared_ptr<TurnProposals> batch = newest.lock();
     if (batch == nullptr || &batch->member_ != &member) {
       newest = batch = std::make_shared<TurnProposals>(member);
@@ -45,7 +45,7 @@ class TurnProposals final : public http::TurnEnd {
   absl::InlinedVector<member::Proposal, kMost> proposals_;
 };
 
-/// For an inner call that wants to know it. On the apply thread.
+/// Forwards the result of a timed-out write, if the call has a LateResult. On the apply thread.
 void AwaitLateResult(const Call& call, apply::RequestId id) {
   const LateResult* const wanted = LateResultOf(call.info());
   if (wanted == nullptr) return;

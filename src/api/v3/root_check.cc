@@ -11,7 +11,7 @@ namespace {
 
 using http::RootVerdict;
 
-/// One check; shared with whatever it waits for.
+/// Shared with the callbacks that the check waits for.
 struct PendingCheck {
   Core& core;
   grpc::CallInfo info;

@@ -86,7 +86,7 @@ absl::StatusOr<settings::Settings> ChangeFor(const ClusterHealth& health,
   return settings::ChangeOf(name, value);
 }
 
-/// What this member does, where the recorded value has no effect.
+/// The value that this member uses, if the recorded value has no effect.
 std::optional<int64_t> OverridingValue(const ClusterHealth& health, std::string_view name) {
   const health::Report& own = health.local.report;
   if (name == settings::kVoters && !health.runs_itself()) return 0;

@@ -44,7 +44,8 @@ bool TryReserve(Call& call, int64_t bytes);
 /// As AwaitTurn, until the caller's own deadline. Refuses a call that cannot fit.
 void AwaitMemory(Call call, int64_t bytes, absl::AnyInvocable<void(Call)> then);
 
-/// The call's I/O thread has just read for `cost`. That counts until the thread has polled its connections.
+/// Charges for a read that the call's I/O thread has just done. The charge lasts until the thread's next
+/// poll.
 void ChargeShortRead(Call& call, admission::Cost cost);
 
 }  // namespace kvorum::api_v3

@@ -27,7 +27,7 @@ absl::StatusOr<std::unique_ptr<UserLimits>> UserLimits::Parse(std::string_view t
   while (!text.empty()) {
     const std::string_view part = text.substr(0, text.find(','));
     text.remove_prefix(std::min(part.size() + 1, text.size()));
-    const size_t equals = part.rfind('=');  // a name may have one
+    const size_t equals = part.rfind('=');  // a user name may contain '='
     const std::string_view rates = equals == std::string_view::npos ? "" : part.substr(equals + 1);
     const size_t slash = rates.find('/');
     Limit limit;
@@ -46,7 +46,7 @@ absl::StatusOr<std::unique_ptr<UserLimits>> UserLimits::Parse(std::string_view t
 
 const UserLimits::Limit* UserLimits::Find(std::string_view user) const {
   auto found = limits_.find(user);
-  // Whoever has to put things right is not kept out by what holds for the others.
+  // The default limit does not apply to root, so that an administrator can always intervene.
   if (found == limits_.end() && user != auth::kRoot) found = limits_.find(kEverybody);
   return found == limits_.end() ? nullptr : &found->second;
 }

@@ -13,12 +13,13 @@
 
 namespace kvorum::api_v3 {
 
-/// How much each user may ask of this member a second, so that one client cannot take it from the others.
-/// What was not used in a second may be used in the next. Thread-safe.
+/// Per-user rate limits, which keep one client from starving the others. Each limit is a token bucket that
+/// holds one second's allowance. Thread-safe.
 class UserLimits {
  public:
-  /// `text`: "web=500,batch=100/1000000,*=5000", for each user requests, and after a slash bytes of requests,
-  /// a second; "*" is each user that is not named, but for root. Errors: InvalidArgument that names the part.
+  /// `text` is like "web=500,batch=100/1000000,*=5000": requests per second for each user, and optionally
+  /// request bytes per second. "*" covers each unlisted user except root.
+  /// Errors: InvalidArgument, which quotes the bad item.
   static absl::StatusOr<std::unique_ptr<UserLimits>> Parse(std::string_view text, const Clock* clock);
 
   /// Accounts for a request. Errors: ResourceExhausted.
@@ -31,12 +32,12 @@ class UserLimits {
   };
   struct Account {
     const Limit* limit;
-    // What may still be asked for: up to a second's worth, and below 0 after a large request.
+    // The remaining allowance: at most one second's worth, and negative after a large request.
     double requests;
     double bytes;
     MonotonicTime since;
   };
-  /// Accounts that are full are forgotten beyond this.
+  /// Beyond this number, idle accounts are dropped.
   static constexpr size_t kMaxAccounts = 10'000;
 
   explicit UserLimits(const Clock* clock) : clock_(*clock) {}

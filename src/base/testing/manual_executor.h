@@ -11,7 +11,7 @@
 
 namespace kvorum::testing {
 
-/// A clock that shows the time that it is set to.
+/// A clock that moves only through Set.
 class ManualClock final : public Clock {
  public:
   MonotonicTime Now() const override { return now_; }
@@ -23,7 +23,7 @@ class ManualClock final : public Clock {
   MonotonicTime now_{std::chrono::hours(1)};
 };
 
-/// An executor whose tasks run when it is told to.
+/// An executor that runs tasks only on request.
 class ManualExecutor final : public Executor {
  public:
   explicit ManualExecutor(const Clock* clock) : clock_(clock) {}
@@ -38,7 +38,7 @@ class ManualExecutor final : public Executor {
   }
   const Clock& clock() const override { return *clock_; }
 
-  /// Runs one task, or one timer that is due; false where there is none.
+  /// Runs one task or one due timer. Returns false if there is none.
   bool RunOne() {
     Task task;
     if (!tasks_.empty()) {
@@ -53,7 +53,7 @@ class ManualExecutor final : public Executor {
     task();
     return true;
   }
-  /// Runs all that is due within `time`, and moves `clock`, which is the executor's, along.
+  /// Runs everything that is due within `time`, and advances `clock`, which must be the executor's.
   void RunFor(ManualClock* clock, std::chrono::nanoseconds time) {
     const MonotonicTime end = clock->Now() + time;
     for (;;) {

@@ -1,17 +1,17 @@
-// The cluster's JSON API, asked as any client asks it. The token of a login goes with each request in a header, which no
-// other site can make a browser send.
+// A client of the cluster's ordinary JSON API. Each request carries the login token in a header, which no other site can
+// make a browser send.
 //
 // Keys are binary strings here: a character for each byte, so that their order is the store's.
 
 const TOKEN = 'kvorum.token';
 
 let token = sessionStorage.getItem(TOKEN) ?? '';
-let aheadMs = 0; // the member's clock, of this machine's
+let aheadMs = 0; // how far the member's clock is ahead of the browser's
 
-/** Seconds since 1970 by the member's clock, which its times are of. */
+/** Unix seconds by the member's clock, which all reported times use. */
 export const now = () => (Date.now() + aheadMs) / 1000;
 
-/** Tells 'ended' when the server takes the login no more. */
+/** Emits 'ended' when the server no longer accepts the login. */
 export const login = new EventTarget();
 
 export class ApiError extends Error {
@@ -33,7 +33,7 @@ const UNAUTHENTICATED = 16;
 const isLoginGone = (code, message) =>
   code === UNAUTHENTICATED || /invalid auth token|user name is empty|revision of auth store is old/.test(message);
 
-/** POSTs to /v3/… and gives the answer. Errors: ApiError; its code is gRPC's. */
+/** POSTs to /v3/… and returns the response. Throws an ApiError with a gRPC code. */
 export async function call(path, body = {}, { quiet = false, signal } = {}) {
   const headers = { 'Content-Type': 'application/json' };
   if (token) headers.Authorization = token;
@@ -48,7 +48,7 @@ export async function call(path, body = {}, { quiet = false, signal } = {}) {
     throw new Unreachable();
   }
   const date = Date.parse(response.headers.get('date'));
-  // It is to the second; less is no difference.
+  // The date has a resolution of one second, so small differences are ignored.
   if (date) aheadMs = Math.abs(date - Date.now()) > 2000 ? date - Date.now() : 0;
   if (response.ok) return answer;
   const message = answer.message ?? answer.error ?? response.statusText;
@@ -85,7 +85,7 @@ export function fromBytes(bytes) {
 
 export const fromText = (text) => fromBytes(new TextEncoder().encode(text));
 
-/** The text of some bytes, or null where they are none. */
+/** Decodes UTF-8. Returns null for invalid input. */
 export function toText(binary) {
   try {
     return utf8.decode(toBytes(binary));
@@ -94,7 +94,7 @@ export function toText(binary) {
   }
 }
 
-/** The same, where the bytes may end within a character, which is left out. */
+/** The same, but drops an incomplete character at the end. */
 export function toTextOfBeginning(binary) {
   const cut = /[\xc0-\xff][\x80-\xbf]{0,2}$/.exec(binary);
   return toText(binary) ?? (cut ? toText(binary.slice(0, cut.index)) : null);
@@ -113,13 +113,13 @@ export const rangeOf = (prefix) => ({ key: toBase64(prefix || '\0'), range_end: 
 
 // Keys.
 
-/** The key's newest record, or null. `serializable`: as the member knows it. */
+/** Returns the key's newest record, or null. `serializable` reads the member's local state. */
 export async function read(key, { serializable = false } = {}) {
   const answer = await call('kv/range', { key: toBase64(key), serializable });
   return answer.kvs ? { ...answer.kvs[0], value: fromBase64(answer.kvs[0].value) } : null;
 }
 
-/** A change of one key that is made only if the key is still at `modRevision` (0: does not exist). False: it is not. */
+/** Changes a key only if the key is still at `modRevision` (0: absent). Returns false otherwise. */
 export async function changeIf(key, modRevision, operation) {
   const answer = await call('kv/txn', {
     compare: [{ key: toBase64(key), target: 'MOD', result: 'EQUAL', mod_revision: String(modRevision) }],
@@ -134,8 +134,8 @@ export const putOperation = (key, value, options = {}) => ({
 export const deleteOperation = (key) => ({ request_delete_range: { key: toBase64(key) } });
 
 /**
- * Watches a range and calls `tell(response)` for what comes, `ended(reason)` at the end. Gives a function that stops it.
- * A WebSocket, since a browser has few other connections to one server.
+ * Watches a range: calls `tell(response)` for each response, and finally `ended(reason)`. Returns a cancel function. Uses a
+ * WebSocket, because browsers allow only a few HTTP connections per server.
  */
 export function watch(range, tell, ended) {
   const url = new URL('../v3/watch', location.href);

@@ -1,4 +1,4 @@
-// Before the first paint, so that nothing flashes: the theme that was chosen here; without one, the system's.
+// Applies the chosen theme, or else the system's, before the first paint, so that nothing flashes.
 (() => {
   const system = matchMedia('(prefers-color-scheme: dark)');
   const apply = () => {

@@ -1,4 +1,4 @@
-// What a cluster does by itself.
+// The autopilot's status.
 
 import { call } from './api.js';
 import { button, h, icon, sayError, tag, visibleText } from './dom.js';
@@ -13,7 +13,7 @@ export function roleTag({ isLearner, report }) {
 
 const pause = (isPaused) => call('console/pause', { pause: isPaused }).then(refreshMembers, sayError);
 
-/** The leader's words are in English. */
+/** The leader's messages are in English. */
 export function activityNotice(leads) {
   const activities = leads?.report?.activities ?? [];
   if (!leads || (!state.runsItself && !state.isPaused && activities.length === 0)) return null;

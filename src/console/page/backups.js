@@ -1,4 +1,4 @@
-// Backups: the archive, and a snapshot to take along.
+// Backups: the archive, and snapshot downloads.
 
 import { ApiError, fromBase64, toBytes } from './api.js';
 import { button, commandLine, download, fill, h, icon, say, sayError } from './dom.js';

@@ -1,4 +1,4 @@
-// The members: who leads, how they are and were, and what can be done with them.
+// The members: their roles, health, measurements and actions.
 
 import { call, now } from './api.js';
 import { activityNotice, roleTag } from './autopilot.js';
@@ -63,7 +63,7 @@ export class ClusterView {
     live.removeEventListener('members', this.onMembers);
   }
 
-  /** It stays as it is while somebody reads or selects it. */
+  /** Avoids redrawing text that the user may be reading or selecting. */
   renderMajority() {
     const steps = hasLostMajority() ? lostMajority() : null;
     this.majority.hidden = !steps;
@@ -139,7 +139,7 @@ function actions(member, leads) {
 
 const isHere = (member) => member.name === state.session.member_name;
 
-/** A member defragments its own database alone: for another one there is the command. */
+/** A member can defragment only its own database, so the page shows the command for other members. */
 function defragment(member) {
   const command = commandLine(`kvorumctl defrag --endpoints ${shellWord((member.clientURLs ?? [''])[0])}`);
   const { database_bytes: total, database_bytes_in_use: used } = member.report ?? {};

@@ -1,4 +1,4 @@
-// What views are made of. Text from the store only ever becomes text nodes: nothing here takes markup.
+// Building blocks of the views. Text from the store only ever becomes text nodes: nothing here accepts markup.
 
 import { t } from './text.js';
 import { fromText, toText } from './api.js';
@@ -32,7 +32,7 @@ export function h(tag, options = {}, ...children) {
 
 const present = (children) => children.flat(Infinity).filter((child) => child !== null && child !== undefined && child !== false);
 
-/** Puts these in the place of what an element has. */
+/** Replaces an element's children. */
 export const fill = (element, ...children) => element.replaceChildren(...present(children));
 
 export function drawing(tag, attributes, ...children) {
@@ -42,7 +42,7 @@ export function drawing(tag, attributes, ...children) {
   return element;
 }
 
-// Strokes on a field of 16 by 16.
+// Paths on a 16 by 16 grid.
 const ICONS = {
   keys: 'M2.5 3.5h4l1.3 1.6h5.7v7.4h-11z',
   cluster: 'M8 2.2a1.8 1.8 0 1 0 0 3.6 1.8 1.8 0 0 0 0-3.6zM3.8 10a1.8 1.8 0 1 0 0 3.6 1.8 1.8 0 0 0 0-3.6zM12.2 10a1.8 1.8 0 1 0 0 3.6 1.8 1.8 0 0 0 0-3.6zM7.1 5.6 4.7 10.2M8.9 5.6l2.4 4.6M5.6 11.8h4.8',
@@ -81,12 +81,9 @@ export const iconButton = (name, label, onClick, options = {}) =>
   h('button', { type: 'button', class: 'icon-button', title: label, 'aria-label': label, on: { click: onClick }, ...options },
     icon(name));
 
-/**
- * Text as it is, with what could not be seen or would turn what stands around it written out: "\x00", "\u{202e}".
- * Takes a binary string.
- */
+/** Formats a binary string, escaping invisible and bidirectional control characters: "\x00", "\u{202e}". */
 export function visible(binary) {
-  if (/^[\x20-\x7e]*$/.test(binary)) return binary; // most are, and the classes below take long to be compiled
+  if (/^[\x20-\x7e]*$/.test(binary)) return binary; // the common case; the patterns below are slow to compile
   const text = toText(binary);
   const hex = (character) => `\\x${character.charCodeAt(0).toString(16).padStart(2, '0')}`;
   if (text === null) return binary.replace(/[^\x20-\x7e]/g, hex);
@@ -94,10 +91,10 @@ export function visible(binary) {
     character.codePointAt(0) < 0x100 ? hex(character) : `\\u{${character.codePointAt(0).toString(16)}}`);
 }
 
-/** A key's name, which has no direction in common with the text around it. */
+/** A key's name, isolated from the direction of the surrounding text. */
 export const keyName = (binary, options = {}) => h('bdi', { class: 'key-name', ...options }, visible(binary));
 
-/** How long ago something was. When exactly is written out for who points at it: the first time of all takes long. */
+/** A relative time. The exact time is formatted only on hover, because the first formatting is slow. */
 export const timeAgo = (unixSeconds) => h('time', {
   datetime: new Date(unixSeconds * 1000).toISOString(),
   on: { pointerenter: ({ currentTarget }) => (currentTarget.title = clock(unixSeconds)) },
@@ -105,7 +102,7 @@ export const timeAgo = (unixSeconds) => h('time', {
 
 export const visibleText = (text) => visible(fromText(text));
 
-/** The same with the part that was searched for marked, in whatever case it stands there. */
+/** The same, with the search text highlighted regardless of case. */
 export function foundName(binary, text) {
   const name = visible(binary);
   const at = name.toLowerCase().indexOf(text.toLowerCase());
@@ -119,7 +116,7 @@ export function foundName(binary, text) {
 const messages = h('div', { class: 'messages', role: 'status', 'aria-live': 'polite' });
 document.body.append(messages);
 
-/** Says something for a few seconds; with an action, for longer. */
+/** Shows a message for a few seconds, or longer if there is an action. */
 export function say(text, { bad = false, action = null, label = '' } = {}) {
   const message = h('div', { class: ['message', bad && 'bad'] }, h('span', {}, text));
   const remove = () => message.remove();
@@ -146,7 +143,7 @@ const EXPLAINED = [
   [/no leader|leader changed|timed out/, 'The cluster has no leader at the moment. Try again in a second.'],
 ];
 
-/** What an error says to somebody who does not know the API. */
+/** Explains an error to a user who does not know the API. */
 export function explain(error) {
   const known = EXPLAINED.find(([pattern]) => pattern.test(error.message));
   return known ? t(known[1]) : error.message.replace(/^(etcdserver|kvorum): /, '');
@@ -155,8 +152,8 @@ export function explain(error) {
 // Dialogs.
 
 /**
- * A dialog in front of the page; gives it. `actions` are buttons at its end; Escape and a click beside it close it.
- * `submit` runs for its form; where it throws, the dialog stays and says why.
+ * Opens and returns a modal dialog, with the buttons `actions`. Escape or a click outside closes the dialog. `submit`
+ * handles the form; if `submit` throws, the dialog stays open and shows the error.
  */
 export function openDialog(title, content, { actions = [], submit = null, wide = false, locked = false } = {}) {
   const problem = h('p', { class: 'problem', role: 'alert', hidden: true });
@@ -213,7 +210,7 @@ export async function copy(text) {
   try {
     await navigator.clipboard.writeText(text);
   } catch {
-    // Plain HTTP to another machine has no clipboard of its own.
+    // Browsers offer no clipboard API over plain HTTP to a remote host.
     const area = h('textarea', { value: text, class: 'off-screen' });
     (document.querySelector('dialog[open]') ?? document.body).append(area);
     area.select();
@@ -223,13 +220,10 @@ export async function copy(text) {
   say(t('Copied.'));
 }
 
-/**
- * The command that does the same, to be copied. `text` may be a function of what is written in `inputs`, which it then
- * follows.
- */
+/** Shows the equivalent command for copying. If `text` is a function, the command is updated as `inputs` change. */
 export function commandLine(text, label = t('The same on the command line'), inputs = []) {
   const write = typeof text === 'function' ? text : () => text;
-  // A word ends at a zero byte: it would be another key.
+  // A shell word ends at a zero byte, so the command would name another key.
   const make = () => (/\$'[^']*\\x00/.test(write()) ? t('The name of this key cannot be written in a shell.') : write());
   const code = h('code', {}, make());
   for (const input of inputs) input.addEventListener('input', () => (code.textContent = make()));
@@ -278,7 +272,7 @@ export function openMenu(anchor, items) {
   document.addEventListener('pointerdown', outside, true);
 }
 
-/** What a view says where there is nothing. */
+/** The placeholder of an empty view. */
 export const nothing = (title, text, ...more) =>
   h('div', { class: 'nothing' }, h('p', { class: 'nothing-title' }, title), text && h('p', {}, text), more);
 

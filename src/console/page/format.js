@@ -38,7 +38,7 @@ export const clock = (unixSeconds) =>
 /** The ids of members and leases, which are 64 bits long, as etcdctl prints them. */
 export const hexId = (id) => BigInt.asUintN(64, BigInt(id ?? 0)).toString(16);
 
-/** A word of a command line, as a shell takes it. */
+/** Quotes a word for the shell. */
 export function shellWord(text) {
   if (/^(?!=)[\w@%+=:,./-]+$/.test(text)) return text;
   return /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/u.test(text) ? shellBytes(fromText(text)) : `'${text.replaceAll("'", "'\\''")}'`;
@@ -46,13 +46,13 @@ export function shellWord(text) {
 
 const shellBytes = (binary) => `$'${binary.replace(/[^\x20-\x7e]|['\\!]/g, (byte) => `\\x${byte.charCodeAt(0).toString(16).padStart(2, '0')}`)}'`;
 
-/** The same for a key, which may be no text. */
+/** The same for a key, which may be binary. */
 function shellKey(key) {
   const text = toText(key);
   return text === null ? shellBytes(key) : shellWord(text);
 }
 
-/** A command of kvorumctl about keys. They may begin as options do. */
+/** A kvorumctl command with keys as arguments. A key may start with a dash. */
 export function keyCommand(command, ...keys) {
   return ['kvorumctl', command, ...(keys.some((key) => key.startsWith('-')) ? ['--'] : []), ...keys.map(shellKey)].join(' ');
 }

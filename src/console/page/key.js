@@ -1,4 +1,4 @@
-// One key: its value, what became of it, and how it is changed.
+// One key: value, history and editor.
 
 import { call, changeIf, deleteOperation, fromBase64, fromText, putOperation, read, toBase64, toBytes, toText } from './api.js';
 import { button, commandLine, copy, download, explain, fill, h, icon, iconButton, keyName, nothing, openDialog, openMenu, say, sayError, submitButton, tag, timeAgo, visible, visibleText } from './dom.js';
@@ -56,7 +56,7 @@ function valueView(value) {
 }
 
 export class KeyView {
-  /** `open(key)` shows another one; `leave()` is called when there is nothing more to see here. */
+  /** `open(key)` shows another key. `leave()` is called when there is nothing left to show. */
   constructor(key, open, leave) {
     this.key = key;
     this.open = open;
@@ -103,7 +103,7 @@ export class KeyView {
         if ((record?.mod_revision ?? 0) !== this.editor.modRevision) this.showConflict();
         return;
       }
-      // What somebody reads or opened stays as it is until there is something new.
+      // Render only after a change, so that the reader's position and open details stay.
       if (this.shownStamp !== this.stamp()) this.render(wasAt !== undefined && wasAt !== record?.mod_revision);
     } catch (error) {
       if (this.record) return;
@@ -282,7 +282,7 @@ export class KeyView {
     }
   }
 
-  /** Somebody else changed the key while it was edited. */
+  /** Handles a concurrent change of the key that is being edited. */
   showConflict() {
     const theirs = this.record;
     const who = this.versions[0]?.user;

@@ -1,4 +1,4 @@
-// What is done with keys in a dialog, each with its command.
+// Dialogs for actions on keys, each with the equivalent command.
 
 import { call, changeIf, fromBase64, fromText, putOperation, rangeOf, read, toBase64, toText } from './api.js';
 import { commandLine, field, h, keyName, openDialog, say, submitButton } from './dom.js';
@@ -10,7 +10,7 @@ const nameInput = (value) => h('input', {
   name: 'key', required: true, autocomplete: 'off', spellcheck: 'false', autocapitalize: 'off', autofocus: true, value,
 });
 
-/** Asks for a new key. `done(key)` when it is there. */
+/** Prompts for a new key, and calls `done(key)` after the write. */
 export function createKey(prefix, done) {
   const name = nameInput(toText(prefix) ?? '');
   const value = h('textarea', { name: 'value', rows: 6, spellcheck: 'false' });
@@ -29,7 +29,7 @@ export function createKey(prefix, done) {
   });
 }
 
-/** Asks for another name and puts the key's value there as well, or there alone. `done(name)` follows. */
+/** Prompts for a name, copies or moves the value there, and calls `done(name)`. */
 export function copyKey(key, done, { moves = false } = {}) {
   const name = nameInput(toText(key) ?? '');
   openDialog(moves ? t('Rename the key') : t('Copy the key'), [
@@ -78,7 +78,7 @@ export async function deletePrefix(prefix, done) {
     actions: [submitButton(t('Delete'), { danger: true })],
     submit: async () => {
       if (count > 1 && typed.value.replace(/\D/g, '') !== String(count)) throw new Error(t('This is not the number of keys.'));
-      // Keys that came after the count were not agreed to.
+      // The user has not agreed to delete keys that were created after the count.
       const answer = await call('kv/txn', {
         compare: [{ ...rangeOf(prefix), target: 'CREATE', result: 'LESS', create_revision: String(Number(revision) + 1) }],
         success: [{ request_delete_range: rangeOf(prefix) }],

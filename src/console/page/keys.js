@@ -1,4 +1,4 @@
-// The view of keys: the tree or what was searched for on one side, a key, a prefix or the overview on the other.
+// The keys view: the tree or search results on one side, and a key, a prefix or the overview on the other.
 
 import { call, fromBase64, fromText, toBase64 } from './api.js';
 import { button, explain, fill, foundName, h, icon, iconButton, keyName, nothing, sayError } from './dom.js';
@@ -14,7 +14,7 @@ import { KeyTree } from './tree.js';
 const FOUND = 200;
 const TYPING_MS = 150;
 
-// A key stands in the address as text where that can be read, and by its bytes where not.
+// In the URL, a key's plain characters appear as text, and other bytes are percent-encoded.
 const isPlain = (character) => character > ' ' && character < '\x7f' && !'%?#"<>`'.includes(character);
 const escaped = (character) => `%${character.charCodeAt(0).toString(16).padStart(2, '0')}`;
 export const address = (key, isPrefix = false) => `#/keys/${isPrefix ? '?' : ''}${[...key].map((each) => (isPlain(each) ? each : escaped(each))).join('')}`;
@@ -121,7 +121,7 @@ export class Keys {
     }
   }
 
-  /** Asks for piece after piece of the store until enough is found. */
+  /** Searches page by page until there are enough results. */
   async search() {
     this.searching?.abort();
     const text = this.input.value;

@@ -1,4 +1,4 @@
-// Leases: when they end, and which keys go with them.
+// Leases, with their expiry times and keys.
 
 import { call, fromBase64 } from './api.js';
 import { button, commandLine, copy, explain, fill, h, iconButton, keyName, nothing, openDialog, say, submitButton, table } from './dom.js';

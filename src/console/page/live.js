@@ -1,4 +1,4 @@
-// What happens in the cluster, asked for every few seconds while somebody looks. All views share it.
+// The cluster state that all views share, polled every few seconds while the page is visible.
 
 import { call, fromBase64, hasLogin, Unreachable } from './api.js';
 
@@ -9,7 +9,7 @@ const RECENT = 100;
 const MOST_AT_ONCE = 200;
 const SAMPLES = 360;
 
-/** Tells 'changes' (detail: those since the last time, newest first, and `more`), 'members' and 'reachable'. */
+/** Emits 'changes' (detail: the new changes, newest first, and `more`), 'members' and 'reachable'. */
 export const live = new EventTarget();
 
 export const state = {
@@ -28,7 +28,7 @@ const tell = (name, detail) => live.dispatchEvent(new CustomEvent(name, { detail
 
 const decode = (change) => ({ ...change, key: fromBase64(change.key), revision: Number(change.revision) });
 
-/** Whether to ask for keys as this member knows them: without a leader, that is better than nothing. */
+/** Whether to use serializable reads, which work without a leader. */
 export const isSerializable = () => state.members === null || !leader();
 
 export async function refreshChanges() {
@@ -38,7 +38,7 @@ export async function refreshChanges() {
     after_revision: String(after),
     limit: String(state.recent ? MOST_AT_ONCE : RECENT),
   });
-  if (Number(answer.header.revision) < after) { // other data than before: it was restored
+  if (Number(answer.header.revision) < after) { // the revision went back, so the cluster was restored
     Object.assign(state, { revision: 0, recent: null });
     return refreshChanges();
   }
@@ -67,9 +67,9 @@ function joinMeasurements(known, news, isAll) {
   return joined;
 }
 
-/** Who is in the cluster, with how each says that it is. */
+/** Combines the member list with the members' health reports. */
 function joinMembers(listed, reports, isAll) {
-  // One that has not started has no name, and comes last.
+  // A member that has not started has no name, and sorts last.
   const members = listed.toSorted((a, b) => !a.name - !b.name || (a.name ?? '').localeCompare(b.name ?? '', 'en', { numeric: true }));
   const known = new Map((state.members ?? []).map((member) => [member.ID, member]));
   return members.map((member) => {
@@ -94,7 +94,7 @@ export async function refreshMembers() {
   const [list, reports, status] = await Promise.all([
     call('cluster/member/list', { linearizable: false }),
     call('console/members', { since_unix_seconds: String(since) }),
-    call('maintenance/status').catch(() => ({})), // tells alarms also without a leader
+    call('maintenance/status').catch(() => ({})), // reports alarms even without a leader
   ]);
   state.members = joinMembers(list.members ?? [], reports.members ?? [], since === 0);
   state.service = reports.service;
@@ -114,7 +114,7 @@ export const leader = () => {
   return state.members?.find((member) => member.ID === newest?.leader) ?? null;
 };
 
-/** For all that this member can tell. */
+/** As far as this member knows. */
 export const hasLostMajority = () => state.members !== null && ['down', 'unknown'].includes(state.service);
 
 let stopped = true;
@@ -134,7 +134,7 @@ function repeat(refresh, interval) {
       setReachable(!(error instanceof Unreachable));
     }
     asking = false;
-    // While nobody looks, it is asked just often enough for the login to last.
+    // A hidden page polls just often enough to keep the login alive.
     if (!stopped) timer = setTimeout(turn, document.hidden ? HIDDEN_MS : interval);
   };
   document.addEventListener('visibilitychange', () => {
@@ -161,7 +161,7 @@ export function stop() {
   stopped = true;
 }
 
-/** Asks who is logged in. */
+/** Fetches the current session. */
 export async function refreshSession() {
   const session = await call('console/session', { serializable: isSerializable() }, { quiet: true });
   state.session = {

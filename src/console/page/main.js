@@ -1,4 +1,4 @@
-// The frame of the page: who is logged in, which view is shown, the keyboard.
+// The frame of the page: login, routing and keyboard shortcuts.
 
 import { forgetLogin, login, logIn } from './api.js';
 import { button, field, fill, h, icon, openDialog, openMenu, sayError, submitButton } from './dom.js';
@@ -7,7 +7,7 @@ import { hasLostMajority, leader, live, refreshSession, start, state, stop } fro
 import { majorityTitle } from './majority.js';
 import { language, languages, setLanguage, t } from './text.js';
 
-const IDLE_MS = 30 * 60 * 1000; // without a key or a click, then the login is forgotten
+const IDLE_MS = 30 * 60 * 1000; // log out after this long without a key press or click
 
 // Views besides the first are loaded when they are opened.
 const VIEWS = {
@@ -28,7 +28,7 @@ const links = Object.entries(VIEWS).map(([name, [label]]) =>
 
 let view = null;
 let viewName = '';
-let hasBegun = false; // it is known who looks
+let hasBegun = false; // the session's user is known
 
 function route() {
   const [, name = 'keys', path = ''] = /^#\/(\w+)(?:\/(.*))?$/s.exec(location.hash) ?? [];
@@ -39,7 +39,7 @@ async function show() {
   const { name, path } = route();
   if (view && name === viewName) return view.show?.(path);
   const View = await VIEWS[name][1]();
-  if (route().name !== name) return undefined; // another one was opened meanwhile
+  if (route().name !== name) return undefined; // another view was opened meanwhile
   view?.end();
   viewName = name;
   view = new View(path);
@@ -64,7 +64,7 @@ addEventListener('hashchange', () => {
     }
   }
   shownHash = location.hash;
-  // The keyboard goes on in what was opened, unless it is somewhere already.
+  // Focus the new view, unless another element has the focus.
   show().then(() => document.activeElement === document.body && main.focus({ preventScroll: true })).catch(sayError);
 });
 addEventListener('beforeunload', (event) => {
@@ -122,7 +122,7 @@ function logOut() {
 
 const otherLanguage = Object.keys(languages).find((name) => name !== language);
 
-/** What can be done anywhere: [icon, label, action]. */
+/** Global actions: [icon, label, action]. */
 const commands = () => [
   ['theme', isDark() ? t('Light colours') : t('Dark colours'), () => setTheme(isDark() ? 'light' : 'dark')],
   ['edit', languages[otherLanguage], () => setLanguage(otherLanguage)],
@@ -132,7 +132,7 @@ const commands = () => [
 
 const openPalette = async () => (await import('./palette.js')).openPalette(VIEWS, commands());
 
-/** What stands around the view, in the frame that the page came with. */
+/** Fills the frame of index.html around the view. */
 function fillFrame() {
   const { user } = state.session;
   renderSummary();
@@ -186,7 +186,7 @@ function loginForm(reason) {
 
 let isAsking = false;
 
-/** Asks who somebody is until the server knows. */
+/** Shows the login form until a login succeeds. */
 async function askForLogin(reason) {
   if (isAsking) return;
   isAsking = true;
@@ -249,7 +249,7 @@ addEventListener('keydown', (event) => {
   action();
 });
 
-// The beginning.
+// Startup.
 
 async function begin() {
   let session;
@@ -257,7 +257,7 @@ async function begin() {
     session = await refreshSession();
   } catch (error) {
     if (error.code === 14) throw error;
-    forgetLogin(); // one that has ended
+    forgetLogin(); // the token has expired
     session = await refreshSession();
   }
   if (session.needsLogin) await askForLogin('');

@@ -1,4 +1,4 @@
-// What to do while too few members answer.
+// Guidance during quorum loss.
 
 import { commandLine, h, icon, visibleText } from './dom.js';
 import { hexId, number, shellWord } from './format.js';

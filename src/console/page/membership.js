@@ -9,8 +9,8 @@ import { counted, t } from './text.js';
 const RETRY_MS = 1000;
 
 /**
- * Guides through adding a member: it joins as a learner, which has no vote until it has caught up, so that nothing is at
- * risk meanwhile. `learner`: one that was added already. `replaced`: a member that goes in the end.
+ * Guides the user through adding a member. The member joins as a learner, and has no vote until caught up, so the quorum is
+ * never at risk. `learner` is an already added member. `replaced` is a member to remove at the end.
  */
 export function addMember({ learner = null, replaced = null } = {}) {
   const steps = h('ol', { class: 'steps' });
@@ -116,7 +116,7 @@ export function removeMember(member) {
   ], { actions: [submitButton(t('Remove'), { danger: true })], submit: () => remove(member) });
 }
 
-/** Only the leader gives its leadership away. */
+/** Only the leader can transfer leadership. */
 export function giveLeadership(member, leads) {
   const isHere = leads?.name === state.session.member_name;
   const [url] = leads?.clientURLs ?? [];

@@ -1,4 +1,4 @@
-// What one wants to know first: who leads, which prefixes are the biggest, what changed last.
+// The overview: the leader, the largest prefixes and the latest changes.
 
 import { fill, h, icon, keyName, nothing, timeAgo } from './dom.js';
 import { number, size } from './format.js';
@@ -8,8 +8,8 @@ import { byBytes, measure, prefixItems, Recount } from './usage.js';
 
 const BIGGEST = 6;
 const CHANGES = 12;
-const MOSTLY = 0.8; // of all bytes: a prefix that has so many says little, and those below it say more,
-const LEAST = 0.05; // unless even the biggest of them has fewer than this
+const MOSTLY = 0.8; // a prefix with this share of all bytes is replaced by its children,
+const LEAST = 0.05; // unless even the largest child has less than this share
 const MOST_LEVELS = 4;
 
 /** The prefixes that take the most room: all of Kubernetes is below "/registry/". */
@@ -25,7 +25,7 @@ async function count(signal) {
 }
 
 export class Overview {
-  /** `open(name, isPrefix)` is called for what is chosen. */
+  /** `open(name, isPrefix)` is called for the selected item. */
   constructor(open) {
     this.open = open;
     this.facts = h('dl', { class: 'figures' });

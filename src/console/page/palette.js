@@ -1,4 +1,4 @@
-// One field for everything: views, keys and what can be done.
+// The command palette, which searches views, keys and actions.
 
 import { call, fromBase64, fromText, toBase64 } from './api.js';
 import { fill, h, icon, keyName } from './dom.js';

@@ -5,7 +5,7 @@ import { duration } from './format.js';
 import { t } from './text.js';
 
 const HEIGHT = 72;
-const LEAST = 60; // measurements for which there is room, where there are fewer
+const LEAST = 60; // the minimum width, in measurements
 
 /** The least round number that is not below `value`. */
 export function ceiling(value) {

@@ -1,4 +1,4 @@
-// All keys below one name: how much room they take, what changed last, and what can be done with them.
+// One prefix: size, latest changes and actions.
 
 import { call, fromBase64, toBase64 } from './api.js';
 import { button, fill, h, iconButton, keyName, sayError, timeAgo } from './dom.js';

@@ -25,13 +25,16 @@ function storedBytesOf(pair) {
   return size > UNIT_BYTES ? Math.ceil(size / UNIT_BYTES) * UNIT_BYTES : 2 * UNIT_BYTES / Math.floor(2 * UNIT_BYTES / size);
 }
 
-/** Keeps automatic compaction from a revision, as long as the result is called every few seconds. That gives the terms, or nothing. */
+/**
+ * Returns a function that protects a revision from automatic compaction while called every few seconds. That function
+ * returns the hold's terms, if any.
+ */
 function holder(prefix) {
   let next = 0;
   return async (revision, rollback) => {
     if (Date.now() < next && !rollback) return {};
     next = Date.now() + HOLD_MS;
-    // If the revision is gone, reading it says so, and a plan that was read before is still good.
+    // If the revision is compacted, the next read reports that, and a plan that was read earlier stays valid.
     return call('history/hold', { ...rangeOf(prefix), revision: String(revision), rollback }).catch((error) => {
       if (rollback === 'BEGUN' && ![OUT_OF_RANGE, UNIMPLEMENTED].includes(error.code)) throw error;
       return {};
@@ -97,7 +100,7 @@ function mayDisturbLock(now, then) {
   return Boolean(then.lease) && atob(then.key).endsWith(`/${BigInt(then.lease).toString(16)}`);
 }
 
-/** What brings a prefix back to a revision. Keys that may be locks are left out. */
+/** Plans the rollback of a prefix to a revision. Keys that may be locks are left out. */
 async function planUndo(prefix, revision) {
   const [then, now] = await Promise.all([readAll(prefix, revision), readAll(prefix)]);
   const changed = [...then.values()].filter(({ key, value, lease }) => !now.has(key) || now.get(key).value !== value || now.get(key).lease !== lease);
@@ -120,11 +123,11 @@ async function planUndo(prefix, revision) {
   };
 }
 
-/** Takes the steps off the list as they are done, and counts in `result` those that others were ahead of. */
+/** Removes finished steps from the list, and counts conflicts with other writers in `result`. */
 async function carryOut(prefix, { revision, steps }, result) {
   const hold = holder(prefix);
   const room = Number((await hold(revision, 'BEGUN')).room_bytes ?? Infinity);
-  // What is left of an undo that has filled the database would soon be compacted.
+  // If an undo filled the database, the history needed for the remaining steps would soon be compacted.
   if (steps.reduce((sum, { pair }) => sum + storedBytesOf(pair), 0) > Math.max(room, TXN_BYTES)) {
     throw new Error(t('The database has no room for these keys. Raise --quota-backend-bytes.'));
   }

@@ -1,4 +1,4 @@
-// The language of the page. Texts stand in the code in English; others are looked up by them.
+// The language of the page. The English texts in the code are the keys for translations.
 
 export const languages = { en: 'English', zh: '中文' };
 

@@ -1,4 +1,4 @@
-// The keys as a tree: a level is asked for when it is opened, a page at a time.
+// The keys as a tree. A level is loaded when opened, a page at a time.
 
 import { call, fromBase64, toBase64 } from './api.js';
 import { fill, h, icon, keyName } from './dom.js';
@@ -6,18 +6,18 @@ import { number } from './format.js';
 import { isSerializable, live } from './live.js';
 import { counted, t } from './text.js';
 
-const PAGE = 200; // and then as many as are there, so that a long level needs few steps
+const PAGE = 200; // later pages grow with the level, so that a long level needs few requests
 const MOST = 1000;
 const RELOAD_MS = 1000;
 
 export class KeyTree {
-  /** `open(name, isPrefix)` is called for what is chosen. */
+  /** `open(name, isPrefix)` is called for the selected item. */
   constructor(open) {
     this.open = open;
     this.root = { name: '', isPrefix: true, keys: 0, isOpen: true, level: 0, entries: null, next: '' };
     this.rows = new Map(); // elements by name and kind
-    this.shown = []; // nodes, as they stand on the page
-    this.active = null; // the name of the row that the keyboard is at
+    this.shown = []; // nodes in display order
+    this.active = null; // the name of the row with the keyboard focus
     this.chosen = null;
     this.element = h('div', {
       class: 'tree', role: 'tree', 'aria-label': t('Keys'), on: { keydown: (event) => this.onKey(event) },
@@ -31,7 +31,7 @@ export class KeyTree {
     clearTimeout(this.reloading);
   }
 
-  /** Asks for a level's next entries, once at a time. */
+  /** Loads a level's next entries, one request at a time. */
   load(node, limit = PAGE) {
     node.loading ??= this.loadNext(node, limit).finally(() => (node.loading = null));
     return node.loading;
@@ -60,7 +60,7 @@ export class KeyTree {
 
   async begin() {
     await this.load(this.root);
-    // Where all names begin alike, as below "/registry/", what follows is of interest.
+    // Expand a prefix that all keys share, such as "/registry/".
     for (let node = this.root; node.entries?.length === 1 && node.entries[0].isPrefix;) {
       [node] = node.entries;
       if (node.entries === null) await this.load(node);
@@ -69,7 +69,7 @@ export class KeyTree {
     this.render();
   }
 
-  /** The same levels as of now; what was open stays open. */
+  /** Reloads the levels, and keeps expanded nodes expanded. */
   async reload(node = this.root) {
     const before = new Map((node.entries ?? []).filter((entry) => entry.isOpen).map((entry) => [entry.name, entry]));
     const fresh = { ...node, entries: null, next: '', loading: null };
@@ -91,7 +91,7 @@ export class KeyTree {
     this.render();
   }
 
-  /** Opens the way to a key and marks it. */
+  /** Expands the path to a key, and selects the key. */
   async reveal(name) {
     this.chosen = name;
     let node = this.root;

@@ -1,4 +1,4 @@
-// How much room keys take, and the list that shows it.
+// Measures and lists the space that keys use.
 
 import { call, fromBase64, toBase64 } from './api.js';
 import { h, keyName } from './dom.js';
@@ -7,7 +7,7 @@ import { isSerializable } from './live.js';
 import { counted } from './text.js';
 
 const RECOUNT_MS = 1000;
-const IDLE_SHARE = 20; // so many times as long as a count took goes by before the next
+const IDLE_SHARE = 20; // the pause between counts, as a multiple of a count's duration
 
 export const byBytes = (a, b) => b.bytes - a.bytes;
 
@@ -40,7 +40,7 @@ export class Recount {
     const began = performance.now();
     this.isDue = false;
     this.isBusy = true;
-    // After an error, what was there stays; the page says that the member does not answer.
+    // After an error, the old result stays, and the page shows that the member is unreachable.
     await this.count(this.stop.signal).catch(() => (this.isDue = true));
     if (this.stop.signal.aborted) return;
     this.timer = setTimeout(() => {

@@ -1,4 +1,4 @@
-// Users, their roles, and which keys these open.
+// Users, roles and permissions.
 
 import { call, endOf, fromBase64, fromText, toBase64 } from './api.js';
 import { button, commandLine, explain, field, fill, h, icon, iconButton, nothing, openDialog, openMenu, say, submitButton, table, tag } from './dom.js';

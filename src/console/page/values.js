@@ -1,4 +1,4 @@
-// What a value is, and how it is shown.
+// Detects the format of values, and displays them.
 
 import { fromBytes, toBytes, toText, toTextOfBeginning } from './api.js';
 
@@ -10,8 +10,8 @@ const KUBERNETES = 'k8s\0';
 const CONTROLS = /[\x00-\x08\x0b\x0c\x0e-\x1f\x7f]/;
 
 /**
- * What a value (a binary string) is: { kind, text, shown, editable }. `text` is null for bytes that are none; `shown` is
- * for reading, and may be laid out anew.
+ * Classifies a value (a binary string): { kind, text, shown, editable }. `text` is null for binary data. `shown` is for
+ * display, and may be reformatted.
  */
 export function describe(binary) {
   if (binary === '') return { kind: 'empty', text: '', shown: '', editable: true };
@@ -27,7 +27,7 @@ export function describe(binary) {
   return { kind: isYaml(text) ? 'YAML' : 'text', text, shown: text, editable: true };
 }
 
-/** What a value begins with, in one line. */
+/** A one-line preview of a value. */
 export function preview(binary) {
   if (binary.startsWith(KUBERNETES)) return describe(binary).shown.slice(0, PREVIEW_BYTES).replace(/\s+/g, ' ');
   const text = toTextOfBeginning(binary.slice(0, PREVIEW_BYTES));
@@ -116,7 +116,7 @@ export function hexDump(binary) {
 export const toHex = (binary) =>
   [...binary].map((c, i) => c.charCodeAt(0).toString(16).padStart(2, '0') + (i % 16 === 15 ? '\n' : ' ')).join('').trim();
 
-/** The bytes of "0a ff", in any case and with any space between; null where it is none. */
+/** Parses hex such as "0a ff", in any case and with any spacing. Returns null for invalid input. */
 export function fromHex(text) {
   const digits = text.replace(/\s+/g, '');
   if (!/^([0-9a-f]{2})*$/i.test(digits)) return null;
@@ -149,8 +149,8 @@ export function withLineEnds(edited, original) {
   }).join('');
 }
 
-// Kubernetes keeps its objects as Protocol Buffers behind "k8s\0": a type and the object's bytes. What all objects have
-// is shown by name, the rest by the numbers of its fields.
+// Kubernetes stores objects as Protocol Buffers after "k8s\0": a type and the object's bytes. Common fields are shown by
+// name, and the others by number.
 
 function fields(bytes) {
   const found = [];

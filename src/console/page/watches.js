@@ -1,4 +1,4 @@
-// Watches: what changes below a name, as it happens, and who watches on this member.
+// Watches: live changes below a prefix, and this member's watchers.
 
 import { call, fromBase64, fromText, rangeOf, watch } from './api.js';
 import { button, explain, fill, h, keyName, nothing, table, visibleText } from './dom.js';
@@ -51,7 +51,7 @@ export class Watches {
       return;
     }
     const prefix = fromText(this.name.value);
-    // Who may not read all keys watches what he may.
+    // A user who may not read all keys watches the readable ranges.
     const readable = state.session.readable ?? [];
     const ranges = prefix === '' && readable.length > 0 ? readable : [rangeOf(prefix)];
     let seen = 0;

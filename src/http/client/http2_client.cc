@@ -101,7 +101,7 @@ Http2Client::Http2Client(Loop& loop, std::unique_ptr<ByteStream> stream, const O
   KVORUM_CHECK(nghttp2_option_new(&option) == 0, "out of memory");
   nghttp2_option_set_peer_max_concurrent_streams(option, options.early_streams);
   nghttp2_option_set_no_closed_streams(option, 1);
-  // Flow-control credit is given back when a user has taken the data, not when it arrives.
+  // Flow-control credit is returned when data is consumed, not on arrival.
   nghttp2_option_set_no_auto_window_update(option, 1);
   const int error = nghttp2_session_client_new2(&session_, Callbacks::Get(), this, option);
   nghttp2_option_del(option);
@@ -132,7 +132,7 @@ void Http2Client::Start() {
 
 void Http2Client::Close(const absl::Status& reason) {
   if (std::exchange(closed_, true)) return;
-  const std::shared_ptr<Http2Client> self = weak_from_this().lock();  // null while it is being destroyed
+  const std::shared_ptr<Http2Client> self = weak_from_this().lock();  // null during destruction
   if (timer_ != 0) loop_.CancelTimer(std::exchange(timer_, 0));
   stream_->Close();
   OnClosed(reason);
@@ -180,7 +180,7 @@ void Http2Client::OnRead(size_t size, bool broken) {
   Loop::Turn turn(loop_);
   if (broken || size == 0) return Close(ReadError(stream_->error(), broken));
   if (timer_ != 0) last_input_ = loop_.clock().Now();
-  ping_sent_.reset();  // whatever came shows that the server lives
+  ping_sent_.reset();  // any input shows that the server is alive
   const ssize_t n = nghttp2_session_mem_recv(session_, reinterpret_cast<const uint8_t*>(buffer_.get()), size);
   if (closed_) return;  // by a callback
   if (n < 0) {
@@ -247,7 +247,7 @@ void Http2Client::Flush() {
   }
 }
 
-// ---- the time ----
+// ---- timers ----
 
 void Http2Client::Arm(MonotonicTime when) {
   timer_ = loop_.PostAt(when, [this] { OnTimer(); });

@@ -14,12 +14,12 @@ namespace kvorum::http {
 
 namespace {
 
-/// At a time, where the server allows so many.
+/// Concurrent streams, unless the server's limit is lower.
 constexpr size_t kMaxStreams = 1024;
-/// Of an answer that nobody takes: this times kMaxStreams is what a server may have us hold.
+/// Bounds an unread response. A server can make the client hold kMaxStreams times this much.
 constexpr int32_t kStreamWindow = 64 << 10;
 constexpr int32_t kConnectionWindow = 4 << 20;
-/// Of one answer, with its interim ones and trailers.
+/// Per response, including interim responses and trailers.
 constexpr size_t kHeaderLimit = 64 << 10;
 constexpr size_t kUsualHeaders = 12;
 constexpr int kMaxInterimResponses = 16;
@@ -46,7 +46,7 @@ struct Http2ClientConnection::Request final : Stream {
   void OnNotSent(int) override { refused = true; }
   void OnClose(uint32_t http2_error) override { connection.OnRequestEnd(this, http2_error); }
 
-  /// What comes is no answer.
+  /// Rejects a malformed response.
   void Refuse(std::string_view why);
 
   Http2ClientConnection& connection;
@@ -55,22 +55,22 @@ struct Http2ClientConnection::Request final : Stream {
   size_t body_sent = 0;  // of the request
   size_t header_bytes = 0;
   int interim_responses = 0;
-  bool refused = false;  // the request did not leave
+  bool refused = false;  // the request was not sent
   bool unsent = true;    // in unsent_
   bool head_told = false;
-  bool over = false;  // the exchange has left, or has its answer, and is told nothing more
+  bool over = false;  // the exchange has left or has the response, and gets no more callbacks
   ClientResponse head;
 };
 
 bool Http2ClientConnection::Request::OnHeader(std::string_view name, std::string_view value) {
   header_bytes += name.size() + value.size() + 32;  // as RFC 9113 §6.5.2 counts
   if (header_bytes > kHeaderLimit) return false;
-  if (head_told || over) return true;  // nobody wants trailers
+  if (head_told || over) return true;  // trailers are ignored
   if (name[0] != ':') {
     if (head.headers.empty()) head.headers.reserve(kUsualHeaders);
     head.headers.emplace_back(name, value);
   } else if (uint64_t status; ParseDecimal(value, &status)) {
-    head.status = static_cast<int>(status);  // nghttp2 saw to it that it is one
+    head.status = static_cast<int>(status);  // validated by nghttp2
   }
   return true;
 }
@@ -135,8 +135,7 @@ void Http2ClientConnection::OnClosed(const absl::Status& reason) {
   Retire();
   for (const std::unique_ptr<Request>& request : requests_) {
     if (std::exchange(request->over, true)) continue;
-    if (nghttp2_session_get_stream_local_close(session(), request->id()) <
-        0) {  // nghttp2 did not open it yet
+    if (nghttp2_session_get_stream_local_close(session(), request->id()) < 0) {  // not opened yet
       request->exchange->OnDisplaced(/*dial=*/true);
     } else {
       request->exchange->OnBroken(reason, answered_, !request->head_told);

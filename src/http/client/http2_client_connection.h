@@ -11,25 +11,26 @@
 
 namespace kvorum::http {
 
-/// Many exchanges at a time over one HTTP/2 connection, each a stream. On its loop only.
+/// Multiplexes exchanges over one HTTP/2 connection, one stream each. On the loop only.
 ///
-/// What the server did not process (it refused the stream, or went away before) is displaced; what it may
-/// have processed is broken.
+/// An exchange gets OnDisplaced if the server did not process the request (a refused stream, or an earlier
+/// GOAWAY), and OnBroken if the server may have.
 class Http2ClientConnection final : public ExchangeConnection, public Http2Client {
  public:
-  /// `on_unusable` is called once: no more exchanges may begin, and it closes when those under way ended.
+  /// `on_unusable` runs once, when no more exchanges may begin. The connection closes after the running
+  /// exchanges.
   Http2ClientConnection(ClientPool* pool, std::unique_ptr<ByteStream> stream,
                         absl::AnyInvocable<void()> on_unusable);
   ~Http2ClientConnection() override;
 
-  /// Another exchange may begin beside those under way.
+  /// Whether another exchange may begin.
   bool HasRoom() const;
-  /// An exchange over it has been answered.
+  /// Whether any exchange has received a complete response.
   bool answered() const { return answered_; }
 
   void Begin(std::shared_ptr<ClientExchange> exchange) override;
   void Leave(const ClientExchange* exchange) override;
-  void Pause(const ClientExchange*) override {}  // the exchange knows, and the window is not given back
+  void Pause(const ClientExchange*) override {}  // Request::paused withholds the credit
   void Resume(const ClientExchange* exchange) override;
 
  private:
@@ -47,10 +48,9 @@ class Http2ClientConnection final : public ExchangeConnection, public Http2Clien
   void CloseIfDone();
   void OnRequestEnd(Request* request, uint32_t http2_error);
 
-  absl::AnyInvocable<void()> on_unusable_;  // empty once called
-  std::vector<std::unique_ptr<Request>>
-      requests_;                  // each open one; after Close, which nghttp2 may still look at
-  std::vector<Request*> unsent_;  // of them: their exchanges wait to hear that the request left
+  absl::AnyInvocable<void()> on_unusable_;          // empty once called
+  std::vector<std::unique_ptr<Request>> requests_;  // open streams; kept after Close for nghttp2
+  std::vector<Request*> unsent_;                    // requests whose exchanges still await OnWritten
   bool retired_ = false;
   bool answered_ = false;
 };

@@ -30,7 +30,7 @@ class SharedDials {
   /// Whether the connection may stay open, until EndLinger, for a response that nobody waits for.
   bool BeginLinger(std::shared_ptr<ClientConnection> connection);
   void EndLinger(const std::shared_ptr<ClientConnection>& connection) { std::erase(lingering_, connection); }
-  /// Closes lingering connections. Cancels the dials, and tells no exchange.
+  /// Closes lingering connections, and cancels the dials without notifying the exchanges.
   void Stop();
 
  private:

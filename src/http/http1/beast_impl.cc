@@ -1,5 +1,5 @@
-// The one place where what we use of Beast's and Asio's sources is compiled: the parser of HTTP/1. All of
-// them would take as long as a fifth of src/http.
+// Compiles the only part of Beast's and Asio's sources that Kvorum uses: the HTTP/1 parser. Compiling all of
+// those sources would take a fifth as long as src/http.
 #define BOOST_BEAST_SOURCE  // instantiates the parser
 #include "boost/beast/core/impl/error.ipp"
 #include "boost/beast/core/impl/string.ipp"

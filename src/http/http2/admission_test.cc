@@ -47,7 +47,7 @@ class BulkHandler final : public Handler {
 
 class Http2AdmissionTest : public ::testing::Test {
  protected:
-  /// One exchange of frames. False: neither side had anything to say.
+  /// Exchanges frames once. Returns false if neither side sent anything.
   bool Step() {
     const std::string out = peer_.Output();
     driver_.Feed(out);

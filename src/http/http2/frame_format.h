@@ -66,7 +66,7 @@ inline uint32_t ReadNumber(const char* bytes, size_t size) {
   return number;
 }
 
-/// Returns the byte after it. REQUIRES: size <= 4
+/// Returns the end of the written bytes. REQUIRES: size <= 4
 inline char* PutNumber(char* out, uint32_t number, size_t size) {
   while (size-- > 0) *out++ = static_cast<char>(number >> (8 * size));
   return out;

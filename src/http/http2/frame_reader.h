@@ -8,29 +8,28 @@
 
 namespace kvorum::http {
 
-/// Cuts what an HTTP/2 client sends into frames, and checks what can be checked without knowing the streams.
-/// Input may come in any portions. Data and header blocks are passed on where they lie, so it allocates
-/// nothing.
+/// Splits an HTTP/2 client's input into frames, and runs the checks that need no stream state. Input may
+/// arrive in pieces of any size. Data and header blocks are passed on in place, without allocation.
 class Http2FrameReader {
  public:
-  /// Texts are valid during the call.
+  /// String arguments are valid only during the call.
   class Visitor {
    public:
     virtual ~Visitor() = default;
 
-    /// `length` counts for flow control, and `content` of it follow in OnData.
+    /// `length` bytes count for flow control. Of those, `content` bytes follow in OnData.
     virtual void OnDataBegin(uint32_t id, size_t length, size_t content) = 0;
     virtual void OnData(uint32_t id, std::string_view piece) = 0;
     /// After the DATA frame that ends a stream.
     virtual void OnDataEnd(uint32_t id) = 0;
 
-    /// A header block, whatever frames it takes. Nothing else comes before its end.
+    /// A header block may span several frames. No other frame is reported before OnBlockEnd.
     virtual void OnBlockBegin(uint32_t id) = 0;
     virtual void OnBlockPiece(std::string_view piece) = 0;
     virtual void OnBlockEnd(bool end_stream) = 0;
 
     virtual void OnSetting(http2::Setting setting, uint32_t value) = 0;
-    /// All settings of a frame were told, and wait to be acknowledged.
+    /// All settings of a frame have been reported, and need an acknowledgement.
     virtual void OnSettingsEnd() = 0;
     virtual void OnPing(std::string_view payload, bool ack) = 0;
     virtual void OnReset(uint32_t id) = 0;
@@ -43,27 +42,27 @@ class Http2FrameReader {
     virtual void OnBadFrame(http2::Error error, std::string_view reason) = 0;
   };
 
-  /// `visitor` outlives it.
+  /// `visitor` must outlive the reader.
   explicit Http2FrameReader(Visitor* visitor) : visitor_(*visitor) {}
 
   void Feed(std::string_view data);
-  /// Nothing is told any more, also of the input that is being fed.
+  /// Stops all callbacks, even within the current Feed.
   void Stop() { part_ = Part::kStopped; }
 
  private:
   /// A frame is a head, fields of a fixed size, content and padding; all but the first may be empty.
   enum class Part : uint8_t { kPreface, kHead, kFields, kContent, kPadding, kStopped };
 
-  /// Takes the next `size` bytes off `data`; null where they are not all there yet.
+  /// Consumes the next `size` bytes of `data`. Returns null if more input is needed.
   const char* Take(std::string_view& data, size_t size);
   void OnHead(const char* head);
-  /// False where the frame may not come now.
+  /// Returns false if the frame is out of sequence.
   bool CheckOrder();
-  /// Sets `fields_`. False where the frame is malformed.
+  /// Sets `fields_`. Returns false if the frame is malformed.
   bool CheckShape();
   void OnFields(const char* fields);
   void OnContent(std::string_view piece);
-  /// Goes on to the part that is left of the frame, or ends it.
+  /// Moves to the frame's next part, or ends the frame.
   void Advance();
   void EndFrame();
   bool Fail(http2::Error error, std::string_view reason);

@@ -1,4 +1,4 @@
-// HTTP/2 frame by frame, with what no client library would send.
+// Frame-level tests of HTTP/2, including input that no client library would send.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 #include <rapidcheck/gtest.h>
@@ -38,7 +38,7 @@ std::string Ask(uint32_t id, const std::string& path) {
   return Frame(Type::kHeaders, kWhole, id, Block(path));
 }
 
-/// A connection whose settings are exchanged, and what the server has sent on it.
+/// A connection that has exchanged settings, and records the server's frames.
 class RawClient {
  public:
   struct Stream {
@@ -289,7 +289,7 @@ TEST(Http2Frames, WhatComesForAStreamThatTheServerResetIsDroppedButCounts) {
   const size_t credit = client.connection_credit;
   for (int i = 0; i < 512; ++i) client.Send(Frame(Type::kData, 0, 1, std::string(1 << 14, 'x')));
   EXPECT_EQ(client.connection_credit - credit, size_t{8} << 20);
-  // Its trailers put a field into the table, which the next request names.
+  // The trailers add a table entry, to which the next request refers.
   client.Send(Frame(Type::kHeaders, kWhole, 1, "\x40\001a\001b") + Widen(1, 1) +
               Frame(Type::kReset, 0, 1, BigEndian(8)) +
               Frame(Type::kHeaders, kWhole, 3, Block("/hello") + "\xbe"));

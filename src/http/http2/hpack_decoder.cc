@@ -9,7 +9,7 @@
 namespace kvorum::http {
 namespace {
 
-/// Groups of 7 bits behind a number's first byte.
+/// 7-bit groups after an integer's first byte.
 constexpr int kMostNumberGroups = 5;
 constexpr size_t kKeptRoomBytes = 1 << 10;
 
@@ -24,13 +24,13 @@ struct CodedText {
 
 }  // namespace
 
-/// What is left of a piece.
+/// The unread part of a piece.
 class HpackDecoder::Input {
  public:
   explicit Input(std::string_view bytes) : rest_(bytes) {}
 
   std::string_view rest() const { return rest_; }
-  /// A read has failed only because its end is still to come.
+  /// Whether a read failed only for lack of input.
   bool ran_out() const { return ran_out_; }
 
   bool ReadNumber(hpack::Prefix prefix, size_t* number) {
@@ -131,7 +131,7 @@ bool HpackDecoder::ReadLiteral(Input& input, bool for_table, OnField on_field) {
   }
   CodedText coded_value;
   if (!input.ReadText(&coded_value)) return false;
-  // Only now, or a long name would be decoded again for each piece of its value.
+  // Decode only complete fields, or a long name would be decoded again for each piece of the value.
   const std::optional<std::string_view> name = coded_name.Decode(name_room_);
   const std::optional<std::string_view> value = coded_value.Decode(value_room_);
   if (!name || !value) return false;
@@ -149,8 +149,8 @@ const hpack::Field* HpackDecoder::At(size_t index) const {
 }
 
 void HpackDecoder::Insert(hpack::Field field) {
-  // Copied first: its name may be that of an entry which it pushes out. One that is too large pushes out all
-  // others, and itself.
+  // Copy first, because the name may point into an entry that gets evicted. An oversized entry empties the
+  // table.
   Bytes text = Bytes::Build(field.name.size() + field.value.size(), [&field](char* out) {
     std::ranges::copy(field.value, std::ranges::copy(field.name, out).out);
   });

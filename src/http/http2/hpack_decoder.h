@@ -12,38 +12,39 @@
 
 namespace kvorum::http {
 
-/// Reads the header blocks of a connection's requests, with a table of the default size. It keeps a field
-/// that is incomplete, so the caller has to limit the length of a block.
+/// Decodes the header blocks of a connection's requests, with a table of the default size. Incomplete fields
+/// are buffered, so the caller must limit the length of a block.
 class HpackDecoder {
  public:
-  /// The texts are valid during the call.
+  /// The strings are valid only during the call.
   using OnField = absl::FunctionRef<void(std::string_view name, std::string_view value)>;
 
-  /// The next piece of a block. False: malformed, and the connection's later blocks mean nothing.
+  /// Decodes the next piece of a block. Returns false for malformed input, after which the decoder is
+  /// unusable.
   bool Feed(std::string_view piece, OnField on_field);
   /// False: the block ended within a field.
   bool EndBlock();
 
   /// False within a field.
   bool between_fields() const { return incomplete_.empty(); }
-  /// While it stays the same, so do the fields that some bytes stand for.
+  /// While the version is unchanged, equal bytes decode to equal fields.
   uint64_t table_version() const { return table_version_; }
-  /// In place of Feed, for whole fields that are known to leave the table as it is.
+  /// Replaces Feed for complete fields that are known not to change the table.
   void SkipFields() { block_has_field_ = true; }
 
  private:
   class Input;
   struct Entry {
     hpack::Field field;
-    Bytes text;  // that the field refers to
+    Bytes text;  // owns the field's strings
   };
 
-  // These read one field, or one change of the table's size. False: it is malformed or incomplete, and
-  // nothing has changed.
+  // These read one field or table size update. For malformed or incomplete input, they return false and
+  // change no decoder state.
   bool ReadPart(Input& input, OnField on_field);
   bool ReadLiteral(Input& input, bool for_table, OnField on_field);
 
-  /// Null where there is none.
+  /// Returns null for an invalid index.
   const hpack::Field* At(size_t index) const;
   void Insert(hpack::Field field);
   void Evict();

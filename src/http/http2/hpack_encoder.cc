@@ -8,7 +8,7 @@
 namespace kvorum::http {
 namespace {
 
-/// The table is searched from its beginning for each field.
+/// Small, because each field causes a linear search.
 constexpr size_t kMostTableFields = 12;
 
 void AppendNumber(std::string& block, hpack::Prefix prefix, size_t number) {
@@ -32,7 +32,7 @@ bool ComesAgain(std::string_view name, std::string_view value) {
 }  // namespace
 
 void HpackEncoder::LimitTable(uint32_t bytes) {
-  // Also where nothing changes: some clients expect an answer to each such setting.
+  // Some clients expect a size update after each such setting, even if the size is unchanged.
   capacity_due_ = true;
   capacity_bytes_ = std::min<size_t>(capacity_bytes_, bytes);
   if (used_bytes_ <= capacity_bytes_) return;

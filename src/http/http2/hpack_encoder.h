@@ -20,7 +20,7 @@ class HpackEncoder {
 
   // These append to a block. Blocks must be sent in the order in which they were made.
 
-  /// First.
+  /// Must come first in each block.
   void Begin(std::string& block);
   static void AddStatus(std::string& block, int status);
   /// The name is sent in lower case.
@@ -30,7 +30,7 @@ class HpackEncoder {
   std::vector<std::pair<std::string, std::string>> table_;  // oldest first
   size_t used_bytes_ = 0;
   size_t capacity_bytes_ = hpack::kDefaultTableBytes;
-  bool capacity_due_ = false;  // the next block has to say it
+  bool capacity_due_ = false;  // the next block must announce the capacity
 };
 
 }  // namespace kvorum::http

@@ -8,8 +8,8 @@
 /// The format of HTTP/2's header blocks (RFC 7541).
 namespace kvorum::http::hpack {
 
-/// How a part of a block begins: its first bits, and how many are left in that byte for a number. Where these
-/// are all ones, the rest of the number follows in groups of 7 bits, the lowest first.
+/// The first byte of a representation: a bit pattern, followed by `bits` bits of an integer. If those bits
+/// are all ones, the integer continues in 7-bit groups, least significant first.
 struct Prefix {
   uint8_t pattern;
   int bits;
@@ -21,7 +21,7 @@ inline constexpr Prefix kIndexed{0x80, 7};
 /// Literals have the index of their name, or 0 and the name; then the value.
 inline constexpr Prefix kLiteralForTable{0x40, 6};
 inline constexpr Prefix kTableSize{0x20, 5};
-/// Also the size of the number of a literal that must never be indexed.
+/// Never-indexed literals have the same prefix length.
 inline constexpr Prefix kLiteral{0x00, 4};
 inline constexpr Prefix kPlainText{0x00, 7};
 inline constexpr Prefix kHuffmanText{0x80, 7};
@@ -32,11 +32,11 @@ struct Field {
   std::string_view name;
   std::string_view value;
 
-  /// What it counts in a table and in a list of headers.
+  /// The field's size for the limits of tables and header lists.
   constexpr size_t bytes() const { return name.size() + value.size() + 32; }
 };
 
-/// Indexes begin at 1. Behind these come those of the connection's table, the newest first.
+/// Indexes start at 1. The dynamic table follows, newest entry first.
 inline constexpr std::array<Field, 61> kStaticTable = {{
     {":authority", ""},
     {":method", "GET"},

@@ -1,5 +1,5 @@
-// Gives header blocks to our decoder and to nghttp2's, which have to agree. Each block follows two bytes: the
-// size of the portions in which ours gets it, less one, and its length.
+// Checks that our decoder agrees with nghttp2's. Two bytes precede each header block: the piece size for our
+// decoder, minus one, and the block's length.
 #include "http/testing/nghttp2_hpack.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {

@@ -21,7 +21,7 @@ struct HuffmanTables {
   /// By the next 8 bits. Letters, digits and most punctuation have such short codes; for others `bits` is 0.
   std::array<HuffmanSymbol, 256> short_codes{};
   std::array<uint16_t, hpack::kCodeBits.size()> in_code_order{};
-  // By length: the number behind its last code, and how many codes are that long or shorter.
+  // By code length: one past the last code, and the number of codes of at most that length.
   std::array<uint32_t, kLongestCodeBits + 1> end_code{};
   std::array<uint16_t, kLongestCodeBits + 1> end_place{};
 
@@ -43,7 +43,7 @@ struct HuffmanTables {
     }
   }
 
-  /// The symbol whose code the highest bits of `window` are.
+  /// Decodes the symbol in the highest bits of `window`.
   HuffmanSymbol Next(uint64_t window) const {
     if (const HuffmanSymbol symbol = short_codes[window >> 56]; symbol.bits != 0) return symbol;
     uint8_t bits = 9;
@@ -63,7 +63,7 @@ std::optional<std::string_view> DecodeHuffman(std::string_view code, std::string
   char* const begin = room.data();
   char* out = begin;
   uint64_t window = 0;
-  int bits = 0;  // that are input, at the top of the window
+  int bits = 0;  // valid bits at the top of the window
   for (;;) {
     for (; bits <= 56 && !code.empty(); code.remove_prefix(1), bits += 8) {
       window |= uint64_t{static_cast<uint8_t>(code[0])} << (56 - bits);

@@ -6,8 +6,8 @@
 
 namespace kvorum::http {
 
-/// The text that `code` stands for in HPACK's Huffman code. It lies in `room`, which grows where needed.
-/// Null: malformed.
+/// Decodes HPACK's Huffman code. The result points into `buffer`, which grows as needed. Returns nullopt for
+/// malformed input.
 std::optional<std::string_view> DecodeHuffman(std::string_view code, std::string& room);
 
 }  // namespace kvorum::http

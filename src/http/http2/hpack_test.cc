@@ -12,7 +12,7 @@ namespace {
 
 using namespace std::string_literals;
 
-/// Fields that come again, and others that push them out of a table.
+/// Repeating fields, mixed with others that evict them from the table.
 Headers SomeFields() {
   Headers fields;
   for (int count = *rc::gen::inRange(0, 12); count > 0; --count) {

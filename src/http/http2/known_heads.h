@@ -12,23 +12,24 @@
 
 namespace kvorum::http {
 
-/// The last heads of a connection's requests, decoded and checked. A client without deadlines sends the same
+/// Caches a connection's recent request heads, decoded and checked. A client without deadlines sends the same
 /// few bytes for each call of a method, and these mean the same until the decoder's table changes.
 class Http2KnownHeads {
  public:
-  /// What the beginning of a header block gave.
+  /// The result of decoding the start of a header block.
   struct Head {
     std::string coded;
-    std::shared_ptr<const StoredRequest> request;  ///< shared with the requests that borrow its texts
+    std::shared_ptr<const StoredRequest> request;  ///< shared with the requests that borrow the strings
     Http2Rules rules;
     size_t header_bytes = 0;
   };
 
-  /// Null where it is not known. `table_version` is the decoder's.
+  /// Returns null on a cache miss. `table_version` is the decoder's.
   const Head* Find(std::string_view coded, uint64_t table_version);
 
-  /// Long ones are left out. REQUIRES: Find gave null for `coded`, which is whole fields that left the table
-  /// as it was
+  /// Ignores long heads.
+  /// REQUIRES: Find returned null for `coded`
+  /// REQUIRES: `coded` consists of complete fields that did not change the table
   void Add(std::string_view coded, const StoredRequest& request, const Http2Rules& rules,
            size_t header_bytes);
 

@@ -5,7 +5,8 @@
 namespace kvorum::http {
 namespace {
 
-/// Whatever the client takes: another stream's answer has to wait for one frame of each long one.
+/// Applies even if the client accepts larger frames, because a response waits for one frame of each long
+/// response.
 constexpr size_t kMostFrameBytes = 64 << 10;
 constexpr size_t kKeptBlockBytes = 1 << 10;
 

@@ -28,10 +28,10 @@ class Http2Sender {
 
     uint32_t id() const { return id_; }
     size_t queued_bytes() const { return body_.size(); }
-    /// Its last frame is in the output.
+    /// Whether the last frame is in the output.
     bool complete() const { return state_ == State::kComplete || was_reset(); }
     bool was_reset() const { return state_ == State::kReset; }
-    /// SendNext has just given it the turn that it waited for.
+    /// Whether SendNext has just granted the turn requested by AwaitTurn.
     bool has_turn() const { return turn_ == Turn::kGiven; }
 
    private:
@@ -42,12 +42,12 @@ class Http2Sender {
     const uint32_t id_;
     State state_ = State::kOpen;
     Turn turn_ = Turn::kNone;
-    int64_t credit_ = 0;  // its window, less the initial one
+    int64_t credit_ = 0;  // the stream's window minus the initial window
     BytesQueue body_;
     Headers trailers_;  // while they wait for the body
   };
 
-  /// `output` outlives it.
+  /// `output` must outlive the sender.
   explicit Http2Sender(OutputQueue* output) : output_(*output) {}
 
   // Frames of the connection.
@@ -69,28 +69,28 @@ class Http2Sender {
   void Queue(Response& response, Bytes data);
   void End(Response& response, const Headers& trailers);
   void Reset(Response& response, http2::Error error);
-  /// Drops what is not sent. Before a response is destroyed.
+  /// Drops unsent data. Call before destroying a response.
   void Forget(Response& response);
 
-  /// Lets a response take turns before it has the data: once its body is empty and the windows are open,
-  /// SendNext returns it with has_turn(). What it queues until EndTurn is sent next.
+  /// Schedules a response whose data is not produced yet. Once the body queue is empty and the windows are
+  /// open, SendNext returns the response with has_turn(). Data queued before EndTurn is sent next.
   void AwaitTurn(Response& response);
   void EndTurn(Response& response);
   /// The most that the next frame of a response can carry.
   int64_t FrameRoom(const Response& response) const {
     return std::min(WindowFor(response), static_cast<int64_t>(frame_bytes_));
   }
-  /// The response's own window holds it back.
+  /// Whether the stream's own window is exhausted.
   bool IsBlocked(const Response& response) const { return WindowOf(response) <= 0; }
 
-  /// Goes on with one response, and returns it; each is returned once when it is complete. Null: there is
-  /// nothing to send, or only data while the output has `limit` bytes.
+  /// Advances and returns one response. Each response is returned once as complete. Returns null if there is
+  /// nothing to send, or if only data is pending and the output has reached `limit` bytes.
   Response* SendNext(size_t limit);
   bool HasMore() const { return !ending_.empty() || (!sending_.empty() && window_ > 0); }
-  /// Of all responses.
+  /// The total over all responses.
   size_t queued_bytes() const { return queued_bytes_; }
 
-  // What the client allows. False: a window has become too large.
+  // The client's limits. Widen returns false if a window overflows.
 
   void LimitHeaderTable(uint32_t bytes) { encoder_.LimitTable(bytes); }
   void LimitFrames(uint32_t bytes);
@@ -106,14 +106,14 @@ class Http2Sender {
   using List = boost::intrusive::list<Response, boost::intrusive::constant_time_size<false>>;
 
   int64_t WindowOf(const Response& response) const { return initial_window_ + response.credit_; }
-  /// The same, as far as the connection's window reaches.
+  /// The smaller of the stream's and the connection's window.
   int64_t WindowFor(const Response& response) const { return std::min(window_, WindowOf(response)); }
-  /// Puts it into the list where it belongs, unless it is in one.
+  /// Adds the response to `sending_` or `ending_` as needed, unless already linked.
   void Schedule(Response& response);
-  /// What is left of it is short, may be sent, and overtakes nobody.
+  /// Whether the remaining body is short, fits the windows, and would overtake no other response.
   bool NeedsNoTurn(const Response& response) const;
   void SendData(Response& response, bool has_trailers);
-  /// Unless its last data said so. REQUIRES: its body is sent
+  /// Ends the stream, unless the last DATA frame did. REQUIRES: the body is sent
   void SendEnd(Response& response, const Headers& trailers);
   /// Sends `block_`.
   void SendBlock(uint32_t id, bool end);

@@ -9,10 +9,10 @@ namespace kvorum::http {
 
 namespace {
 
-/// Replies that wait in memory; above it, requests of this connection wait until half of it has drained.
+/// If queued responses exceed this size, the connection's new requests wait until half has drained.
 constexpr size_t kQueuedLimit = 16 << 20;
 constexpr size_t kParkedLimit = 1024;
-/// What an open stream costs with its handler's state, apart from its headers and bodies.
+/// The memory of an open stream and the handler's state, excluding headers and bodies.
 constexpr size_t kStreamBytes = 3 << 10;
 /// Open streams, whatever the option says.
 constexpr size_t kStreamLimit = 65536;
@@ -20,10 +20,10 @@ constexpr size_t kStreamLimit = 65536;
 constexpr size_t kHeldHeadersLimit = 32 << 20;
 /// Frames that no window holds back (heads, acknowledgements, resets) may fill the output up to here.
 constexpr size_t kOutputLimit = 2 << 20;
-/// Requests that may be worked on after their streams were closed. More than a member has proposals under way
-/// (5,000), so that a slow disk and impatient clients do not reach it.
+/// Requests that may still be running after their streams were closed. Exceeds a member's limit on pending
+/// proposals (5,000), so that a slow disk and client timeouts do not trigger this limit.
 constexpr size_t kAbandonedLimit = 10'000;
-/// Frames that ask for nothing may come so many at once, so many a second, and so many with each request.
+/// The rate limit for frames that request no work.
 constexpr double kIdleFramesBurst = 1000;
 constexpr double kIdleFramesPerSecond = 100;
 constexpr double kIdleFramesPerRequest = 4;
@@ -65,7 +65,7 @@ void Http2Session::Receive(std::string_view data, MonotonicTime now) {
   if (broken_) return;
   now_ = now;
   last_input_ = now;
-  ping_outstanding_ = false;  // whatever came shows that the client lives
+  ping_outstanding_ = false;  // any input shows that the client is alive
   reader_.Feed(data);
   // Nearly all input brings something to send: replies, acknowledgements, data that waited for a window.
   host_->WantFlush();
@@ -86,8 +86,8 @@ bool Http2Session::Produce(size_t limit) {
 
 bool Http2Session::WantsInput() const {
   if (broken_) return false;
-  // A client that does not read what it is sent is not read from either, once that has become much. Where
-  // only flow control holds the output back, input goes on: it brings the window updates.
+  // Stop reading from a client that leaves too much output unread. If only flow control blocks the output,
+  // keep reading, because the input carries the window updates.
   return output_.empty() || (sender_.queued_bytes() < 2 * kQueuedLimit && output_.size() < kOutputLimit);
 }
 
@@ -113,8 +113,8 @@ void Http2Session::Drain() {
   if (draining_ || broken_) return;
   draining_ = true;
   drain_started_ = host_->loop().clock().Now();
-  // Two steps, as RFC 9113 §6.8 advises: requests that are on their way when the client hears of it are
-  // still served.
+  // Two steps, as RFC 9113 §6.8 advises, so that requests sent before the client sees the GOAWAY are still
+  // served.
   sender_.SendGoAway(http2::kLargestStreamId, http2::Error::kNone);
   sender_.SendPing(kDrainPing, /*ack=*/false);
   for (const auto& [id, stream] : streams_) {
@@ -188,7 +188,7 @@ bool Http2Session::DropStalled(int sweeps) {
     }
   }
   std::ranges::sort(stalled);
-  // Clients resume a watch after this error, and do not take it to mean that a write had no effect.
+  // After this error, clients resume a watch, and do not assume that a write had no effect.
   for (const uint32_t id : stalled) Refuse(*Find(id), http2::Error::kInternal);
   host_->WantFlush();
   return !stalled.empty();
@@ -222,7 +222,7 @@ void Http2Session::OnSettingsEnd() {
   OnIdleFrame();
 }
 
-// Once for all settings that came together, because it takes a look at each stream.
+// Visits every stream, and therefore runs only once per batch of settings.
 void Http2Session::ApplyInitialWindow() {
   for (const auto& [id, stream] : streams_) {
     if (!sender_.Widen(*stream, 0)) return Terminate(http2::Error::kFlowControl, "window_too_large");
@@ -287,7 +287,7 @@ void Http2Session::Open(uint32_t id) {
 void Http2Session::OnBlockPiece(std::string_view piece) {
   Http2Stream* const stream = Find(header_stream_);
   if (stream == nullptr || stream->header_bytes_ > 0 || !decoder_.between_fields()) {
-    Decode(piece, stream);  // also a block that nobody wants changes the decoder's table
+    Decode(piece, stream);  // even a discarded block changes the decoder's table
     return;
   }
   const uint64_t table = decoder_.table_version();
@@ -465,7 +465,7 @@ void Http2Session::OnSent(Http2Stream& stream) {
 
 void Http2Session::OnReset(uint32_t id) {
   if (!CheckOpened(id)) return;
-  // Clients cancel as many streams as they like: what counts is the work that is left, see Close.
+  // Cancellations are not limited. Close limits the work that they leave behind.
   if (Http2Stream* const stream = Find(id)) return Close(*stream);
   OnIdleFrame();
 }
@@ -487,7 +487,7 @@ void Http2Session::Close(Http2Stream& stream) {
   const std::shared_ptr<StoredRequest> request = std::move(stream.request_);
   last_found_ = nullptr;
   streams_.extract(stream.id());
-  if (request.use_count() == 1) return;  // whoever still works on a request holds it
+  if (request.use_count() == 1) return;  // any unfinished work holds a reference
   request->CountIn(abandoned_);
   if (abandoned_->load(std::memory_order_relaxed) > kAbandonedLimit) {
     Terminate(http2::Error::kEnhanceYourCalm, "too_many_abandoned_requests");

@@ -13,7 +13,7 @@
 
 namespace kvorum::http {
 
-/// The server's side of an HTTP/2 connection (RFC 9113): its streams, and its limits. Priorities are ignored.
+/// The server side of an HTTP/2 connection (RFC 9113): streams and limits. Priorities are ignored.
 class Http2Session final : public Session, private Http2FrameReader::Visitor {
  public:
   Http2Session(SessionHost* host, const ServerOptions& options, MonotonicTime now);
@@ -54,30 +54,30 @@ class Http2Session final : public Session, private Http2FrameReader::Visitor {
   void OnBadFrame(http2::Error error, std::string_view reason) override { Terminate(error, reason); }
 
   void Open(uint32_t id);
-  /// Null where it is not open.
+  /// Returns null unless the stream is open.
   Http2Stream* Find(uint32_t id);
-  /// False, and the connection ends, where the client has not opened that stream yet.
+  /// If the client has not opened the stream yet, terminates the connection and returns false.
   bool CheckOpened(uint32_t id);
-  /// Whether the client may not know yet that this side has closed the stream. Its frames are then dropped
-  /// without an error (RFC 9113 §5.1). In doubt true, because nothing is remembered of each closed stream.
+  /// Whether the client may not know yet that the server has closed the stream. The stream's frames are then
+  /// dropped without an error (RFC 9113 §5.1). Errs towards true, because closed streams leave no state.
   bool MayBeUnaware(uint32_t id) const { return final_goaway_ || id <= sender_.highest_reset_id(); }
-  /// Gives the fields to `stream`, if any. False, and the connection ends, where they are malformed.
+  /// Passes the fields to `stream`, if any. For malformed input, terminates the connection and returns false.
   bool Decode(std::string_view piece, Http2Stream* stream);
   void OnField(Http2Stream& stream, std::string_view name, std::string_view value);
   void OnRequestHead(Http2Stream& stream, bool end);
   void StartRequest(Http2Stream& stream);
   void StartParked();
   static void OnRequestEnd(Http2Stream& stream);
-  /// Gives back what `size` bytes took of the connection's window.
+  /// Returns `size` bytes of credit to the connection's window.
   void Consume(size_t size);
   void ApplyInitialWindow();
   void OnSent(Http2Stream& stream);
-  /// A stream error. Destroys it.
+  /// Sends a stream error, and destroys `stream`.
   void Refuse(Http2Stream& stream, http2::Error error = http2::Error::kProtocol);
-  /// Destroys it.
+  /// Destroys `stream`.
   void Close(Http2Stream& stream);
 
-  /// GOAWAY with that reason; the connection closes once it is sent.
+  /// Sends GOAWAY with that reason, and then closes the connection.
   void Terminate(http2::Error error, std::string_view reason);
   void Break();
   void SendFinalGoAway();
@@ -92,7 +92,7 @@ class Http2Session final : public Session, private Http2FrameReader::Visitor {
   Http2KnownHeads known_heads_;
   Http2Sender sender_{&output_};
   Window window_;
-  bool initial_window_changed_ = false;  // and the streams were not looked at since
+  bool initial_window_changed_ = false;  // ApplyInitialWindow is due
 
   absl::flat_hash_map<uint32_t, std::unique_ptr<Http2Stream>> streams_;
   Http2Stream* last_found_ = nullptr;
@@ -103,7 +103,7 @@ class Http2Session final : public Session, private Http2FrameReader::Visitor {
   size_t held_header_bytes_ = 0;
   std::vector<Http2Stream*> parked_;
 
-  bool broken_ = false;  // no more input, and nothing is sent but what is in output_
+  bool broken_ = false;  // input is ignored, and only output_ is still sent
   bool aborted_ = false;
   bool draining_ = false;
   bool final_goaway_ = false;
@@ -120,7 +120,7 @@ class Http2Session final : public Session, private Http2FrameReader::Visitor {
   MonotonicTime ping_sent_;
   MonotonicTime drain_started_;
 
-  RateLimit idle_frames_;  // that ask for nothing: settings, priorities, empty data, resets of nothing
+  RateLimit idle_frames_;  // settings, priorities, empty data, and resets of closed streams
   /// Requests whose streams are closed, by the client or their deadline, and whose work goes on.
   const std::shared_ptr<StoredRequest::Count> abandoned_ = std::make_shared<StoredRequest::Count>(0);
 };

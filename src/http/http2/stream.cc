@@ -64,7 +64,7 @@ void Http2Stream::SendOnlyHead(int status, const Headers& headers) {
 }
 
 void Http2Stream::Send(Bytes data) {
-  // Also on a broken connection it counts as buffered, so that a producer stops.
+  // Data counts as buffered even on a broken connection, so that the producer stops.
   if (ended_ || no_body_ || session_->aborted_ || data.empty()) return;
   KVORUM_CHECK(head_sent_ || session_->broken_, "a body before the head");
   SetSharedBytes(shared_bytes_ + data.size() - data.share());

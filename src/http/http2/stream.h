@@ -12,8 +12,8 @@ namespace kvorum::http {
 
 class Http2Session;
 
-/// What a client may still send, on a stream or on its connection. Credit is given back when a sink has taken
-/// the data, not when it arrives, and half a window at a time.
+/// The flow-control window of a stream or a connection. Credit is returned when a sink has consumed the data,
+/// not on arrival, and half a window at a time.
 template <size_t kBytes>
 class ReceiveWindow {
  public:
@@ -22,7 +22,7 @@ class ReceiveWindow {
   /// REQUIRES: size <= kSize
   explicit ReceiveWindow(size_t size = kSize) : size_(size) {}
 
-  /// False: it had no right to send so much. A window that has yet to Grow is not enforced.
+  /// Returns false if the client has exceeded the window. The smaller size before Grow is not enforced.
   bool Receive(size_t size) {
     received_ += size;
     return received_ <= kSize;
@@ -34,18 +34,18 @@ class ReceiveWindow {
     received_ -= consumed_;
     return std::exchange(consumed_, 0);
   }
-  /// To kSize. Returns the increment to send, or 0.
+  /// Grows the window to kSize. Returns the increment to send, or 0.
   size_t Grow() { return kSize - std::exchange(size_, kSize); }
 
  private:
   size_t size_;
-  // Not given back yet.
+  // Bytes whose credit has not been returned yet.
   size_t received_ = 0;
   size_t consumed_ = 0;
 };
 
-/// One exchange of an HTTP/2 connection. Owned by its session, which destroys it when the response is
-/// complete or the stream is reset, and never inside a call of the handler's.
+/// One exchange of an HTTP/2 connection. The session owns the stream, and destroys the stream after a
+/// complete response or a reset, but never inside a call from the handler.
 class Http2Stream final : public ResponseWriter, private Http2Sender::Response {
  public:
   Http2Stream(Http2Session* session, uint32_t id);
@@ -70,13 +70,13 @@ class Http2Stream final : public ResponseWriter, private Http2Sender::Response {
 
   /// A field of the request's head or trailers.
   void OnField(std::string_view name, std::string_view value);
-  /// Gives back what `size` bytes took of the stream's window; later, while it holds back its input.
+  /// Returns `size` bytes of credit to the stream's window. The credit is withheld while input is held back.
   void Consume(size_t size);
   void SendWindowUpdate(size_t increment);
   void SetSharedBytes(size_t bytes);
-  /// The handler has it, and has not ended it.
+  /// Whether the handler has started and not yet ended the exchange.
   bool listens() const { return sink_ != nullptr && !ended_; }
-  /// False where the handler's calls do nothing any more.
+  /// False once the handler's calls have no effect.
   bool MaySend() const;
 
   Http2Session* const session_;
@@ -88,16 +88,16 @@ class Http2Stream final : public ResponseWriter, private Http2Sender::Response {
 
   Window window_;
   RequestMemory memory_;
-  size_t shared_bytes_ = 0;  // the part of its queued bytes that others hold, too
+  size_t shared_bytes_ = 0;  // queued bytes that are shared with other holders
   int stalled_sweeps_ = 0;   // since data was last sent or received
-  size_t withheld_ = 0;      // taken while paused: of the stream's window, not yet given back
+  size_t withheld_ = 0;      // flow-control credit withheld while paused
   bool input_paused_ = false;
   bool malformed_ = false;
   bool received_head_ = false;
-  bool parked_ = false;        // waits for the connection to drain before it starts
+  bool parked_ = false;        // the request waits for the output to drain
   bool received_end_ = false;  // the client's side is complete
   bool head_sent_ = false;
-  bool no_body_ = false;  // what the handler sends after the head is dropped
+  bool no_body_ = false;  // any response body is dropped
   bool ended_ = false;    // nothing may follow from the handler
   bool over_high_water_ = false;
   std::string parked_body_;

@@ -7,7 +7,7 @@
 namespace kvorum::http {
 namespace {
 
-/// The memory of a longer queue is given back when it empties.
+/// A longer queue frees the memory when empty.
 constexpr size_t kKeptItems = 16;
 
 }  // namespace

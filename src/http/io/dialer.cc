@@ -10,10 +10,10 @@ namespace kvorum::http {
 
 namespace {
 
-/// Addresses of a name that are tried.
+/// The number of addresses tried per host name.
 constexpr size_t kMaxAddresses = 16;
 
-/// What this process or machine has no more of; another address would not help.
+/// Whether a local resource is exhausted, so that another address would not help.
 bool IsExhaustion(int error) {
   return error == EMFILE || error == ENFILE || error == ENOBUFS || error == ENOMEM;
 }
@@ -88,7 +88,7 @@ void Dialer::TryNext() {
     if (error_.empty()) error_ = fmt::format("dial tcp {}:{}: i/o timeout", target_.host, target_.port);
     return Finish(absl::UnavailableError(error_));
   }
-  // Each address that is left gets its share of the time.
+  // The remaining addresses share the remaining time equally.
   ArmTimer(now + (deadline_ - now) / static_cast<int64_t>(addresses_.size() - next_));
   connector_->Cancel();
   const TcpAddress& address = addresses_[next_++];

@@ -12,7 +12,7 @@ namespace {
 /// The direct reads of one loop. Those of a turn are submitted together.
 class LoopReader final : public Poller::Descriptor, public TurnEnd {
  public:
-  /// Null where the system gives none. On the loop.
+  /// Returns null if asynchronous I/O is unavailable. On the loop.
   static LoopReader* Of(SystemLoop& loop) {
     thread_local LoopReader* const reader = Make(loop);
     return reader;

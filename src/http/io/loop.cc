@@ -15,7 +15,7 @@ bool Loop::InThread() const { return current_loop == this; }
 
 void Loop::AtTurnEnd(std::shared_ptr<TurnEnd> work) {
   turn_ends_.push_back(std::move(work));
-  if (turn_depth_ == 0) PutOff([] {});  // its thread has ended, or is about to
+  if (turn_depth_ == 0) PutOff([] {});  // the loop's thread has ended, or is about to
 }
 
 void Loop::RunTurnEnds() {

@@ -14,7 +14,7 @@ namespace kvorum::http {
 
 class ByteStream;
 
-/// Work that is left for the end of a turn, so that it is done once for everything the turn brought.
+/// Work that is deferred to the end of a turn, and thus batched over the turn's events.
 class TurnEnd {
  public:
   virtual ~TurnEnd() = default;
@@ -28,21 +28,21 @@ class Connector {
 
   /// Cancels.
   virtual ~Connector() = default;
-  /// Calls `done` with 0 or an errno, not inside this call, unless Cancel comes first. Cancels what is under
-  /// way. `done` may own the connector.
+  /// Cancels any pending attempt and connects. Unless cancelled, calls `done` with 0 or an errno, never
+  /// inside this call. `done` may own the connector.
   virtual void Start(const sockaddr* address, socklen_t size, Done done) = 0;
-  /// Also closes what was connected and not taken.
+  /// Also closes a connected socket that was not taken.
   virtual void Cancel() = 0;
   /// REQUIRES: `done` was called with 0
   virtual std::unique_ptr<ByteStream> Take() = 0;
 };
 
-/// An I/O thread, with the names and sockets of its machine: a SystemLoop, or the simulator's. Everything
-/// that belongs to a connection happens on its connection's loop, without locks.
+/// An I/O thread with name resolution and sockets: a SystemLoop, or the simulator's loop. All work for a
+/// connection runs on that connection's loop, without locks.
 class Loop : public IoExecutor {
  public:
-  /// Runs `task` in a turn of its own behind the input that waits and the tasks that are posted. On the loop
-  /// only; when its thread has ended, the task is destroyed sooner or later.
+  /// Runs `task` in a separate turn, after pending input and posted tasks. On the loop only. If the thread
+  /// has ended, the task is eventually destroyed.
   virtual void PutOff(Task task) = 0;
   /// Returns when `task` has run, or was dropped because the loop has ended. Not from the loop.
   virtual void RunAndWait(Task task) = 0;
@@ -58,7 +58,7 @@ class Loop : public IoExecutor {
   /// Calls `work->OnTurnEnd()` at the end of this turn, or when the outermost `Turn` ends. On the loop only.
   void AtTurnEnd(std::shared_ptr<TurnEnd> work);
 
-  /// A stretch that counts as one turn. Everything that runs on a loop runs inside one.
+  /// A scope that counts as one turn. All code on a loop runs inside a Turn.
   class Turn {
    public:
     explicit Turn(Loop& loop) : loop_(loop) { ++loop_.turn_depth_; }
@@ -74,7 +74,7 @@ class Loop : public IoExecutor {
   };
 
  protected:
-  /// While it lives, the calling thread is the loop's.
+  /// Marks the calling thread as the loop's thread for a scope.
   class OwnThread {
    public:
     explicit OwnThread(const Loop* loop);
@@ -94,7 +94,7 @@ class Loop : public IoExecutor {
 
   int turn_depth_ = 0;
   std::vector<std::shared_ptr<TurnEnd>> turn_ends_;
-  std::vector<std::shared_ptr<TurnEnd>> running_turn_ends_;  // its memory is that of the next ones
+  std::vector<std::shared_ptr<TurnEnd>> running_turn_ends_;  // a member, so that the capacity is reused
 };
 
 }  // namespace kvorum::http

@@ -12,10 +12,9 @@ namespace kvorum::http {
 
 class Poller;
 
-/// A thread with the system's sockets. It goes round: what is ready to be read or written (some of it, in one
-/// turn), the posted tasks and due timers (one turn), what was put off (a turn each); and waits where there
-/// is nothing. Posts from other threads share one wake-up. Timers are late by some 50 µs, or up to a
-/// millisecond before Linux 5.11.
+/// An event loop over real sockets. Each iteration handles a batch of ready sockets (one turn), posted tasks
+/// and due timers (one turn), and PutOff tasks (a turn each), and sleeps if there is no work. Posts from
+/// other threads share one wake-up. Timers are about 50 µs late, or up to a millisecond before Linux 5.11.
 class SystemLoop final : public Loop {
  public:
   /// `name` is the thread's name, at most 15 characters.
@@ -33,13 +32,12 @@ class SystemLoop final : public Loop {
   void LookupHost(const std::string& host, absl::AnyInvocable<void(const Addresses&)> done) override;
   std::unique_ptr<Connector> NewConnector() override;
 
-  /// Its sockets.
   Poller& poller();
 
-  /// Lets the thread end after what is posted, and joins it. Not from the loop.
+  /// Runs the posted tasks, and then joins the thread. Must not be called from the loop.
   void Stop();
-  /// Destroys the tasks, timers and reads that still wait, which may hold what lives shorter than the loop.
-  /// REQUIRES: Stop
+  /// Destroys pending tasks, timers and reads, which may refer to objects that the loop outlives.
+  /// REQUIRES: Stop was called
   void DropWaiting();
 
  private:

@@ -20,7 +20,7 @@ std::optional<TcpAddress> TcpAddressOf(const std::string& host, uint16_t port) {
     result.size = sizeof v4;
     return result;
   }
-  // It knows the zones of link-local addresses too.
+  // Unlike inet_pton, getaddrinfo understands the zones of link-local addresses.
   const addrinfo hints{.ai_flags = AI_NUMERICHOST, .ai_family = AF_INET6, .ai_socktype = SOCK_STREAM};
   addrinfo* found = nullptr;
   if (getaddrinfo(host.c_str(), nullptr, &hints, &found) != 0) return std::nullopt;

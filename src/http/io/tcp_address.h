@@ -16,14 +16,13 @@ struct TcpAddress {
   const sockaddr* data() const { return reinterpret_cast<const sockaddr*>(&address); }
 };
 
-/// Of "127.0.0.1", "::1" or "fe80::1%eth0"; nothing where the host is a name.
+/// Parses "127.0.0.1", "::1" or "fe80::1%eth0". Returns nullopt for a host name.
 std::optional<TcpAddress> TcpAddressOf(const std::string& host, uint16_t port);
 
-/// "127.0.0.1:2379", also where a socket for both has it as an IPv6 address; "[::1]:2379"; "@" of a Unix
-/// socket.
+/// Returns "127.0.0.1:2379" (also for an IPv4-mapped address), "[::1]:2379", or "@" for a Unix socket.
 std::string AddressText(const sockaddr_storage& address);
 
-/// Of what AddressText returns: "127.0.0.1", "[::1]", "@".
+/// Strips the port from a result of AddressText: "127.0.0.1", "[::1]", "@".
 inline std::string WithoutPort(const std::string& address) { return address.substr(0, address.rfind(':')); }
 
 }  // namespace kvorum::http

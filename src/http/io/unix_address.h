@@ -17,15 +17,15 @@ struct UnixAddress {
   const sockaddr* data() const { return reinterpret_cast<const sockaddr*>(&address); }
 };
 
-/// Of a socket's path. A name that begins with '@' is no file but one of Linux's abstract names, as in Go.
-/// Nothing where the system takes no such path: it is empty or too long.
+/// As in Go, a leading '@' selects Linux's abstract namespace. Returns nullopt if `path` is empty or too
+/// long.
 inline std::optional<UnixAddress> UnixAddressOf(std::string_view path) {
   UnixAddress result;
   if (path.empty() || path.size() >= sizeof result.address.sun_path) return std::nullopt;
   path.copy(result.address.sun_path, path.size());
   result.is_file = path[0] != '@';
   if (!result.is_file) result.address.sun_path[0] = '\0';
-  // A file's name ends with a NUL, an abstract one with the address.
+  // A file name is NUL-terminated, and an abstract name is not.
   result.size =
       static_cast<socklen_t>(offsetof(sockaddr_un, sun_path) + path.size() + (result.is_file ? 1 : 0));
   return result;

@@ -79,7 +79,7 @@ class TheirDecoder {
                                                                                  &nghttp2_hd_inflate_del};
 };
 
-/// What our decoder makes of a block that comes `portion` bytes at a time. Null: malformed.
+/// Feeds a block to our decoder, `portion` bytes at a time. Returns nullopt for malformed input.
 inline std::optional<Headers> DecodeInPortions(HpackDecoder& decoder, std::string_view block,
                                                size_t portion) {
   Headers fields;

@@ -16,14 +16,14 @@ namespace kvorum::http {
 
 namespace {
 
-/// More of them are counted, and not told, where none fits.
+/// From this many names on, a mismatch error gives their count instead of a list.
 constexpr size_t kMaxNamesTold = 100;
 constexpr int kMinRsaBits = 1024;
 
 void ReadNames(const X509* certificate, TlsPeer* names) {
   const std::unique_ptr<GENERAL_NAMES, FreeWith<GENERAL_NAMES_free>> all(
       static_cast<GENERAL_NAMES*>(X509_get_ext_d2i(certificate, NID_subject_alt_name, nullptr, nullptr)));
-  for (int i = 0; i < sk_GENERAL_NAME_num(all.get()); ++i) {  // none where there is no such extension
+  for (int i = 0; i < sk_GENERAL_NAME_num(all.get()); ++i) {  // empty without the extension
     int type = 0;
     const auto* value =
         static_cast<const ASN1_STRING*>(GENERAL_NAME_get0_value(sk_GENERAL_NAME_value(all.get(), i), &type));
@@ -68,7 +68,7 @@ bool IsNameOf(const std::string& certified, const std::string& host) {
   if (stem.ends_with('.')) stem.remove_suffix(1);
   std::vector<std::string_view> labels = Labels(pattern);
   std::vector<std::string_view> wanted = Labels(stem);
-  // What is no name of the DNS has to be the same.
+  // Strings that are not valid DNS names must match exactly.
   if (!IsHostName(wanted, false) || !IsHostName(labels, true)) {
     return !pattern.empty() && pattern != "." && pattern == name;
   }
@@ -102,7 +102,7 @@ TlsPeer PeerOf(const X509* certificate) {
   peer.has_certificate = true;
   ReadNames(certificate, &peer);
   const X509_NAME* const subject = X509_get_subject_name(certificate);
-  // Of several the last one, as in Go.
+  // As in Go, the last common name wins.
   int position = -1;
   for (int next = -1; (next = X509_NAME_get_index_by_NID(subject, NID_commonName, next)) >= 0;) {
     position = next;

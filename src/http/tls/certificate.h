@@ -9,18 +9,18 @@
 
 namespace kvorum::http {
 
-// What stands in a certificate, read as Go's crypto/x509 reads it.
+// Reads certificates as Go's crypto/x509 does.
 
-/// Whom it names. Null: nobody.
+/// Returns the certificate's names, or an empty peer if `certificate` is null.
 TlsPeer PeerOf(const X509* certificate);
 
-/// Whether a certificate with these names is one of `host`, a name or an address. Its common name does not
-/// count; "*" stands for one whole label, the first.
+/// Whether `names` cover `host`, which is a DNS name or an address. The common name is ignored. "*" matches
+/// exactly the first label.
 bool IsFor(const TlsPeer& names, const std::string& host);
-/// Why it is none.
+/// The error message for a certificate that does not cover `host`.
 std::string WrongNameText(const X509* certificate, const std::string& host);
 
-/// Why nobody can talk TLS with this key, of a certificate or by itself. Empty: it is good.
+/// Returns why the key cannot be used for TLS, or an empty string for a usable key.
 std::string KeyObjection(const EVP_PKEY* key);
 
 /// The bytes of a serial number, without its sign.
@@ -28,7 +28,7 @@ std::string SerialOf(const ASN1_INTEGER* number);
 
 /// The bytes of an address, 4 or 16; empty for a name.
 std::string AddressBytes(const std::string& host);
-/// The other way round: "10.0.0.1", also for an IPv4 address in an IPv6 one.
+/// The inverse of AddressBytes: "10.0.0.1", also for an IPv4-mapped address.
 std::string AddressText(std::string_view bytes);
 
 }  // namespace kvorum::http

@@ -19,9 +19,9 @@ namespace kvorum::http {
 
 namespace {
 
-/// As in Go, a search that was made to be expensive ends here.
+/// As in Go, bounds the search in a maliciously expensive set of certificates.
 constexpr int kMaxCandidates = 100;
-/// Of those that the other side sent, whose keys may be slow; nobody else is served on the loop meanwhile.
+/// Certificates from the peer have a tighter limit: their keys may be slow, and verification blocks the loop.
 constexpr int kMaxSentCandidates = 16;
 constexpr int kMaxRsaBits = 8192;
 
@@ -29,7 +29,7 @@ void FreeList(STACK_OF(X509) * list) { sk_X509_free(list); }
 void FreeObjects(STACK_OF(ASN1_OBJECT) * list) { sk_ASN1_OBJECT_free(list); }
 void FreeCertificates(STACK_OF(X509) * list) { sk_X509_pop_free(list, X509_free); }
 using ListPtr = std::unique_ptr<STACK_OF(X509), FreeWith<FreeList>>;
-using CertificatesPtr = std::unique_ptr<STACK_OF(X509), FreeWith<FreeCertificates>>;  // and what is in it
+using CertificatesPtr = std::unique_ptr<STACK_OF(X509), FreeWith<FreeCertificates>>;  // owns the elements too
 
 Refusal Rejected(std::string why) { return {.error = X509_V_ERR_CERT_REJECTED, .why = std::move(why)}; }
 
@@ -51,7 +51,6 @@ Refusal CheckTime(const X509* certificate) {
               TimeText(early ? X509_get0_notBefore(certificate) : X509_get0_notAfter(certificate)))};
 }
 
-/// Whether it asks for something that is not looked at here.
 bool HasUnknownDuty(const X509* certificate) {
   constexpr std::array kKnown = {
       NID_key_usage,          NID_basic_constraints,       NID_subject_alt_name,
@@ -68,7 +67,7 @@ bool HasUnknownDuty(const X509* certificate) {
   return false;
 }
 
-/// What holds for each certificate of a chain.
+/// The checks that apply to each certificate of a chain.
 Refusal CheckByItself(X509* certificate) {
   if (ASN1_STRING_type(X509_get0_serialNumber(certificate)) == V_ASN1_NEG_INTEGER) {
     return Rejected("x509: negative serial number");
@@ -99,14 +98,14 @@ std::string_view AlternativeNames(const X509* certificate) {
                       : BytesIn(X509_EXTENSION_get_data(X509_get_ext(certificate, position)));
 }
 
-/// Whether they stand for the same holder, whoever signed them.
+/// Whether both certificates have the same subject, key and alternative names, regardless of the issuer.
 bool IsSameHolder(const X509* a, const X509* b) {
   return BytesIn(X509_get_subject_name(a)) == BytesIn(X509_get_subject_name(b)) &&
          X509_PUBKEY_eq(X509_get_X509_PUBKEY(a), X509_get_X509_PUBKEY(b)) == 1 &&
          AlternativeNames(a) == AlternativeNames(b);
 }
 
-/// Why a signature of this kind counts for nothing. Empty: it counts.
+/// Returns why the signature algorithm or key is unacceptable, or an empty string.
 std::string SignatureObjection(X509* certificate, const EVP_PKEY* key) {
   int digest = NID_undef;
   int algorithm = NID_undef;
@@ -118,7 +117,7 @@ std::string SignatureObjection(X509* certificate, const EVP_PKEY* key) {
   const bool known =
       algorithm == NID_ED25519 || digest == NID_sha256 || digest == NID_sha384 || digest == NID_sha512;
   if (!known) return "x509: cannot verify signature: algorithm unimplemented";
-  // P-224 is good for signatures, though for no connection.
+  // P-224 is accepted for certificate signatures, but not for handshakes.
   const bool is_p224 =
       key != nullptr && EVP_PKEY_get_base_id(key) == EVP_PKEY_EC && EVP_PKEY_get_bits(key) == 224;
   return is_p224 ? "" : KeyObjection(key);
@@ -159,7 +158,7 @@ class Search {
     return list;
   }
 
-  /// Those that are trusted, of a name.
+  /// Returns the trusted certificates with that subject.
   CertificatesPtr Trusted(const X509_NAME* name) {
     CertificatesPtr list(X509_STORE_CTX_get1_certs(context_, name));
     ERR_clear_error();
@@ -174,8 +173,8 @@ class Search {
     return false;
   }
 
-  /// Those of the list that bear the issuer's name; first those whose key is the one that it names, if it
-  /// names one.
+  /// Returns the certificates in `list` whose subject is the issuer of `certificate`. Those with a matching
+  /// key identifier come first.
   static std::vector<X509*> Issuers(const STACK_OF(X509) * list, X509* certificate) {
     std::vector<X509*> issuers;
     for (int i = 0; i < sk_X509_num(list); ++i) {
@@ -189,7 +188,7 @@ class Search {
     return issuers;
   }
 
-  /// Finds an authority for the last of the chain, and for those behind it. False: there is none.
+  /// Extends the chain recursively up to a trusted CA. Returns false if no valid chain exists.
   bool Extend() {
     X509* const last = chain_.back();
     const CertificatesPtr trusted = Trusted(X509_get_issuer_name(last));
@@ -224,7 +223,7 @@ class Search {
     return found;
   }
 
-  /// Why `issuer` did not sign the last of the chain, or may not have. Empty: it did.
+  /// Returns why `issuer` is not a valid signer of the chain's last certificate, or an empty string.
   std::string Objection(X509* issuer, bool is_trusted) const {
     const uint32_t flags = X509_get_extension_flags(issuer);
     const bool is_authority = (flags & EXFLAG_CA) != 0;
@@ -247,7 +246,7 @@ class Search {
     return "";
   }
 
-  /// What holds for a chain as a whole.
+  /// The checks that apply to the chain as a whole.
   bool IsGood() {
     Refusal refusal;
     const bool usable = std::all_of(chain_.begin(), chain_.end(), [&](X509* one) {
@@ -267,7 +266,7 @@ class Search {
     return false;
   }
 
-  /// Policies matter where an authority asks for them (RFC 5280 §4.2.1.11).
+  /// Policies matter only if a CA has policy constraints (RFC 5280 §4.2.1.11).
   bool MeetsPolicies() const {
     const bool asked = std::any_of(chain_.begin(), chain_.end(), [](const X509* one) {
       return X509_get_ext_by_NID(one, NID_policy_constraints, -1) >= 0;
@@ -286,11 +285,11 @@ class Search {
 
   X509_STORE_CTX* const context_;
   const uint32_t usage_;
-  std::vector<X509*> chain_;  // borrowed from the lists of those under way, and the store
+  std::vector<X509*> chain_;  // borrowed from the candidate lists and the store
   int candidates_ = 0;
   int sent_candidates_ = 0;
-  Refusal objection_;  // to the first chain that led to a trusted authority
-  std::string hint_;   // why the first candidate was none
+  Refusal objection_;  // the error of the first chain that reached a trusted CA
+  std::string hint_;   // why the first candidate was rejected
 };
 
 }  // namespace

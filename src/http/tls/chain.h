@@ -8,18 +8,18 @@ namespace kvorum::http {
 
 /// Why a certificate is refused.
 struct Refusal {
-  int error = X509_V_OK;  ///< OpenSSL's number, which chooses the alert; X509_V_OK: it is taken
+  int error = X509_V_OK;  ///< selects the TLS alert; X509_V_OK means accepted
   std::string why;        ///< in the words of Go's crypto/x509
 };
 
 enum class CertificateOf { kClient, kServer };
 
-/// Whether an authority vouches for the certificate that `context` was made for, by the rules of Go's
-/// crypto/x509, which are etcd's and its clients'. They differ from OpenSSL's own: of two authorities with
-/// one name the key decides, every way to a trusted one is tried, extendedKeyUsage alone says what a
-/// certificate is good for, and whatever is trusted is an end of the chain.
+/// Verifies the certificate of `context` by the rules of Go's crypto/x509, which etcd and etcd's clients use.
+/// Unlike in OpenSSL, the key decides between CAs with the same name, every path to a trusted CA is tried,
+/// only extendedKeyUsage restricts the purpose, and any trusted certificate ends the chain.
 ///
-/// `host`: a name or an address that it must have; empty: any. The chain that was found is left in `context`.
+/// Unless `host` is empty, the certificate must cover that name or address. Stores the verified chain in
+/// `context`.
 Refusal VerifyCertificate(X509_STORE_CTX* context, CertificateOf side, const std::string& host);
 
 }  // namespace kvorum::http

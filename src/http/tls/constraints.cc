@@ -21,7 +21,7 @@ using Subtrees = STACK_OF(GENERAL_SUBTREE);
 
 struct Name {
   int kind = GEN_DNS;  // GEN_DNS, GEN_EMAIL, GEN_URI, GEN_IPADD
-  std::string value;   // an address as its bytes
+  std::string value;   // raw bytes for an IP address
 };
 
 ConstraintsPtr ConstraintsOf(const X509* certificate) {
@@ -56,7 +56,7 @@ Name NameFrom(const GENERAL_NAME* general) {
                     static_cast<size_t>(ASN1_STRING_length(text))}};
 }
 
-/// Those of the known kinds that a certificate is for.
+/// Returns the certificate's alternative names of the supported kinds.
 std::vector<Name> NamesOf(const X509* certificate) {
   const NamesPtr all(
       static_cast<GENERAL_NAMES*>(X509_get_ext_d2i(certificate, NID_subject_alt_name, nullptr, nullptr)));
@@ -76,14 +76,15 @@ bool IsUnder(std::string_view domain, std::string_view name) {
   return before == 0 || domain.empty() || domain.front() == '.' || name[before - 1] == '.';
 }
 
-/// Whether constraints can tell anything of a domain: it has no empty label, and no blank.
+/// Whether constraints can be matched against `text`, which must have no empty label and no space.
 bool IsDomain(std::string_view text) {
   const bool printable = std::all_of(text.begin(), text.end(), [](char c) { return c > ' ' && c <= '~'; });
   return printable && !text.starts_with('.') && !text.ends_with('.') &&
          text.find("..") == std::string_view::npos;
 }
 
-/// The host of "scheme://user@host:port/path"; empty where it has none, or an address.
+/// Returns the host of "scheme://user@host:port/path", or an empty string if the host is missing or an IP
+/// address.
 std::string_view HostOf(std::string_view uri) {
   const size_t start = uri.find("://");
   if (start == std::string_view::npos) return {};
@@ -117,7 +118,7 @@ bool Covers(const std::string& base, const Name& name, bool excluded) {
     return name.value.starts_with(std::string_view(base).substr(0, at)) &&
            EqualsIgnoreCase(std::string_view(base).substr(at), domain);
   }
-  // "*.example.com" would be "a.example.com", too.
+  // "*.example.com" would also match an excluded "a.example.com".
   if (name.kind == GEN_DNS && excluded && domain.starts_with("*.")) {
     const size_t dot = base.find('.');
     if (dot != std::string::npos && EqualsIgnoreCase(std::string_view(base).substr(dot), domain.substr(1))) {
@@ -127,7 +128,7 @@ bool Covers(const std::string& base, const Name& name, bool excluded) {
   return IsUnder(base, domain);
 }
 
-/// Whether one of the subtrees covers the name; `*any`: whether there is one of its kind at all.
+/// Whether a subtree covers the name. Sets `*any` if there is a subtree of the name's kind.
 bool AnyCovers(const Subtrees* subtrees, const Name& name, bool excluded, bool* any) {
   for (int i = 0; i < sk_GENERAL_SUBTREE_num(subtrees); ++i) {
     const Name base = NameFrom(sk_GENERAL_SUBTREE_value(subtrees, i)->base);

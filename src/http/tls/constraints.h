@@ -7,15 +7,15 @@
 
 namespace kvorum::http {
 
-/// Which names the authorities of `chain` (the certificate first) may vouch for (RFC 5280 §4.2.1.10), by the
-/// rules of Go's crypto/x509: of DNS names, addresses, e-mail addresses and the hosts of URIs. The first
-/// objection; empty: none.
+/// Checks the name constraints (RFC 5280 §4.2.1.10) of the CAs in `chain`, which starts with the leaf. As in
+/// Go's crypto/x509, covers DNS names, IP addresses, e-mail addresses and URI hosts. Returns the first
+/// violation, or an empty string.
 std::string ConstraintObjection(const std::vector<X509*>& chain);
 
-/// Whether all of a certificate's constraints are of kinds that ConstraintObjection looks at.
+/// Whether ConstraintObjection supports all of the certificate's constraints.
 bool KnowsConstraints(const X509* certificate);
 
-/// Whether a certificate has a name that is none: an address of five bytes, text that is not ASCII.
+/// Examples are a five-byte IP address and non-ASCII text.
 bool HasMalformedNames(const X509* certificate);
 
 }  // namespace kvorum::http

@@ -19,7 +19,7 @@ namespace kvorum::http {
 
 namespace {
 
-/// The number of a version; 0 for the empty name, -1 for one that is none.
+/// Returns OpenSSL's version number, 0 for an empty name, or -1 for an unknown name.
 int VersionOf(std::string_view name) {
   if (name.empty()) return 0;
   if (name == "TLS1.2") return TLS1_2_VERSION;
@@ -56,7 +56,7 @@ void PreferAes128(SSL_CTX* context) {
                            "TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256");
 }
 
-/// What the library itself says of a key, a cipher or a signature.
+/// OpenSSL's default check of keys, ciphers and signatures.
 SecurityCallback LibrarySecurity() {
   static const SecurityCallback callback = [] {
     const std::unique_ptr<SSL_CTX, FreeWith<SSL_CTX_free>> context(SSL_CTX_new(TLS_method()));
@@ -71,7 +71,7 @@ int VerificationIndex() {
   return index;
 }
 
-/// Whether a certificate that is vouched for is one of those that may connect.
+/// Whether a verified peer has an allowed common name or host name.
 bool IsAllowed(const TlsOptions& options, const TlsPeer& peer) {
   const auto& names = options.allowed_common_names;
   const auto& hosts = options.allowed_hostnames;
@@ -80,8 +80,8 @@ bool IsAllowed(const TlsOptions& options, const TlsPeer& peer) {
          std::any_of(hosts.begin(), hosts.end(), [&](const std::string& host) { return IsFor(peer, host); });
 }
 
-/// The other side's certificate, or another that it sent along, has a serial number that is in a list,
-/// whoever signed the list and when.
+/// Returns the first revoked serial number among the peer's certificates, or an empty string. The issuer and
+/// date of the revocation list are ignored.
 std::string RevokedSerial(const RevokedSerials& revoked, const STACK_OF(X509) * sent) {
   for (int i = 0; !revoked.empty() && i < sk_X509_num(sent); ++i) {
     std::string serial = SerialOf(X509_get0_serialNumber(sk_X509_value(sent, i)));
@@ -108,7 +108,7 @@ Refusal Judge(X509_STORE_CTX* store, const Verification& verification) {
   return {};
 }
 
-/// Instead of OpenSSL's own verification.
+/// Replaces OpenSSL's own verification.
 int Verify(X509_STORE_CTX* store, void*) {
   const auto* ssl =
       static_cast<const SSL*>(X509_STORE_CTX_get_ex_data(store, SSL_get_ex_data_X509_STORE_CTX_idx()));
@@ -121,8 +121,8 @@ int Verify(X509_STORE_CTX* store, void*) {
   return 0;
 }
 
-/// Which keys and signatures certificates may have is decided by http/tls/chain.h and http/tls/files.h, and
-/// not by the library's security level. That stands for everything else.
+/// http/tls/chain.h and http/tls/files.h decide which keys and signatures certificates may have. OpenSSL's
+/// security level applies to everything else.
 int CheckSecurity(const SSL* ssl, const SSL_CTX* context, int operation, int bits, int kind, void* other,
                   void* extra) {
   switch (operation & ~SSL_SECOP_PEER) {
@@ -148,8 +148,8 @@ RevokedSerials SerialsOf(const std::vector<CrlPtr>& lists) {
   return serials;
 }
 
-/// Nobody sends an authority that is trusted, so that its serial number is looked for when it is read; in the
-/// lists of its own issuer, for others give the same numbers.
+/// Peers do not send trusted CAs, so these are checked for revocation when loaded. Only the lists of the CA's
+/// issuer count, because serial numbers are unique only per issuer.
 bool IsRevokedByItsIssuer(X509* authority, const std::vector<CrlPtr>& lists) {
   const X509_NAME* const issuer = X509_get_issuer_name(authority);
   if (X509_NAME_cmp(issuer, X509_get_subject_name(authority)) == 0) return false;
@@ -160,8 +160,7 @@ bool IsRevokedByItsIssuer(X509* authority, const std::vector<CrlPtr>& lists) {
   });
 }
 
-/// Chooses the first of the server's protocols that the client offers. `argument`: theirs, in the wire
-/// format.
+/// Chooses the first of the server's protocols that the client offers. `argument` is the SslContext.
 int ChooseProtocol(SSL*, const unsigned char** chosen, unsigned char* chosen_size,
                    const unsigned char* offered, unsigned int offered_size, void* argument) {
   const std::string_view ours = static_cast<const SslContext*>(argument)->protocols();
@@ -314,7 +313,7 @@ absl::Status SslContext::SetCiphers(SSL_CTX* context) const {
   }
   std::string list;
   for (const std::string& name : options_.cipher_suites) {
-    // Go's old names of two.
+    // Go has legacy names for two suites.
     const std::string standard = name.ends_with("_WITH_CHACHA20_POLY1305") ? name + "_SHA256" : name;
     const std::string ours = OPENSSL_cipher_name(standard.c_str());
     const bool newest = ours == standard;  // TLS 1.3 has one name for each
@@ -401,7 +400,7 @@ SSL* SslContext::NewConnection(const std::string& host, const std::vector<std::s
   if (const size_t zone = name.find('%'); zone != std::string::npos) name.resize(zone);
   if (name.ends_with('.')) name.pop_back();
   if (!name.empty() && AddressBytes(name).empty()) SSL_set_tlsext_host_name(ssl, name.c_str());
-  if (name.empty()) name = ".";  // which is in no certificate: a check is always made
+  if (name.empty()) name = ".";  // matches no certificate, so the check is never skipped
   std::string wire = protocols_;
   if (!protocols.empty()) {
     absl::StatusOr<std::string> encoded = EncodeProtocols(protocols);

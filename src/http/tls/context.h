@@ -16,20 +16,20 @@
 
 namespace kvorum::http {
 
-/// Serial numbers of certificates that were taken back, as SerialOf gives them.
+/// Serial numbers in the format of SerialOf.
 using RevokedSerials = absl::flat_hash_set<std::string>;
 
-/// What is known of the other side's certificate.
+/// The inputs and the result of verifying the peer's certificate.
 struct Verification {
   bool of_client = false;
-  std::string host;                               ///< must be in it; servers: empty
-  const TlsOptions* options = nullptr;            ///< what else it must be
-  std::shared_ptr<const RevokedSerials> revoked;  ///< shared with the context that it was read for
-  std::string refused;                            ///< why it was, in Go's words; empty: it was not
-  TlsPeer peer;                                   ///< of one that was refused
+  std::string host;                               ///< the certificate must cover this host; empty on servers
+  const TlsOptions* options = nullptr;            ///< further requirements
+  std::shared_ptr<const RevokedSerials> revoked;  ///< shared with the SslContext
+  std::string refused;                            ///< Go's error message; empty unless rejected
+  TlsPeer peer;                                   ///< the names in a rejected certificate
 };
 
-/// The context as the streams see it.
+/// The OpenSSL implementation of TlsContext, which the streams use.
 class SslContext final : public TlsContext {
  public:
   enum class Side { kClient, kServer };
@@ -38,8 +38,8 @@ class SslContext final : public TlsContext {
   SslContext(TlsOptions options, Side side)
       : options_(std::move(options)), side_(side), keys_(options_.secrets.begin(), options_.secrets.end()) {}
 
-  /// A new connection. `host` and `protocols` as of NewTlsClientStream; servers leave them empty.
-  /// `verification` is filled in, and outlives it.
+  /// `host` and `protocols` are as for NewTlsClientStream, and empty on servers. `verification` is filled in,
+  /// and must outlive the connection.
   SSL* NewConnection(const std::string& host, const std::vector<std::string>& protocols,
                      Verification* verification) const;
   bool has_secret() const override { return !keys_.empty(); }
@@ -55,20 +55,20 @@ class SslContext final : public TlsContext {
   }
 
  private:
-  /// What was made from the files at one time; shared by its connections.
+  /// The result of loading the files once. Shared with the connections.
   struct Loaded {
     std::shared_ptr<SSL_CTX> context;
     std::shared_ptr<const RevokedSerials> revoked;
     Expiry expiry;
   };
 
-  /// What tells one state of the files from another.
+  /// File metadata, for detecting changes.
   struct Stamp {
     std::vector<struct stat> files;
     bool operator==(const Stamp& other) const;
   };
   Stamp Look() const;
-  /// The files as they are now, or as they were when they could last be read.
+  /// Reloads changed files. If that fails, returns the last good state.
   Loaded Current() const;
 
   absl::StatusOr<Loaded> Load() const;
@@ -80,11 +80,11 @@ class SslContext final : public TlsContext {
   const TlsOptions options_;
   const Side side_;
   const std::vector<SharedKey> keys_;
-  std::string protocols_;  // ALPN, in its wire format; constant once made
+  std::string protocols_;  // ALPN wire format; constant after Make
 
   mutable absl::Mutex mutex_;
   mutable Loaded current_ ABSL_GUARDED_BY(mutex_);
-  mutable Stamp stamp_ ABSL_GUARDED_BY(mutex_);  // of the files that were read last, in vain or not
+  mutable Stamp stamp_ ABSL_GUARDED_BY(mutex_);  // at the last attempt to load
 };
 
 }  // namespace kvorum::http

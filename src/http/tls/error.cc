@@ -10,7 +10,7 @@ namespace kvorum::http {
 
 namespace {
 
-/// Of Go's crypto/tls: what an alert (RFC 8446 §6, RFC 5246 §7.2) is called.
+/// The name that Go's crypto/tls gives to an alert (RFC 8446 §6, RFC 5246 §7.2).
 std::string_view AlertText(int alert) {
   switch (alert) {
     case SSL3_AD_CLOSE_NOTIFY:
@@ -84,7 +84,7 @@ std::string_view AlertText(int alert) {
   }
 }
 
-/// "[302 301]": the versions that a client of no newer one than `newest` speaks.
+/// Lists the versions up to `newest`: "[302 301]".
 std::string OfferedVersions(int newest) {
   std::string list;
   for (int version = std::min(newest, TLS1_3_VERSION); version >= TLS1_VERSION; --version) {

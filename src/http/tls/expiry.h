@@ -17,13 +17,13 @@ struct Validity {
 };
 using ExpiryTime = std::optional<Validity>;
 
-/// When the first of some certificates expires. Nothing if there is none.
+/// The earliest expiry in each group of certificates, or nullopt for an empty group.
 struct Expiry {
-  ExpiryTime certificate;  ///< its own, with the chain
-  ExpiryTime authority;    ///< those of `trusted_ca_file`; of several with one name, the last counts
+  ExpiryTime certificate;  ///< the context's own certificate and chain
+  ExpiryTime authority;    ///< the CAs of `trusted_ca_file`; among equal names, the latest expiry counts
 };
 
-/// Of what a connection would use now. Looks whether the files have changed.
+/// Reloads changed files, so that the result applies to the next connection.
 Expiry ExpiryOf(const TlsContext& context);
 
 ExpiryTime Earlier(ExpiryTime a, ExpiryTime b);

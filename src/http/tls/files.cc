@@ -84,7 +84,7 @@ bool IsKey(const PemBlock& block) {
   return block.type == kKey || block.type.ends_with(fmt::format(" {}", kKey));
 }
 
-/// Why there is nothing of the wanted kind among the blocks of a file.
+/// The error for a file that has no block of the wanted kind.
 absl::Status Missing(const std::vector<PemBlock>& blocks, bool key, const std::string& path,
                      std::string_view content) {
   if (blocks.empty()) {

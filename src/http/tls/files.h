@@ -13,24 +13,23 @@
 
 namespace kvorum::http {
 
-// The files that a TLS context is made from. Errors are InvalidArgument, in Go's words, with the file's name
-// and, where it is known, what is wrong with it. Blocks that cannot be read, and are passed over as in Go,
-// leave a warning.
+// Reads the files of a TLS context. Errors are InvalidArgument with Go's message, the file name and, if
+// known, the cause. Malformed PEM blocks are ignored as in Go, but with a warning.
 
 using X509Ptr = std::unique_ptr<X509, FreeWith<X509_free>>;
 using CrlPtr = std::unique_ptr<X509_CRL, FreeWith<X509_CRL_free>>;
 using KeyPtr = std::unique_ptr<EVP_PKEY, FreeWith<EVP_PKEY_free>>;
 
 struct CertificateAndKey {
-  std::vector<X509Ptr> chain;  ///< not empty; the one of the key first
-  KeyPtr key;                  ///< good for TLS
+  std::vector<X509Ptr> chain;  ///< not empty; the leaf comes first
+  KeyPtr key;                  ///< usable for TLS
 };
 
 absl::StatusOr<CertificateAndKey> ReadCertificateAndKey(const std::string& cert_file,
                                                         const std::string& key_file, Logger& logger);
-/// At least one.
+/// Returns at least one certificate.
 absl::StatusOr<std::vector<X509Ptr>> ReadAuthorities(const std::string& path, Logger& logger);
-/// At least one; PEM or DER.
+/// Accepts PEM or DER. Returns at least one list.
 absl::StatusOr<std::vector<CrlPtr>> ReadRevocationLists(const std::string& path, Logger& logger);
 
 }  // namespace kvorum::http

@@ -13,7 +13,7 @@ constexpr std::string_view kEnd = "-----END ";
 constexpr std::string_view kDashes = "-----";
 constexpr std::string_view kWhitespace = " \t\r\n";
 
-/// Takes the first line off `*text`: without its end, and what is blank before that.
+/// Removes and returns the first line of `*text`, without trailing white space.
 std::string_view TakeLine(std::string_view* text) {
   const size_t end = text->find('\n');
   std::string_view line = text->substr(0, end);
@@ -22,7 +22,8 @@ std::string_view TakeLine(std::string_view* text) {
   return line.substr(0, line.find_last_not_of(" \t") + 1);
 }
 
-/// What stands before an END: from the last BEGIN, which gives the type. False where there is none.
+/// Given the text before an END line, consumes everything through the last BEGIN line, and sets `type`.
+/// Returns false if there is no valid BEGIN line.
 bool CutBegin(std::string_view* text, std::string_view* type) {
   const size_t begin = text->rfind(kBegin);
   if (begin == std::string_view::npos || (begin > 0 && (*text)[begin - 1] != '\n')) return false;
@@ -71,7 +72,7 @@ std::vector<PemBlock> ReadPem(std::string_view text) {
 std::string WhyNoPem(std::string_view content) {
   if (content.find_first_not_of(kWhitespace) == std::string_view::npos) return "it is empty";
   if (content.starts_with("\xff\xfe") || content.starts_with("\xfe\xff")) return "it is saved as UTF-16";
-  // A sequence: its length in the next byte, or in as many as that says.
+  // DER starts with a SEQUENCE tag ('0'), followed by a length in short or long form.
   const size_t length = content.size() < 2 ? 0 : static_cast<unsigned char>(content[1]);
   if (content[0] == '0' && (length > 0x80 || length + 2 == content.size())) return "it is DER, and not PEM";
   if (!Has(content, kBegin))

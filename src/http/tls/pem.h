@@ -6,15 +6,14 @@
 
 namespace kvorum::http {
 
-/// What stands between a line "-----BEGIN TYPE-----" and its "-----END TYPE-----".
+/// The content between the lines "-----BEGIN TYPE-----" and "-----END TYPE-----".
 struct PemBlock {
   std::string type;        ///< "CERTIFICATE", "EC PRIVATE KEY"
-  bool encrypted = false;  ///< by its headers, as keys of OpenSSL's old format say it
-  std::string der;         ///< what its base64 stands for
+  bool encrypted = false;  ///< according to the headers of OpenSSL's legacy key format
+  std::string der;         ///< the decoded base64
 };
 
-/// The blocks of a file, by the rules of Go's encoding/pem: what stands around them, and blocks that are
-/// damaged, are passed over; a BEGIN counts at the start of a line alone.
+/// Follows Go's encoding/pem: surrounding text and malformed blocks are ignored, and BEGIN must start a line.
 std::vector<PemBlock> ReadPem(std::string_view text);
 
 /// Why a file has no such block: "it is empty", "it is DER, and not PEM".

@@ -33,7 +33,7 @@ TEST(TlsPemTest, FindsTheBlocksThatGoFinds) {
   EXPECT_THAT(Read(Block("A", "")), ElementsAre("A="));
   EXPECT_THAT(Read("-----BEGIN A-----\r\nb25l\r\n-----END A-----\r\n"), ElementsAre("A=one"));
   EXPECT_THAT(Read("-----BEGIN A-----\nb25l\n-----END A-----"), ElementsAre("A=one"));
-  // What is damaged is passed over.
+  // Malformed blocks are ignored.
   EXPECT_THAT(Read("-----BEGIN A-----\n" + one), ElementsAre("A=one"));
   EXPECT_THAT(Read("-----END A-----\n" + one), ElementsAre("A=one"));
   EXPECT_THAT(Read(Block("A", "b*25l\n") + two), ElementsAre("B C=two"));

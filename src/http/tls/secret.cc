@@ -74,7 +74,8 @@ class ToleratedStream final : public ByteStream {
   const std::string& remote() const override { return stream_->remote(); }
 
  private:
-  /// One that has begun too late lives on, so that it can be told why it is refused.
+  /// Closes the stream when TLS becomes required. A stream that was opened later stays open, so that the peer
+  /// can receive the reason for the refusal.
   ByteStream& Checked() {
     const bool is_allowed = context_->allows_plain();
     if (std::exchange(was_allowed_, is_allowed) && !is_allowed) stream_->Close();
@@ -103,8 +104,8 @@ void UseSharedKeys(SSL_CTX* context, bool is_server, const std::vector<SharedKey
   SSL_CTX_set_num_tickets(context, 0);
   SSL_CTX_set_psk_client_callback(context, &OfferKey);
   SSL_CTX_set_psk_server_callback(context, &FindKey);
-  // A server could pass over the key and show a certificate. Ours has none, so no client can do without the
-  // key.
+  // A server could ignore the key and present a certificate, so clients reject all certificates. Our server
+  // has no certificate, so every client needs the key.
   if (!is_server) SSL_CTX_set_verify(context, SSL_VERIFY_PEER, nullptr);
   SSL_CTX_set_cert_verify_callback(
       context, [](X509_STORE_CTX*, void*) { return 0; }, nullptr);

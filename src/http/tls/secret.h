@@ -16,7 +16,7 @@ struct SharedKey {
   std::array<unsigned char, 32> key{};
 };
 
-/// Has `context` make and take no other handshakes than with one of `keys`, which it borrows.
+/// Restricts `context` to handshakes with one of `keys`, which are borrowed.
 void UseSharedKeys(SSL_CTX* context, bool is_server, const std::vector<SharedKey>* keys);
 
 }  // namespace kvorum::http

@@ -11,7 +11,7 @@ namespace {
 /// From the full handshake on, however often the session is resumed.
 constexpr time_t kTicketSeconds = 7200;
 
-/// It travels in the ticket, and a resumed session inherits it.
+/// The expiry time is stored in the ticket, and inherited by resumed sessions.
 std::optional<time_t> TicketEnd(SSL_SESSION* session) {
   void* data = nullptr;
   size_t size = 0;
@@ -21,7 +21,7 @@ std::optional<time_t> TicketEnd(SSL_SESSION* session) {
   return end;
 }
 
-/// Go's clients keep no tickets unless they are told to, and say so. OpenSSL would make one all the same.
+/// By default, Go clients signal that they keep no tickets. OpenSSL would issue one anyway.
 int OnClientHello(SSL* ssl, int* /*alert*/, void* /*argument*/) {
   const unsigned char* modes = nullptr;
   size_t size = 0;
@@ -44,7 +44,7 @@ SSL_TICKET_RETURN OnTicket(SSL* /*ssl*/, SSL_SESSION* session, const unsigned ch
 }  // namespace
 
 void EnableTickets(SSL_CTX* context) {
-  // Without any, OpenSSL refuses to resume where clients have certificates.
+  // Without a session ID context, OpenSSL refuses to resume sessions with client certificates.
   constexpr unsigned char kSessionContext = 'k';
   SSL_CTX_set_session_id_context(context, &kSessionContext, 1);
   SSL_CTX_set_timeout(context, kTicketSeconds);

@@ -4,16 +4,16 @@
 
 namespace kvorum::http {
 
-// Resumption of TLS 1.3 sessions. A resumed connection shows no certificate, so a ticket must not outlive the
-// reasons for accepting it. Tickets are sealed with a random key of their SSL_CTX, which is made anew when an
-// authority or a revocation list changes, and they end when a certificate of the client's chain does.
+// Resumption of TLS 1.3 sessions. A resumed connection presents no certificate, so a ticket must not outlive
+// the original verification. Tickets are encrypted with a random key of their SSL_CTX, which is recreated
+// when a CA or a revocation list changes. They also expire with any certificate of the client's chain.
 
-/// Lets a server hand out and accept tickets. The context's security callback has to refuse SSL_SECOP_TICKET:
-/// those of TLS 1.2 would let whoever gets their key read recorded connections.
+/// Lets a server issue and accept tickets. The context's security callback must refuse SSL_SECOP_TICKET,
+/// because a leaked TLS 1.2 ticket key would decrypt recorded connections.
 void EnableTickets(SSL_CTX* context);
 
-/// The session that this handshake makes cannot be resumed after one of these certificates has expired.
-/// False where that could not be noted.
+/// Prevents resuming this handshake's session after any certificate of `chain` expires. Returns false on
+/// failure.
 bool EndTicketsWith(const SSL* ssl, const STACK_OF(X509) * chain);
 
 }  // namespace kvorum::http

@@ -14,8 +14,8 @@
 #include "http/tls/files.h"
 #include "http/tls/pem.h"
 
-// What the other side of a connection shows: certificates in DER, one behind another. The first is the one
-// that is trusted, the second the other side's own, the rest is sent along. Also, what a file may have in it.
+// The input is a sequence of DER certificates: the trusted CA, the peer's leaf, and the peer's intermediates.
+// The same input is also parsed as a PEM file.
 
 namespace kvorum::http {
 namespace {
