@@ -13,7 +13,7 @@ constexpr int64_t kConnectionFactor = 3;
 constexpr size_t kMaxOtherUsers = 32;
 
 /// How many more bytes a holder may take before holding `factor` times the remainder of `free_bytes`.
-int64_t RoomOf(int64_t held_bytes, int64_t free_bytes, int64_t factor) {
+int64_t AllowanceOf(int64_t held_bytes, int64_t free_bytes, int64_t factor) {
   return (factor * free_bytes - held_bytes) / (factor + 1);
 }
 
@@ -45,9 +45,9 @@ Client& Client::As(std::string_view user) {
 
 bool Client::FitsShare(int64_t bytes, int64_t request_bytes) const {
   const int64_t free_bytes = admission_->limit_bytes() - admission_->held_bytes();
-  const int64_t account_room =
-      RoomOf(account_->held_bytes.load(std::memory_order_relaxed), free_bytes, kAccountFactor);
-  if (bytes <= RoomOf(held_bytes_, account_room, kConnectionFactor)) return true;
+  const int64_t account_allowance =
+      AllowanceOf(account_->held_bytes.load(std::memory_order_relaxed), free_bytes, kAccountFactor);
+  if (bytes <= AllowanceOf(held_bytes_, account_allowance, kConnectionFactor)) return true;
   // A single request of any size fits while all others together hold little.
   return admission_->held_bytes() - request_bytes <= admission_->limit_bytes() / 4;
 }

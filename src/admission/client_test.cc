@@ -21,13 +21,13 @@ class AdmissionTest : public ::testing::Test {
   static void Fill(const std::vector<std::shared_ptr<Client>>& clients, Random& random) {
     std::vector<size_t> held(clients.size());
     for (size_t refused = 0; refused < 20 * clients.size();) {
-      const size_t one = random.Below(clients.size());
+      const size_t chosen = random.Below(clients.size());
       const size_t bytes = 1 + random.Below(64 << 10);
-      if (!clients[one]->Fits(bytes)) {
+      if (!clients[chosen]->Fits(bytes)) {
         ++refused;
         continue;
       }
-      clients[one]->SetHeld(held[one] += bytes);
+      clients[chosen]->SetHeld(held[chosen] += bytes);
     }
   }
 

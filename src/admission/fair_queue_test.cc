@@ -72,8 +72,8 @@ TEST_F(FairQueueTest, BusyAccountsGetEqualCostWhateverTheirConnections) {
       const FairQueue::Request request = queue_.Pop();
       served[request.account] += request.cost;
       push(request.account, request.connection);
-      const auto [least, most] = std::ranges::minmax(served);
-      ASSERT_LE(most - least, kMaxCost) << "seed " << seed;
+      const auto [lowest, highest] = std::ranges::minmax(served);
+      ASSERT_LE(highest - lowest, kMaxCost) << "seed " << seed;
     }
   }
 }

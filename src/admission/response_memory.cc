@@ -14,10 +14,10 @@ absl::StatusOr<Reservation> ResponseMemory::TryReserve(int64_t bytes) {
   constexpr int64_t kMediumBytes = 2 << 20;
   // Large responses leave room for smaller ones.
   const int64_t eighths = bytes <= kSmallBytes ? 8 : bytes <= kMediumBytes ? 7 : 4;
-  const int64_t room_bytes = share_bytes_ / 8 * eighths;
+  const int64_t allowed_bytes = share_bytes_ / 8 * eighths;
   const absl::MutexLock lock(&mutex_);
-  if (reserved_[kShare] + bytes <= room_bytes) return Take(kShare, bytes);
-  const bool may_be_sole = bytes > room_bytes && reserved_[kSole] == 0;
+  if (reserved_[kShare] + bytes <= allowed_bytes) return Take(kShare, bytes);
+  const bool may_be_sole = bytes > allowed_bytes && reserved_[kSole] == 0;
   if (gauge_ == nullptr) return may_be_sole ? Take(kSole, bytes) : nullptr;
   // Reserved memory may not be allocated yet.
   const int64_t used_bytes = gauge_->used_bytes() + reserved_[kSpare] + reserved_[kSole];
@@ -67,7 +67,7 @@ void MemoryWait::Attempt(Turnstile::Ticket ticket) {
   too_large_since_ = reserved.ok() ? std::nullopt : std::optional(too_large_since_.value_or(now));
   if (reserved.ok() ? *reserved != nullptr : now - too_large_since_.value_or(now) >= kReleaseTime)
     return std::exchange(done_, nullptr)(std::move(reserved));
-  if (now - began_ >= kLongestWait) return std::exchange(done_, nullptr)(OverloadError());
+  if (now - began_ >= kMaxWait) return std::exchange(done_, nullptr)(OverloadError());
   home_.PostAfter(kPause, [ticket = std::move(ticket)] {});
   Queue();
 }

@@ -57,7 +57,7 @@ class ResponseMemory : public std::enable_shared_from_this<ResponseMemory> {
 /// again at intervals, a few at a time and in fair order. On `home` only.
 class MemoryWait {
  public:
-  static constexpr std::chrono::minutes kLongestWait{5};
+  static constexpr std::chrono::minutes kMaxWait{5};
   using Done = absl::AnyInvocable<void(absl::StatusOr<Reservation>)>;
 
   /// `done` never runs inside this call, and may destroy this. Errors: those of TryReserve; OverloadError.

@@ -253,7 +253,7 @@ struct JwtTokens::Claims {
 
 /// Two generations. When full, the newer generation replaces the older.
 struct JwtTokens::Cache {
-  static constexpr size_t kMostInHalf = 4096;
+  static constexpr size_t kMaxPerGeneration = 4096;
 
   absl::Mutex mutex;
   absl::flat_hash_map<std::string, Claims> newer ABSL_GUARDED_BY(mutex);
@@ -311,16 +311,16 @@ std::optional<JwtTokens::Claims> JwtTokens::Verify(std::string_view token) const
   };
   const auto* const user = claims->if_contains("username");
   const std::optional<double> revision = number("revision");
-  constexpr double kMost = 9.0e15;  // a double holds exact integers up to here
-  if (user == nullptr || !user->is_string() || !revision || !(*revision >= 0 && *revision < kMost)) {
+  constexpr double kMaxRevision = 9.0e15;  // a double holds exact integers up to here
+  if (user == nullptr || !user->is_string() || !revision || !(*revision >= 0 && *revision < kMaxRevision)) {
     return std::nullopt;
   }
   Claims found{
       .identity = {.user = std::string(user->as_string()), .revision = static_cast<uint64_t>(*revision)}};
   const auto time = [](double seconds) {
-    constexpr double kMostSeconds = 9.0e9;  // the range of WallTime
+    constexpr double kMaxSeconds = 9.0e9;  // the range of WallTime
     return WallTime(std::chrono::duration_cast<std::chrono::nanoseconds>(
-        std::chrono::duration<double>(std::clamp(seconds, 0.0, kMostSeconds))));
+        std::chrono::duration<double>(std::clamp(seconds, 0.0, kMaxSeconds))));
   };
   if (claims->contains("nbf")) {
     const std::optional<double> begin = number("nbf");
@@ -348,7 +348,7 @@ std::optional<Identity> JwtTokens::Find(std::string_view token) {
   std::optional<Claims> claims = Verify(token);
   if (!claims || claims->end <= now) return std::nullopt;
   absl::MutexLock lock(&cache_->mutex);
-  if (cache_->newer.size() >= Cache::kMostInHalf) cache_->older = std::exchange(cache_->newer, {});
+  if (cache_->newer.size() >= Cache::kMaxPerGeneration) cache_->older = std::exchange(cache_->newer, {});
   cache_->newer.emplace(token, *claims);
   return std::move(claims->identity);
 }

@@ -7,11 +7,11 @@ namespace kvorum::auth {
 void SimpleTokens::Assign(std::string_view token, std::string_view user) {
   const MonotonicTime now = clock_.Now();
   absl::MutexLock lock(&mutex_);
-  ForgetEnded(now);
+  RemoveExpired(now);
   const auto [at, added] = tokens_.try_emplace(std::string(token));
   at->second.user = user;
   at->second.end.store(now + ttl_, std::memory_order_relaxed);
-  if (added) ends_.emplace(now + ttl_, token);
+  if (added) expiries_.emplace(now + ttl_, token);
 }
 
 std::optional<std::string> SimpleTokens::Find(std::string_view token) {
@@ -35,7 +35,7 @@ void SimpleTokens::ForgetIf(absl::FunctionRef<bool(std::string_view user)> ended
 void SimpleTokens::Clear() {
   absl::MutexLock lock(&mutex_);
   tokens_.clear();
-  ends_.clear();
+  expiries_.clear();
 }
 
 size_t SimpleTokens::size() const {
@@ -43,9 +43,9 @@ size_t SimpleTokens::size() const {
   return tokens_.size();
 }
 
-void SimpleTokens::ForgetEnded(MonotonicTime now) {
-  while (!ends_.empty() && ends_.begin()->first <= now) {
-    auto node = ends_.extract(ends_.begin());
+void SimpleTokens::RemoveExpired(MonotonicTime now) {
+  while (!expiries_.empty() && expiries_.begin()->first <= now) {
+    auto node = expiries_.extract(expiries_.begin());
     const auto token = tokens_.find(node.mapped());
     if (token == tokens_.end()) continue;
     const MonotonicTime end = token->second.end.load(std::memory_order_relaxed);
@@ -53,7 +53,7 @@ void SimpleTokens::ForgetEnded(MonotonicTime now) {
       tokens_.erase(token);
     } else {
       node.key() = end;
-      ends_.insert(std::move(node));
+      expiries_.insert(std::move(node));
     }
   }
 }

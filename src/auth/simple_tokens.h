@@ -38,7 +38,7 @@ class SimpleTokens {
     std::atomic<MonotonicTime> end;  ///< atomic, because Find writes under a reader lock
   };
 
-  void ForgetEnded(MonotonicTime now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void RemoveExpired(MonotonicTime now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   const Clock& clock_;
   const std::chrono::nanoseconds ttl_;
@@ -46,7 +46,7 @@ class SimpleTokens {
   mutable absl::Mutex mutex_;
   absl::node_hash_map<std::string, Token> tokens_ ABSL_GUARDED_BY(mutex_);
   /// Tokens by expiry time. Find does not update this map, so an entry can be early, and is then reinserted.
-  std::multimap<MonotonicTime, std::string> ends_ ABSL_GUARDED_BY(mutex_);
+  std::multimap<MonotonicTime, std::string> expiries_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace kvorum::auth

@@ -246,7 +246,7 @@ absl::Status Store::GrantPermission(std::string_view role, const Permission& per
     at->type = permission.type;
   } else {
     list.insert(
-        std::find_if(at, list.end(), [&](const Permission& one) { return one.key != permission.key; }),
+        std::find_if(at, list.end(), [&](const Permission& other) { return other.key != permission.key; }),
         permission);
   }
   StoreRole(std::move(changed));

@@ -33,7 +33,7 @@ std::unique_ptr<DirectReader> DirectReader::New() {
   const int event_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
   if (event_fd < 0) return nullptr;
   aio_context_t context = 0;
-  if (syscall(SYS_io_setup, kMostUnderWay, &context) != 0) {
+  if (syscall(SYS_io_setup, kMaxInFlight, &context) != 0) {
     close(event_fd);
     return nullptr;
   }
@@ -41,8 +41,8 @@ std::unique_ptr<DirectReader> DirectReader::New() {
 }
 
 DirectReader::DirectReader(aio_context_t context, int event_fd)
-    : context_(context), event_fd_(event_fd), slots_(kMostUnderWay) {
-  for (size_t slot = 0; slot < kMostUnderWay; ++slot) free_slots_.push_back(slot);
+    : context_(context), event_fd_(event_fd), slots_(kMaxInFlight) {
+  for (size_t slot = 0; slot < kMaxInFlight; ++slot) free_slots_.push_back(slot);
 }
 
 DirectReader::~DirectReader() {
@@ -56,8 +56,8 @@ void DirectReader::Add(DirectRead* read, absl::AnyInvocable<void()> done) {
 
 void DirectReader::Submit() {
   while (!waiting_.empty() && !free_slots_.empty()) {
-    iocb requests[kMostUnderWay];
-    iocb* pointers[kMostUnderWay];
+    iocb requests[kMaxInFlight];
+    iocb* pointers[kMaxInFlight];
     const size_t count = std::min(waiting_.size(), free_slots_.size());
     for (size_t i = 0; i < count; ++i) {
       requests[i] = RequestFor(*waiting_[i].read, free_slots_[free_slots_.size() - 1 - i], event_fd_);
@@ -76,11 +76,11 @@ void DirectReader::Submit() {
   }
 }
 
-void DirectReader::TakeEnded(size_t least) {
-  io_event events[kMostUnderWay];
+void DirectReader::ReapCompleted(size_t min_reads) {
+  io_event events[kMaxInFlight];
   timespec no_time{};
-  const long count =
-      syscall(SYS_io_getevents, context_, least, kMostUnderWay, events, least == 0 ? &no_time : nullptr);
+  const long count = syscall(SYS_io_getevents, context_, min_reads, kMaxInFlight, events,
+                             min_reads == 0 ? &no_time : nullptr);
   KVORUM_CHECK(count >= 0 || errno == EINTR, "io_getevents: {}", std::strerror(errno));
   for (long i = 0; i < count; ++i) {
     Job ended = std::exchange(slots_[events[i].data], {});
@@ -91,13 +91,13 @@ void DirectReader::TakeEnded(size_t least) {
 }
 
 void DirectReader::Collect() {
-  TakeEnded(0);
+  ReapCompleted(0);
   Submit();
 }
 
 void DirectReader::Finish() {
   // If more reads are queued, wait for only half, so that the disk stays busy during the next submission.
-  for (Submit(); under_way() > 0; Submit()) TakeEnded(waiting_.empty() ? under_way() : under_way() / 2);
+  for (Submit(); in_flight() > 0; Submit()) ReapCompleted(waiting_.empty() ? in_flight() : in_flight() / 2);
 }
 
 }  // namespace kvorum

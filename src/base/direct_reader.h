@@ -28,7 +28,7 @@ struct DirectRead {
 /// forbid io_uring. Not thread-safe.
 class DirectReader {
  public:
-  static constexpr size_t kMostUnderWay = 128;
+  static constexpr size_t kMaxInFlight = 128;
 
   /// Returns null if the kernel refuses, for example because fs.aio-max-nr is used up.
   static std::unique_ptr<DirectReader> New();
@@ -57,9 +57,9 @@ class DirectReader {
   };
 
   DirectReader(aio_context_t context, int event_fd);
-  size_t under_way() const { return kMostUnderWay - free_slots_.size(); }
+  size_t in_flight() const { return kMaxInFlight - free_slots_.size(); }
   /// Waits for `min_reads` reads to end, unless a signal arrives.
-  void TakeEnded(size_t least);
+  void ReapCompleted(size_t min_reads);
 
   const aio_context_t context_;
   const int event_fd_;

@@ -15,7 +15,7 @@
 namespace kvorum {
 namespace {
 
-constexpr size_t kBlocks = 3 * DirectReader::kMostUnderWay;
+constexpr size_t kBlocks = 3 * DirectReader::kMaxInFlight;
 
 struct alignas(DirectRead::kAlignment) Block {
   std::array<char, DirectRead::kAlignment> bytes;

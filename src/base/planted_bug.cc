@@ -22,8 +22,8 @@ PlantedBug BugOfEnvironment() {
 PlantedBug planted_bug = BugOfEnvironment();
 
 PlantedBug PlantedBugNamed(std::string_view name) {
-#define KVORUM_MATCH_BUG(constant, its_name, what) \
-  if (name == (its_name)) return PlantedBug::constant;
+#define KVORUM_MATCH_BUG(constant, bug_name, description) \
+  if (name == (bug_name)) return PlantedBug::constant;
   KVORUM_FOR_EACH_PLANTED_BUG(KVORUM_MATCH_BUG)
 #undef KVORUM_MATCH_BUG
   return PlantedBug::kNone;

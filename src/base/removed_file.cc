@@ -19,7 +19,7 @@ constexpr off_t kFreedStepBytes = off_t{2} << 20;
 constexpr std::chrono::milliseconds kFreedStepTime(8);
 
 /// The kernel grants a write lease only if the file is open nowhere else.
-bool IsOpenHereAlone(int fd) {
+bool IsOnlyOpenHere(int fd) {
   // Opening the file through /proc during the lease raises a signal. The default, SIGIO, would kill the
   // process.
   return ::fcntl(fd, F_SETSIG, SIGURG) == 0 && ::fcntl(fd, F_SETLEASE, F_WRLCK) == 0 &&
@@ -30,7 +30,7 @@ bool IsOpenHereAlone(int fd) {
 
 void FreeGradually(int fd, absl::FunctionRef<bool()> hurry) {
   struct stat file {};
-  if (::fstat(fd, &file) != 0 || file.st_nlink != 0 || !IsOpenHereAlone(fd)) return;
+  if (::fstat(fd, &file) != 0 || file.st_nlink != 0 || !IsOnlyOpenHere(fd)) return;
   const Clock& clock = SystemClock();
   const MonotonicTime deadline = clock.Now() + file.st_size / kFreedStepBytes * kFreedStepTime;
   for (off_t size = file.st_size - kFreedStepBytes; size > 0 && !hurry(); size -= kFreedStepBytes) {

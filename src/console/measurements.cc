@@ -25,21 +25,21 @@ void MeasurementRing::Add(int64_t unix_seconds, const Sample& sample) {
 
 kvorumpb::Measurements MeasurementRing::Since(int64_t unix_seconds) const {
   absl::MutexLock lock(&mutex_);
-  kvorumpb::Measurements told;
-  told.set_last_unix_seconds(last_);
-  told.set_interval_seconds(kInterval.count());
+  kvorumpb::Measurements result;
+  result.set_last_unix_seconds(last_);
+  result.set_interval_seconds(kInterval.count());
   const int64_t newer = (last_ - unix_seconds + kInterval.count() / 2) / kInterval.count();
   const size_t wanted =
       std::min({count_, kSamples, static_cast<size_t>(std::clamp<int64_t>(newer, 0, kSamples))});
   for (size_t i = count_ - wanted; i < count_; ++i) {
     const Sample& sample = samples_[i % kSamples];
-    told.add_requests_per_second(sample.requests_per_second);
-    told.add_request_milliseconds(sample.request_milliseconds);
-    told.add_sync_milliseconds(sample.sync_milliseconds);
-    told.add_entries_behind(sample.entries_behind);
-    told.add_database_megabytes(sample.database_megabytes);
+    result.add_requests_per_second(sample.requests_per_second);
+    result.add_request_milliseconds(sample.request_milliseconds);
+    result.add_sync_milliseconds(sample.sync_milliseconds);
+    result.add_entries_behind(sample.entries_behind);
+    result.add_database_megabytes(sample.database_megabytes);
   }
-  return told;
+  return result;
 }
 
 Sampler::Sampler(member::Member* member, metrics::Registry* metrics)

@@ -10,7 +10,7 @@
 namespace kvorum::console {
 namespace {
 
-constexpr std::chrono::milliseconds kPatience{1000};
+constexpr std::chrono::milliseconds kFetchTimeout{1000};
 
 }  // namespace
 
@@ -35,28 +35,29 @@ void Reporter::Measure() {
 }
 
 void Reporter::Report(int64_t since_unix_seconds, absl::AnyInvocable<void(std::string body)> done) {
-  options_.member->health().Look([this, since_unix_seconds,
-                                  done = std::move(done)](const health::ClusterHealth& health) mutable {
-    std::vector<cluster::Member> others;
-    for (const health::MemberHealth& one : health.members) {
-      const bool has_some = one.report && !one.peer_urls.empty() && since_unix_seconds < health::kEndOfTime;
-      if (has_some && one.id != health.local.id) others.push_back(one);
-    }
-    health::AskOthers<kvorumpb::Measurements>(
-        others, options_.quick_executor,
-        [&](const cluster::Member& other, auto answered) {
-          Fetch(other, since_unix_seconds, std::move(answered));
-        },
-        [this, since_unix_seconds, view = health::EncodeView(health),
-         done = std::move(done)](health::Answers<kvorumpb::Measurements> all) mutable {
-          all[options_.member->id()] = Since(since_unix_seconds);
-          for (kvorumpb::MemberReport& report : *view.mutable_members()) {
-            if (auto& found = all[MemberId(report.id())]; found.ok())
-              *report.mutable_measurements() = *std::move(found);
-          }
-          done(view.SerializeAsString());
-        });
-  });
+  options_.member->health().Look(
+      [this, since_unix_seconds, done = std::move(done)](const health::ClusterHealth& health) mutable {
+        std::vector<cluster::Member> others;
+        for (const health::MemberHealth& peer : health.members) {
+          const bool has_measurements =
+              peer.report && !peer.peer_urls.empty() && since_unix_seconds < health::kEndOfTime;
+          if (has_measurements && peer.id != health.local.id) others.push_back(peer);
+        }
+        health::AskOthers<kvorumpb::Measurements>(
+            others, options_.quick_executor,
+            [&](const cluster::Member& other, auto answered) {
+              Fetch(other, since_unix_seconds, std::move(answered));
+            },
+            [this, since_unix_seconds, view = health::EncodeView(health),
+             done = std::move(done)](health::Answers<kvorumpb::Measurements> all) mutable {
+              all[options_.member->id()] = Since(since_unix_seconds);
+              for (kvorumpb::MemberReport& report : *view.mutable_members()) {
+                if (auto& found = all[MemberId(report.id())]; found.ok())
+                  *report.mutable_measurements() = *std::move(found);
+              }
+              done(view.SerializeAsString());
+            });
+      });
 }
 
 void Reporter::Fetch(const cluster::Member& other, int64_t since_unix_seconds,
@@ -64,7 +65,7 @@ void Reporter::Fetch(const cluster::Member& other, int64_t since_unix_seconds,
   options_.client->Call(
       {.url = other.peer_urls[0],
        .below = fmt::format("{}?since={}", health::kReportPath, since_unix_seconds)},
-      options_.client->clock().Now() + kPatience,
+      options_.client->clock().Now() + kFetchTimeout,
       [done = std::move(done)](const absl::StatusOr<http::ClientResponse>& response) mutable {
         kvorumpb::MemberReport report;
         const bool read = response.ok() && response->status == 200 && report.ParseFromString(response->body);

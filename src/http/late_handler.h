@@ -27,8 +27,8 @@ class LateHandler final : public Handler {
   }
   std::unique_ptr<RequestSink> Start(const Request& request, ResponseWriter& writer) override {
     const bool set = set_.load(std::memory_order_acquire);
-    if (door_ != nullptr && request.path == door_path_ && (!set || door_stays_))
-      return door_->Start(request, writer);
+    if (startup_handler_ != nullptr && request.path == startup_path_ && (!set || startup_path_stays_))
+      return startup_handler_->Start(request, writer);
     if (Handler* target = target_.load(std::memory_order_relaxed); set && target != nullptr) {
       return target->Start(request, writer);
     }
@@ -41,9 +41,9 @@ class LateHandler final : public Handler {
       if (request.path == page_path_ && !page_.empty()) {
         writer.Reply(200, {}, page_);
       } else if (refuse_ != nullptr) {
-        refuse_(request, writer, excuse_);
+        refuse_(request, writer, reason_);
       } else {
-        writer.ReplyError(503, excuse_);
+        writer.ReplyError(503, reason_);
       }
     }
     return CollectBody(writer, 0, [](const std::string&) {});
@@ -51,14 +51,14 @@ class LateHandler final : public Handler {
   /// Lets `handler` serve `path` during startup, and also after Set if `stays`.
   /// REQUIRES: no request has arrived
   void SetDoor(std::string_view path, Handler* handler, bool stays) {
-    door_path_ = path;
-    door_ = handler;
-    door_stays_ = stays;
+    startup_path_ = path;
+    startup_handler_ = handler;
+    startup_path_stays_ = stays;
   }
   /// Sets the text of the 503 response, and a page that is served at `page_path` until Set.
-  void Excuse(std::string excuse, std::string_view page_path, std::string page) {
+  void Excuse(std::string reason, std::string_view page_path, std::string page) {
     const absl::MutexLock lock(&mutex_);
-    excuse_ = std::move(excuse);
+    reason_ = std::move(reason);
     page_path_ = page_path;
     page_ = std::move(page);
   }
@@ -77,14 +77,14 @@ class LateHandler final : public Handler {
 
   const Refuse refuse_ = nullptr;
   absl::Mutex mutex_;
-  std::string excuse_ ABSL_GUARDED_BY(mutex_) = "the member is starting";
+  std::string reason_ ABSL_GUARDED_BY(mutex_) = "the member is starting";
   std::string page_path_ ABSL_GUARDED_BY(mutex_);
   std::string page_ ABSL_GUARDED_BY(mutex_);
   Handler* early_ ABSL_GUARDED_BY(mutex_) = nullptr;
   std::vector<std::string> early_paths_ ABSL_GUARDED_BY(mutex_);
-  std::string door_path_;
-  Handler* door_ = nullptr;
-  bool door_stays_ = false;
+  std::string startup_path_;
+  Handler* startup_handler_ = nullptr;
+  bool startup_path_stays_ = false;
   std::atomic<Handler*> target_{nullptr};
   std::atomic<bool> set_{false};
 };

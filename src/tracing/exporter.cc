@@ -47,7 +47,7 @@ Exporter::~Exporter() {
         ended.Notify();
       });
     };
-    loop_.PostAfter(kLastSendTimeout, [this] { TellIdle(); });
+    loop_.PostAfter(kLastSendTimeout, [this] { NotifyIdle(); });
     if (!is_sending_) Send();
   });
   ended.WaitForNotification();
@@ -72,17 +72,17 @@ void Exporter::Send() {
   absl::ReleasableMutexLock lock(&mutex_);
   const Spans spans = std::exchange(waiting_, {});
   lock.Release();
-  if (spans.count == 0 || !channel_) return TellIdle();
+  if (spans.count == 0 || !channel_) return NotifyIdle();
   is_sending_ = true;
   channel_->Unary(otlp::kExportMethod, RequestWith(spans.bytes), loop_.clock().Now() + kSendTimeout,
                   [this, count = spans.count](const absl::Status& status, std::string_view response) {
                     is_sending_ = false;
-                    OnAnswer(count, status, response);
+                    OnResponse(count, status, response);
                     if (on_idle_) Send();
                   });
 }
 
-void Exporter::TellIdle() {
+void Exporter::NotifyIdle() {
   if (on_idle_) std::exchange(on_idle_, nullptr)();
 }
 
@@ -104,7 +104,7 @@ std::string Exporter::RequestWith(std::string_view spans) const {
   return request;
 }
 
-void Exporter::OnAnswer(uint64_t count, const absl::Status& status, std::string_view response) {
+void Exporter::OnResponse(uint64_t count, const absl::Status& status, std::string_view response) {
   uint64_t lost = status.ok() ? 0 : count;
   if (const std::optional<wire::Field> partial = FindField(response, otlp::kResponsePartialSuccess))
     lost = std::min(count,

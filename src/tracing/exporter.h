@@ -35,10 +35,10 @@ class Exporter {
  private:
   // On the loop.
   void Send();
-  void TellIdle();
+  void NotifyIdle();
   void SendNext();
   std::string RequestWith(std::string_view spans) const;
-  void OnAnswer(uint64_t count, const absl::Status& status, std::string_view response);
+  void OnResponse(uint64_t count, const absl::Status& status, std::string_view response);
 
   const Options options_;
   Logger& logger_;

@@ -32,7 +32,7 @@ bool IsWordCharacter(char c) {
 }
 
 /// Converts a JSON number to a decimal integer. Returns nullopt for a fraction, or for more than 20 digits.
-std::optional<std::string> WholeNumber(std::string_view number) {
+std::optional<std::string> ToIntegerText(std::string_view number) {
   const bool negative = number.starts_with('-');
   if (negative) number.remove_prefix(1);
   const size_t mark = std::min(number.find_first_of("eE"), number.size());
@@ -63,7 +63,7 @@ std::optional<std::string> WholeNumber(std::string_view number) {
 
 template <typename Integer>
 std::optional<Integer> ParseInteger(std::string_view number) {
-  const std::optional<std::string> digits = number.empty() ? std::nullopt : WholeNumber(number);
+  const std::optional<std::string> digits = number.empty() ? std::nullopt : ToIntegerText(number);
   if (!digits) return std::nullopt;
   Integer value = 0;
   const char* const end = digits->data() + digits->size();
@@ -84,14 +84,14 @@ std::string_view NumberIn(std::string_view text) {
 
 /// Finds the first unpaired UTF-16 surrogate among the escapes in a string's content, and returns the text
 /// after that escape.
-std::optional<std::string_view> LoneSurrogate(std::string_view inside) {
-  const auto unit = [inside](size_t at) {
+std::optional<std::string_view> LoneSurrogate(std::string_view content) {
+  const auto unit = [content](size_t at) {
     uint32_t value = 0;
-    std::from_chars(inside.data() + at + 2, inside.data() + at + 6, value, 16);
+    std::from_chars(content.data() + at + 2, content.data() + at + 6, value, 16);
     return value;
   };
-  for (size_t at = inside.find('\\'); at != std::string_view::npos; at = inside.find('\\', at)) {
-    if (inside[at + 1] != 'u') {
+  for (size_t at = content.find('\\'); at != std::string_view::npos; at = content.find('\\', at)) {
+    if (content[at + 1] != 'u') {
       at += 2;
       continue;
     }
@@ -99,8 +99,8 @@ std::optional<std::string_view> LoneSurrogate(std::string_view inside) {
     at += 6;
     if (first < 0xd800 || first >= 0xe000) continue;
     const bool pair =
-        first < 0xdc00 && inside.substr(at).starts_with("\\u") && unit(at) >= 0xdc00 && unit(at) < 0xe000;
-    if (!pair) return inside.substr(at);
+        first < 0xdc00 && content.substr(at).starts_with("\\u") && unit(at) >= 0xdc00 && unit(at) < 0xe000;
+    if (!pair) return content.substr(at);
     at += 6;
   }
   return std::nullopt;
@@ -171,12 +171,12 @@ absl::Status Decoder::Invalid(const FieldDescriptor& field, std::string_view tok
 
 absl::StatusOr<std::string> Decoder::TakeString() {
   const std::string_view token = tokenizer_.raw();
-  const std::string_view inside = token.substr(1, token.size() - 2);
-  if (!IsUtf8(inside)) {
+  const std::string_view content = token.substr(1, token.size() - 2);
+  if (!IsUtf8(content)) {
     return absl::InvalidArgumentError(
         fmt::format("proto: syntax error {}invalid UTF-8 in string", Location(token)));
   }
-  if (const std::optional<std::string_view> rest = LoneSurrogate(inside)) {
+  if (const std::optional<std::string_view> rest = LoneSurrogate(content)) {
     constexpr size_t kEscapeBytes = 6;
     const std::string_view after = json_.substr(static_cast<size_t>(rest->data() - json_.data()));
     if (after.size() < kEscapeBytes) return absl::InvalidArgumentError("proto: unexpected EOF");

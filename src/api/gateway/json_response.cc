@@ -67,9 +67,9 @@ void JsonResponse::End(const absl::Status& status) {
 
 void JsonResponse::Pump() {
   while (!is_finished_ && !pieces_.empty()) {
-    const absl::StatusOr<bool> goes_on = Convert();
-    if (!goes_on.ok()) return Finish(goes_on.status());
-    if (!*goes_on) return;
+    const absl::StatusOr<bool> progressed = Convert();
+    if (!progressed.ok()) return Finish(progressed.status());
+    if (!*progressed) return;
   }
   if (kept_bytes_ > 0) writer_.Keep(-std::exchange(kept_bytes_, 0));
   if (status_) Finish(*status_);
@@ -93,15 +93,15 @@ absl::StatusOr<bool> JsonResponse::Convert() {
       return false;
     BeginMessage(piece);
   }
-  const size_t room = is_paced_ ? std::min(writer_.Room(), kJsonPartBytes) : SIZE_MAX;
-  if (room == 0 || !printer_) return false;
-  const std::string_view part = piece.substr(used_bytes_, room);
+  const size_t max_bytes = is_paced_ ? std::min(writer_.Room(), kJsonPartBytes) : SIZE_MAX;
+  if (max_bytes == 0 || !printer_) return false;
+  const std::string_view part = piece.substr(used_bytes_, max_bytes);
   KVORUM_RETURN_IF_ERROR(printer_->Feed(part, json_));
   const bool is_whole = printer_->missing_bytes() == 0;
   Consume(part.size());
   if (is_whole) printer_.reset();
   if (is_whole && route_.server_streams) json_ += "}\n";
-  if (json_.size() >= room || (is_whole && (is_paced_ || route_.server_streams))) Flush();
+  if (json_.size() >= max_bytes || (is_whole && (is_paced_ || route_.server_streams))) Flush();
   return true;
 }
 

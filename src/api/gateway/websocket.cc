@@ -86,7 +86,7 @@ class WebSocket final : public http::RequestSink, private http::ResponseWriter {
   void Begin(http::Handler& handler) { sink_ = handler.Start(*request_, *this); }
 
   void OnData(std::string_view data) override {
-    if (over_) return;
+    if (closed_) return;
     input_ = data;
     receiving_ = true;
     const bool good = wslay_event_recv(frames_) == 0;
@@ -98,7 +98,7 @@ class WebSocket final : public http::RequestSink, private http::ResponseWriter {
   }
   void OnEnd() override {}
   void OnAbort() override {
-    over_ = true;
+    closed_ = true;
     if (!std::exchange(response_ended_, true)) sink_->OnAbort();
   }
   void OnWritable() override {
@@ -128,12 +128,12 @@ class WebSocket final : public http::RequestSink, private http::ResponseWriter {
   }
   static void OnMessage(wslay_event_context_ptr, const wslay_event_on_msg_recv_arg* message, void* user) {
     auto* const self = static_cast<WebSocket*>(user);
-    if (self->response_ended_ || self->has_all_ || wslay_is_ctrl_frame(message->opcode)) return;
-    self->has_all_ = self->one_message_;
+    if (self->response_ended_ || self->body_complete_ || wslay_is_ctrl_frame(message->opcode)) return;
+    self->body_complete_ = self->one_message_;
     std::string piece(reinterpret_cast<const char*>(message->msg), message->msg_length);
     piece += '\n';
     self->sink_->OnData(piece);
-    if (self->has_all_ && !self->response_ended_) self->sink_->OnEnd();
+    if (self->body_complete_ && !self->response_ended_) self->sink_->OnEnd();
   }
 
   void Flush() {
@@ -143,7 +143,7 @@ class WebSocket final : public http::RequestSink, private http::ResponseWriter {
 
   /// One frame of a long message (RFC 6455 §5.2). wslay would copy a whole message.
   void SendFragment(std::string_view text, bool is_last) {
-    if (over_) return;
+    if (closed_) return;
     Flush();
     const int opcode = std::exchange(is_fragmented_, !is_last) ? WSLAY_CONTINUATION_FRAME : WSLAY_TEXT_FRAME;
     const int length_bytes = text.size() < 126 ? 0 : text.size() <= UINT16_MAX ? 2 : 8;
@@ -156,7 +156,7 @@ class WebSocket final : public http::RequestSink, private http::ResponseWriter {
 
   void SendMessage(std::string_view text) {
     if (is_fragmented_) return SendFragment(text, /*is_last=*/true);
-    if (over_ || text.empty()) return;
+    if (closed_ || text.empty()) return;
     const wslay_event_msg message = {.opcode = WSLAY_TEXT_FRAME,
                                      .msg = reinterpret_cast<const uint8_t*>(text.data()),
                                      .msg_length = text.size()};
@@ -166,7 +166,7 @@ class WebSocket final : public http::RequestSink, private http::ResponseWriter {
 
   /// Sends a Close frame and ends the response.
   void Finish() {
-    if (std::exchange(over_, true)) return;
+    if (std::exchange(closed_, true)) return;
     wslay_event_queue_close(frames_, WSLAY_CODE_NORMAL_CLOSURE, nullptr, 0);
     Flush();
     writer_.End();
@@ -208,9 +208,9 @@ class WebSocket final : public http::RequestSink, private http::ResponseWriter {
   std::string line_;            // of the response, incomplete
   bool is_fragmented_ = false;  // a part of that line was sent
   bool receiving_ = false;
-  bool has_all_ = false;  // the request body is complete
+  bool body_complete_ = false;  // the request body is complete
   bool response_ended_ = false;
-  bool over_ = false;
+  bool closed_ = false;
   std::unique_ptr<http::RequestSink> sink_;  // last: uses this as its writer
 };
 

@@ -58,9 +58,10 @@ absl::Status CheckGivenHash(const std::string& encoded, int own_cost) {
   std::string hash;
   const std::optional<int> cost = absl::Base64Unescape(encoded, &hash) ? auth::CostOf(hash) : std::nullopt;
   if (!cost) return absl::InvalidArgumentError("etcdserver: hashedPassword is not a bcrypt hash in base64");
-  const int most = std::max(kMaxGivenCost, own_cost);
-  if (*cost <= most) return absl::OkStatus();
-  return absl::InvalidArgumentError(fmt::format("etcdserver: the cost of hashedPassword is over {}", most));
+  const int max_cost = std::max(kMaxGivenCost, own_cost);
+  if (*cost <= max_cost) return absl::OkStatus();
+  return absl::InvalidArgumentError(
+      fmt::format("etcdserver: the cost of hashedPassword is over {}", max_cost));
 }
 
 /// Proposes a request with the hash that the client supplied. An empty hash disables password logins.
@@ -108,9 +109,9 @@ void UserAdd(Call call) {
   etcdserverpb::AuthUserAddRequest request;
   if (!Parse(call.request(), &request)) return call.FailWith(MalformedRequestError());
   if (request.name().size() > kMaxNameBytes) return call.FailWith(NameTooLongError());
-  const bool without = request.name().empty() || request.options().no_password();
-  if (without) request.clear_hashedpassword();
-  if (without || (request.password().empty() && !request.hashedpassword().empty())) {
+  const bool passwordless = request.name().empty() || request.options().no_password();
+  if (passwordless) request.clear_hashedpassword();
+  if (passwordless || (request.password().empty() && !request.hashedpassword().empty())) {
     return ProposeWithHash(std::move(call), RequestKind::kAuthUserAdd, std::move(request));
   }
   HashAndPropose(std::move(call), RequestKind::kAuthUserAdd, std::move(request));
@@ -129,12 +130,13 @@ void UserChangePassword(Call call) {
 // ---- Permissions.
 
 /// Whether the role still has wider access to the request's range than the request grants.
-bool KeepsMore(const auth::Store& store, const etcdserverpb::AuthRoleGrantPermissionRequest& request) {
+bool HasWiderPermission(const auth::Store& store,
+                        const etcdserverpb::AuthRoleGrantPermissionRequest& request) {
   const std::shared_ptr<const auth::Role> role = store.FindRole(request.name());
   const auth::Permission wanted{.type = request.perm().permtype()};
-  return role != nullptr && std::ranges::any_of(role->permissions, [&](const auth::Permission& has) {
-           return has.key == request.perm().key() && has.range_end == request.perm().range_end() &&
-                  ((has.reads() && !wanted.reads()) || (has.writes() && !wanted.writes()));
+  return role != nullptr && std::ranges::any_of(role->permissions, [&](const auth::Permission& existing) {
+           return existing.key == request.perm().key() && existing.range_end == request.perm().range_end() &&
+                  ((existing.reads() && !wanted.reads()) || (existing.writes() && !wanted.writes()));
          });
 }
 
@@ -145,8 +147,8 @@ void RoleGrantPermission(Call call) {
   etcdserverpb::AuthRoleGrantPermissionRequest request;
   if (!Parse(call.request(), &request)) return call.FailWith(MalformedRequestError());
   const std::shared_ptr<const auth::Role> role = call.member().auth().FindRole(request.name());
-  const auto same_range = [&wanted = request.perm()](const auto& has) {
-    return has.key == wanted.key() && has.range_end == wanted.range_end();
+  const auto same_range = [&wanted = request.perm()](const auto& existing) {
+    return existing.key == wanted.key() && existing.range_end == wanted.range_end();
   };
   if (role != nullptr && role->permissions.size() >= kMaxPermissionsOfRole &&
       std::ranges::none_of(role->permissions, same_range)) {
@@ -156,7 +158,7 @@ void RoleGrantPermission(Call call) {
   const std::string grant = request.SerializeAsString();
   Propose(std::move(call), RequestKind::kAuthRoleGrantPermission, grant,
           [request, grant](Call granted, const apply::Result& result) {
-            if (!KeepsMore(granted.member().auth(), request))
+            if (!HasWiderPermission(granted.member().auth(), request))
               return granted.Reply(result.revision, result.term, result.body);
             etcdserverpb::AuthRoleRevokePermissionRequest revoke;
             revoke.set_role(request.name());

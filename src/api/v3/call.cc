@@ -103,8 +103,8 @@ MonotonicTime Call::Measure(const absl::Status& status, std::string_view body, s
   return now;
 }
 
-void Admit(Call call, const Door& door, std::function<void(Call)> implementation) {
-  auto begin = [audience = door.audience, implementation = std::move(implementation)](Call known) {
+void Admit(Call call, const AccessRule& rule, std::function<void(Call)> implementation) {
+  auto begin = [audience = rule.audience, implementation = std::move(implementation)](Call known) {
     if (known.core().gate().closed()) {
       known.ChargeToUser();
       const absl::Status admitted =
@@ -113,8 +113,8 @@ void Admit(Call call, const Door& door, std::function<void(Call)> implementation
     }
     implementation(std::move(known));
   };
-  const bool serializable = door.serializable_field != 0 && IsSet(call.request(), door.serializable_field);
-  if (call.core().gate().Confirms(call.info(), serializable ? Confirmation::kNone : door.confirmation)) {
+  const bool serializable = rule.serializable_field != 0 && IsSet(call.request(), rule.serializable_field);
+  if (call.core().gate().Confirms(call.info(), serializable ? Confirmation::kNone : rule.confirmation)) {
     return WhenReadConfirmed(std::move(call), std::move(begin));
   }
   begin(std::move(call));

@@ -119,19 +119,19 @@ bool Parse(std::string_view encoded, Message* message) {
 }
 
 /// Goes on with `implementation` where the method is for the caller.
-void Admit(Call call, const Door& door, std::function<void(Call)> implementation);
+void Admit(Call call, const AccessRule& rule, std::function<void(Call)> implementation);
 
 /// Adds a unary method that `implementation` answers.
 template <typename Implementation>
 void AddUnary(Core* core, grpc::Server* server, std::string_view path, Implementation implementation) {
   MethodStats* stats = core->metrics().Find(path);
   KVORUM_CHECK(stats != nullptr, "{} is in no service", path);
-  const Door door = DoorOf(path);
+  const AccessRule rule = AccessRuleOf(path);
   server->AddUnary(std::string(path),
-                   [core, stats, door, implementation](std::unique_ptr<grpc::UnaryCall> call) {
+                   [core, stats, rule, implementation](std::unique_ptr<grpc::UnaryCall> call) {
                      Call begun(core, stats, std::move(call));
-                     if (core->gate().closed() || door.confirmation == Confirmation::kAlways) {
-                       return Admit(std::move(begun), door, implementation);
+                     if (core->gate().closed() || rule.confirmation == Confirmation::kAlways) {
+                       return Admit(std::move(begun), rule, implementation);
                      }
                      implementation(std::move(begun));
                    });

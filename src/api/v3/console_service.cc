@@ -13,7 +13,7 @@ namespace {
 
 using reads::KeyTree;
 
-constexpr int64_t kMostEntries = 1000;
+constexpr int64_t kMaxEntries = 1000;
 constexpr size_t kMaxSeparatorBytes = 64;
 constexpr std::string_view kOpenEnd("\0", 1);
 
@@ -60,18 +60,18 @@ void Session(Call call) {
   call.Reply(member.current_revision(), member.status().term, response.SerializeAsString());
 }
 
-size_t Most(int64_t limit) {
-  return static_cast<size_t>(limit <= 0 ? kMostEntries : std::min(limit, kMostEntries));
+size_t ClampLimit(int64_t limit) {
+  return static_cast<size_t>(limit <= 0 ? kMaxEntries : std::min(limit, kMaxEntries));
 }
 
 template <typename Entries>
 void Add(const std::vector<KeyTree::Entry>& found, Entries* entries) {
   for (const KeyTree::Entry& entry : found) {
-    kvorumpb::LevelEntry& told = *entries->Add();
-    told.set_name(entry.name);
-    told.set_is_prefix(entry.is_prefix);
-    told.set_keys(entry.keys);
-    told.set_mod_revision(entry.mod_revision);
+    kvorumpb::LevelEntry& out = *entries->Add();
+    out.set_name(entry.name);
+    out.set_is_prefix(entry.is_prefix);
+    out.set_keys(entry.keys);
+    out.set_mod_revision(entry.mod_revision);
   }
 }
 
@@ -103,7 +103,7 @@ void Level(Call call) {
   ReadTree(
       std::move(call),
       [request](const KeyTree& tree) {
-        return tree.Level(request.prefix(), request.separator(), request.from(), Most(request.limit()));
+        return tree.Level(request.prefix(), request.separator(), request.from(), ClampLimit(request.limit()));
       },
       [](const Call&, const KeyTree::Page& page) {
         kvorumpb::LevelResponse response;
@@ -122,7 +122,7 @@ void Search(Call call) {
   ReadTree(
       std::move(call),
       [request](const KeyTree& tree) {
-        return tree.Search(request.text(), request.from(), Most(request.limit()));
+        return tree.Search(request.text(), request.from(), ClampLimit(request.limit()));
       },
       [](const Call&, const KeyTree::Page& page) {
         kvorumpb::SearchResponse response;
@@ -142,10 +142,10 @@ void Usage(Call call) {
       [](const Call&, const KeyTree::Usage& usage) {
         kvorumpb::UsageResponse response;
         for (const KeyTree::Size& size : usage.prefixes) {
-          kvorumpb::PrefixUsage& told = *response.add_prefixes();
-          told.set_name(size.name);
-          told.set_keys(size.keys);
-          told.set_bytes(size.bytes);
+          kvorumpb::PrefixUsage& out = *response.add_prefixes();
+          out.set_name(size.name);
+          out.set_keys(size.keys);
+          out.set_bytes(size.bytes);
         }
         response.set_next(usage.next);
         response.set_keys(usage.all.keys);
@@ -160,25 +160,25 @@ void Recent(Call call) {
   ReadTree(
       std::move(call),
       [request](const KeyTree& tree) {
-        return tree.Recent(request.after_revision(), Most(request.limit()), request.prefix());
+        return tree.Recent(request.after_revision(), ClampLimit(request.limit()), request.prefix());
       },
       [](const Call& call, const KeyTree::Changes& recent) {
         const member::History* history = call.member().history();
-        const bool tells_users = call.core().gate().Admit(call.info(), Audience::kAdministrators).ok();
+        const bool show_users = call.core().gate().Admit(call.info(), Audience::kAdministrators).ok();
         kvorumpb::RecentResponse response;
         response.set_more(recent.more);
         for (const KeyTree::Change& change : recent.changes) {
-          kvorumpb::RecentChange& told = *response.add_changes();
-          told.set_key(change.key);
-          told.set_revision(change.revision);
-          told.set_created(change.created);
-          told.set_deleted(change.deleted);
-          told.set_value_bytes(static_cast<int64_t>(change.value_bytes));
+          kvorumpb::RecentChange& out = *response.add_changes();
+          out.set_key(change.key);
+          out.set_revision(change.revision);
+          out.set_created(change.created);
+          out.set_deleted(change.deleted);
+          out.set_value_bytes(static_cast<int64_t>(change.value_bytes));
           const auto moment = history == nullptr ? std::nullopt : history->MomentOf(change.revision);
           if (!moment) continue;
-          told.set_unix_seconds(
+          out.set_unix_seconds(
               std::chrono::floor<std::chrono::seconds>(moment->time.time_since_epoch()).count());
-          if (tells_users) told.set_user(moment->user);
+          if (show_users) out.set_user(moment->user);
         }
         return response;
       });

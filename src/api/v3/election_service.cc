@@ -136,7 +136,7 @@ class ObserveHandler final : public grpc::StreamHandler {
                                             return Follow(found->header().revision() + 1);
                                           }
                                           leader_ = found->kvs(0).key();
-                                          Tell(found->header(), found->kvs(0));
+                                          SendLeader(found->header(), found->kvs(0));
                                           Follow(found->header().revision() + 1);
                                         });
   }
@@ -164,14 +164,14 @@ class ObserveHandler final : public grpc::StreamHandler {
       if (changed) break;
       // The oldest candidate becomes the leader, so the queue has to be read again.
       changed = leader_.empty() || event.type() == mvccpb::Event::DELETE;
-      if (!changed) Tell(response.header(), event.kv());
+      if (!changed) SendLeader(response.header(), event.kv());
     }
     if (!changed) return;
     call_.reset();
     FindLeader();
   }
 
-  void Tell(const etcdserverpb::ResponseHeader& header, const mvccpb::KeyValue& leader) {
+  void SendLeader(const etcdserverpb::ResponseHeader& header, const mvccpb::KeyValue& leader) {
     LeaderResponse response;
     *response.mutable_header() = header;
     *response.mutable_kv() = leader;

@@ -26,21 +26,21 @@ std::optional<std::string_view> TokenOf(const grpc::CallInfo& info) {
 
 }  // namespace
 
-Door DoorOf(std::string_view method) {
+AccessRule AccessRuleOf(std::string_view method) {
   using enum Audience;
   using enum Confirmation;
-  static constexpr std::pair<std::string_view, Door> kListed[] = {
+  static constexpr std::pair<std::string_view, AccessRule> kListed[] = {
       {"/etcdserverpb.KV/Range", {kByRequest, kNone}},
       {"/etcdserverpb.KV/RangeStream", {kByRequest, kNone}},
       {"/etcdserverpb.KV/Put", {kByRequest, kNone}},
       {"/etcdserverpb.KV/DeleteRange", {kByRequest, kNone}},
       {"/etcdserverpb.KV/Txn", {kUsers, kNone}},
       {"/etcdserverpb.Watch/Watch", {kByRequest, kNone}},
-      {"/etcdserverpb.Lease/LeaseGrant", {kUsers, kWhileClosed}},
-      {"/etcdserverpb.Lease/LeaseRevoke", {kUsers, kWhileClosed}},
+      {"/etcdserverpb.Lease/LeaseGrant", {kUsers, kIfAuthEnabled}},
+      {"/etcdserverpb.Lease/LeaseRevoke", {kUsers, kIfAuthEnabled}},
       {"/etcdserverpb.Lease/LeaseKeepAlive", {kByRequest, kNone}},
-      {"/etcdserverpb.Lease/LeaseTimeToLive", {kUsers, kWhileClosed}},
-      {"/etcdserverpb.Lease/LeaseLeases", {kUsers, kWhileClosed}},
+      {"/etcdserverpb.Lease/LeaseTimeToLive", {kUsers, kIfAuthEnabled}},
+      {"/etcdserverpb.Lease/LeaseLeases", {kUsers, kIfAuthEnabled}},
       {"/etcdserverpb.Cluster/MemberList", {kUsers, kNone}},
       {"/etcdserverpb.Cluster/MemberAdd", {kAdministrators, kNone}},
       {"/etcdserverpb.Cluster/MemberRemove", {kAdministrators, kNone}},
@@ -75,8 +75,8 @@ Door DoorOf(std::string_view method) {
       {"/v3electionpb.Election/Observe", {kByRequest, kNone}},
       {"/v3electionpb.Election/Resign", {kByRequest, kNone}},
   };
-  for (const auto& [name, door] : kListed) {
-    if (name == method) return door;
+  for (const auto& [name, rule] : kListed) {
+    if (name == method) return rule;
   }
   return {};
 }

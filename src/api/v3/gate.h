@@ -29,18 +29,18 @@ enum class Audience : uint8_t {
 enum class Confirmation : uint8_t {
   /// The Raft log or the handler orders the check, or the method is local and must work without a quorum.
   kNone,
-  kWhileClosed,  ///< while authentication is on, as far as this member knows
+  kIfAuthEnabled,  ///< while authentication is on, as far as this member knows
   kAlways,
 };
 
-struct Door {
+struct AccessRule {
   Audience audience = Audience::kAdministrators;
   Confirmation confirmation = Confirmation::kAlways;
   /// The number of the request field that lets a caller skip the confirmation, or 0.
   uint32_t serializable_field = 0;
 };
 /// A method that is not listed is for administrators, and always confirmed.
-Door DoorOf(std::string_view method);
+AccessRule AccessRuleOf(std::string_view method);
 
 /// The accepted kinds of credentials.
 struct Credentials {
@@ -68,7 +68,7 @@ class Gate {
   /// Whether a read has to be confirmed before the caller is checked.
   bool Confirms(const grpc::CallInfo& info, Confirmation confirmation) const {
     return confirmation == Confirmation::kAlways ||
-           (confirmation == Confirmation::kWhileClosed && closed()) || IsAhead(info);
+           (confirmation == Confirmation::kIfAuthEnabled && closed()) || IsAhead(info);
   }
 
   /// Checks the caller's access to every key attached to the lease.

@@ -160,16 +160,16 @@ TEST_F(ApiV3Gate, LeasesTellOfKeysAndAreKeptOnlyByTheirWriters) {
   etcdserverpb::LeaseTimeToLiveRequest request;
   request.set_id(5);
   request.set_keys(true);
-  const auto ask = [&] {
+  const auto send_request = [&] {
     return server_
         .Call<etcdserverpb::LeaseTimeToLiveResponse>("/etcdserverpb.Lease/LeaseTimeToLive", request, kAlice)
         .status();
   };
-  EXPECT_TRUE(ask().ok());
+  EXPECT_TRUE(send_request().ok());
   member_.mutable_lessor().Attach(LeaseId(5), "x");
-  EXPECT_EQ(ask(), absl::PermissionDeniedError("etcdserver: permission denied"));
+  EXPECT_EQ(send_request(), absl::PermissionDeniedError("etcdserver: permission denied"));
   request.set_keys(false);
-  EXPECT_TRUE(ask().ok());
+  EXPECT_TRUE(send_request().ok());
 
   TestServer::Stream<etcdserverpb::LeaseKeepAliveRequest, etcdserverpb::LeaseKeepAliveResponse> keep(
       &server_, "/etcdserverpb.Lease/LeaseKeepAlive", kAlice);

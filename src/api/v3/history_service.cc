@@ -10,40 +10,40 @@
 namespace kvorum::api_v3 {
 namespace {
 
-constexpr int64_t kMostChanges = 1000;
+constexpr int64_t kMaxChanges = 1000;
 /// Per response. A single larger value is still sent.
-constexpr size_t kMostBytes = mvcc::Store::kChangesBytes;
+constexpr size_t kMaxChangesBytes = mvcc::Store::kChangesBytes;
 
 void AnswerChanges(Call call, const kvorumpb::ChangesRequest& request) {
   const absl::StatusOr<auth::Identity> caller = call.Identify();
   if (!caller.ok()) return call.Fail(caller.status());
-  const int64_t wanted = request.limit() <= 0 ? kMostChanges : std::min(request.limit(), kMostChanges);
+  const int64_t wanted = request.limit() <= 0 ? kMaxChanges : std::min(request.limit(), kMaxChanges);
   const int64_t before = request.before() <= 0 ? INT64_MAX : request.before();
   member::Member& member = call.member();
   const auto found =
       member.reads().Open(*caller).Changes(request.key(), before, static_cast<size_t>(wanted) + 1);
   if (!found.ok()) return call.Fail(found.status());
 
-  const bool tells_users = call.core().gate().Admit(call.info(), Audience::kAdministrators).ok();
+  const bool show_users = call.core().gate().Admit(call.info(), Audience::kAdministrators).ok();
   kvorumpb::ChangesResponse response;
   size_t bytes = 0;
   for (const mvcc::KeyChanges::Change& change : found->changes) {
     bytes += change.record.size();
-    if (response.changes_size() == wanted || (bytes > kMostBytes && response.changes_size() > 0)) {
+    if (response.changes_size() == wanted || (bytes > kMaxChangesBytes && response.changes_size() > 0)) {
       response.set_more(true);
       break;
     }
-    kvorumpb::Change& told = *response.add_changes();
-    mvccpb::KeyValue& pair = *told.mutable_event()->mutable_kv();
+    kvorumpb::Change& out = *response.add_changes();
+    mvccpb::KeyValue& pair = *out.mutable_event()->mutable_kv();
     if (!Parse(change.record, &pair))
       return call.Fail(absl::DataLossError("a record of the key is malformed"));
     pair.set_mod_revision(change.revision.main);
-    if (change.deleted) told.mutable_event()->set_type(mvccpb::Event::DELETE);
+    if (change.deleted) out.mutable_event()->set_type(mvccpb::Event::DELETE);
     if (member.history() == nullptr) continue;
     const std::optional<member::Moment> moment = member.history()->MomentOf(change.revision.main);
     if (!moment) continue;
-    told.set_unix_seconds(std::chrono::floor<std::chrono::seconds>(moment->time.time_since_epoch()).count());
-    if (tells_users) told.set_user(moment->user);
+    out.set_unix_seconds(std::chrono::floor<std::chrono::seconds>(moment->time.time_since_epoch()).count());
+    if (show_users) out.set_user(moment->user);
   }
   const int64_t revision = found->revision;
   const uint64_t term = member.status().term;
@@ -88,10 +88,10 @@ void At(Call call) {
 kvorumpb::HoldResponse TermsOfHold(member::Member& member) {
   kvorumpb::HoldResponse response;
   bool do_all_stretch = true;
-  for (const health::MemberHealth& one : member.health().Current().members) {
-    if (one.profile().is_after_0_2 || !(one.answers || one.is_well())) continue;
-    if (one.votes()) response.set_may_be_ignored(true);
-    do_all_stretch = do_all_stretch && one.profile().maintains_space;
+  for (const health::MemberHealth& peer : member.health().Current().members) {
+    if (peer.profile().is_after_0_2 || !(peer.answers || peer.is_well())) continue;
+    if (peer.votes()) response.set_may_be_ignored(true);
+    do_all_stretch = do_all_stretch && peer.profile().maintains_space;
   }
   response.set_database_bytes_in_use(member.database().sizes().most_in_use());
   response.set_room_bytes(member.database().Room(do_all_stretch));

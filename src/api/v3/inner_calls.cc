@@ -38,10 +38,10 @@ struct InnerRequest final : http::Request {
 class Exchange final : public InnerCall, private http::ResponseWriter {
  public:
   Exchange(http::Loop* loop, InnerCalls::OnMessage on_message, InnerCalls::OnEnd on_end)
-      : loop_(*loop), told_(std::make_shared<Told>(std::move(on_message), std::move(on_end))) {}
+      : loop_(*loop), callbacks_(std::make_shared<Callbacks>(std::move(on_message), std::move(on_end))) {}
   ~Exchange() override {
     alive_.End();  // before the sink is notified
-    if (sink_ != nullptr && !std::exchange(over_, true)) sink_->OnAbort();
+    if (sink_ != nullptr && !std::exchange(finished_, true)) sink_->OnAbort();
   }
 
   void Begin(grpc::Server& server, std::shared_ptr<const http::Request> request, std::string_view message,
@@ -51,14 +51,14 @@ class Exchange final : public InnerCall, private http::ResponseWriter {
     std::string frame(grpc::kPrefixBytes, '\0');
     grpc::WritePrefix(frame.data(), message.size());
     frame += message;
-    if (!over_) sink_->OnData(frame);
-    if (!over_ && last) sink_->OnEnd();
+    if (!finished_) sink_->OnData(frame);
+    if (!finished_ && last) sink_->OnEnd();
   }
 
  private:
   /// A callback may destroy the exchange.
-  struct Told {
-    Told(InnerCalls::OnMessage message, InnerCalls::OnEnd end)
+  struct Callbacks {
+    Callbacks(InnerCalls::OnMessage message, InnerCalls::OnEnd end)
         : on_message(std::move(message)), on_end(std::move(end)) {}
     InnerCalls::OnMessage on_message;
     InnerCalls::OnEnd on_end;
@@ -69,8 +69,8 @@ class Exchange final : public InnerCall, private http::ResponseWriter {
   void SendOnlyHead(int, const http::Headers& headers) override { Finish(grpc::StatusOf(headers)); }
   void Send(Bytes data) override {
     const absl::Status status = reader_.Feed(data.view(), [this](std::string_view message) {
-      loop_.Post([told = told_, alive = alive_.handle(), kept = std::string(message)] {
-        if (alive) told->on_message(kept);
+      loop_.Post([callbacks = callbacks_, alive = alive_.handle(), kept = std::string(message)] {
+        if (alive) callbacks->on_message(kept);
       });
       return true;
     });
@@ -84,17 +84,17 @@ class Exchange final : public InnerCall, private http::ResponseWriter {
   bool Keep(ptrdiff_t) override { return true; }
 
   void Finish(absl::Status status) {
-    if (std::exchange(over_, true)) return;
-    loop_.Post([told = told_, alive = alive_.handle(), status = std::move(status)] {
-      if (alive) told->on_end(status);
+    if (std::exchange(finished_, true)) return;
+    loop_.Post([callbacks = callbacks_, alive = alive_.handle(), status = std::move(status)] {
+      if (alive) callbacks->on_end(status);
     });
   }
 
   http::Loop& loop_;
-  const std::shared_ptr<Told> told_;  // shared with the loop's tasks
+  const std::shared_ptr<Callbacks> callbacks_;  // shared with the loop's tasks
   Alive alive_;
   grpc::MessageReader reader_{SIZE_MAX, ""};
-  bool over_ = false;
+  bool finished_ = false;
   std::shared_ptr<const http::Request> request_;
   std::unique_ptr<http::RequestSink> sink_;  // last: uses this as its writer
 };

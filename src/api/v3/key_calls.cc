@@ -50,11 +50,11 @@ void InnerKeyCalls::Withdraw(const TxnRequest& request, absl::AnyInvocable<void(
 }
 
 void InnerKeyCalls::Watch(const etcdserverpb::WatchCreateRequest& request,
-                          Done<etcdserverpb::WatchResponse> told) {
+                          Done<etcdserverpb::WatchResponse> on_response) {
   etcdserverpb::WatchRequest wanted;
   *wanted.mutable_create_request() = request;
-  auto shared =
-      std::make_shared<Done<etcdserverpb::WatchResponse>>(std::move(told));  // shared by both callbacks
+  auto shared = std::make_shared<Done<etcdserverpb::WatchResponse>>(
+      std::move(on_response));  // shared by both callbacks
   call_ = calls_.Open(
       "/etcdserverpb.Watch/Watch", wanted.SerializeAsString(),
       [shared](std::string_view message) {

@@ -31,7 +31,7 @@ class InnerKeyCalls final : public lock::KeyCalls {
              std::function<void(absl::StatusOr<etcdserverpb::TxnResponse>)> done) override;
   void Withdraw(const etcdserverpb::TxnRequest& request, absl::AnyInvocable<void()> done) override;
   void Watch(const etcdserverpb::WatchCreateRequest& request,
-             Done<etcdserverpb::WatchResponse> told) override;
+             Done<etcdserverpb::WatchResponse> on_response) override;
   void Cancel() override { call_.reset(); }
 
  private:
@@ -57,12 +57,12 @@ class InnerKeyCalls final : public lock::KeyCalls {
 template <typename Response, typename Request, typename Answer>
 void CallInner(const InnerCalls& calls, Call call, std::string_view method, const Request& request,
                Answer answer) {
-  auto under_way = std::make_shared<std::unique_ptr<InnerCall>>();  // shared with the callbacks
-  call.OnCancel([under_way] { under_way->reset(); });
-  *under_way = calls.Start<Response>(
+  auto pending = std::make_shared<std::unique_ptr<InnerCall>>();  // shared with the callbacks
+  call.OnCancel([pending] { pending->reset(); });
+  *pending = calls.Start<Response>(
       method, request,
-      [call = std::move(call), answer, under_way](const absl::StatusOr<Response>& response) mutable {
-        const std::unique_ptr<InnerCall> ended = std::move(*under_way);
+      [call = std::move(call), answer, pending](const absl::StatusOr<Response>& response) mutable {
+        const std::unique_ptr<InnerCall> ended = std::move(*pending);
         if (!response.ok()) return call.FailWith(lock::PlainError(response.status()));
         answer(std::move(call), *response);
       });

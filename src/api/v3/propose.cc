@@ -29,7 +29,7 @@ class TurnProposals final : public http::TurnEnd {
       loop.AtTurnEnd(batch);
     }
     batch->proposals_.push_back(std::move(proposal));
-    if (batch->proposals_.size() == kMost) batch->OnTurnEnd();
+    if (batch->proposals_.size() == kMaxBatchSize) batch->OnTurnEnd();
   }
 
   void OnTurnEnd() override {
@@ -39,10 +39,10 @@ class TurnProposals final : public http::TurnEnd {
 
  private:
   /// In a long turn, the disk should not stand idle.
-  static constexpr size_t kMost = 32;
+  static constexpr size_t kMaxBatchSize = 32;
 
   member::Member& member_;
-  absl::InlinedVector<member::Proposal, kMost> proposals_;
+  absl::InlinedVector<member::Proposal, kMaxBatchSize> proposals_;
 };
 
 /// Forwards the result of a timed-out write, if the call has a LateResult. On the apply thread.

@@ -11,10 +11,10 @@ class StringSource final : public grpc::MessageSource {
   StringSource(std::string head, std::string body) : head_(std::move(head)), body_(std::move(body)) {}
 
   size_t size() const override { return head_.size() + body_.size(); }
-  absl::Status Fill(char* out, size_t room) override {
-    const size_t head = head_.copy(out, room, std::min(sent_, head_.size()));
-    if (head < room) body_.copy(out + head, room - head, sent_ + head - head_.size());
-    sent_ += room;
+  absl::Status Fill(char* out, size_t bytes) override {
+    const size_t head = head_.copy(out, bytes, std::min(sent_, head_.size()));
+    if (head < bytes) body_.copy(out + head, bytes - head, sent_ + head - head_.size());
+    sent_ += bytes;
     return absl::OkStatus();
   }
 
@@ -32,13 +32,13 @@ class ReservedSource final : public grpc::MessageSource {
 
   size_t size() const override { return source_->size(); }
   size_t held_bytes() const override { return source_->held_bytes(); }
-  absl::Status Fill(char* out, size_t room) override {
+  absl::Status Fill(char* out, size_t bytes) override {
     sent_at_ = clock_.Now();
-    return source_->Fill(out, room);
+    return source_->Fill(out, bytes);
   }
   absl::Status Pause() override {
-    const std::chrono::seconds patience(client_.admission().responses().waiting() > 0 ? 20 : 300);
-    if (clock_.Now() - sent_at_ < patience) return source_->Pause();
+    const std::chrono::seconds timeout(client_.admission().responses().waiting() > 0 ? 20 : 300);
+    if (clock_.Now() - sent_at_ < timeout) return source_->Pause();
     client_.CountStall();
     // No client takes this code to mean that a write had no effect.
     return absl::InternalError("etcdserver: the client has stopped reading the response");

@@ -29,26 +29,26 @@ std::string WhyReadOnly(const ClusterHealth& health) {
 std::string WhyNoQuota(const ClusterHealth& health, int64_t quota) {
   const int64_t before = health.local.report.quota_bytes;
   const bool is_lowered = quota >= 0 && (before < 0 || quota < before);
-  for (const MemberHealth& one : health.members) {
+  for (const MemberHealth& peer : health.members) {
     const bool is_large = quota < 0 || quota > settings::kAlwaysMappedQuota;
-    if (!one.report) {
-      if (!one.client_urls.empty() && (is_lowered || is_large))
+    if (!peer.report) {
+      if (!peer.client_urls.empty() && (is_lowered || is_large))
         return fmt::format("{} is unreachable, so its database and its memory map cannot be checked",
-                           one.label());
+                           peer.label());
       continue;
     }
-    if (const int64_t flag = one.profile().quota_bytes;
+    if (const int64_t flag = peer.profile().quota_bytes;
         is_large && flag >= 0 && (quota < 0 || quota > flag)) {
       return fmt::format(
           "the memory map of {} is too small: a quota above {} needs --quota-backend-bytes and a rolling "
           "restart",
-          one.label(), settings::Format(settings::kQuota, settings::kAlwaysMappedQuota));
+          peer.label(), settings::Format(settings::kQuota, settings::kAlwaysMappedQuota));
     }
-    if (is_lowered && one.report->database_bytes > quota / 10 * 7) {
+    if (is_lowered && peer.report->database_bytes > quota / 10 * 7) {
       return fmt::format(
           "the database of {} takes {} bytes, more than 70% of that quota: delete keys, compact and "
           "defragment first",
-          one.label(), one.report->database_bytes);
+          peer.label(), peer.report->database_bytes);
     }
   }
   return "";
@@ -115,12 +115,12 @@ void Describe(const ClusterHealth& health, std::string_view name, const settings
   }
   const std::optional<int64_t> agreed = health::RemainingFlag(health, name, value);
   if (agreed) setting.set_flag(settings::Format(name, *agreed));
-  for (const MemberHealth& one : health.members) {
-    const std::optional<int64_t> flag = health::FlagOf(health, one, name);
+  for (const MemberHealth& peer : health.members) {
+    const std::optional<int64_t> flag = health::FlagOf(health, peer, name);
     if (!flag || flag == agreed || (name == settings::kVoters && flag == 0)) continue;
     kvorumpb::Setting::Deviation& deviation = *setting.add_deviations();
-    deviation.set_id(one.id.value());
-    deviation.set_name(ToUtf8(one.label()));
+    deviation.set_id(peer.id.value());
+    deviation.set_name(ToUtf8(peer.label()));
     deviation.set_flag(settings::Format(name, *flag));
   }
 }

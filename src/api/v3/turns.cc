@@ -101,14 +101,14 @@ bool TryReserve(Call& call, int64_t bytes) {
 void AwaitMemory(Call call, int64_t bytes, absl::AnyInvocable<void(Call)> then) {
   if (call.cancelled()) return call.FailWith(absl::CancelledError("context canceled"));
   call.client()->CountDelay();
-  auto go_on = [then = std::move(then)](Call admitted, Ticket) mutable { then(std::move(admitted)); };
-  WaitingCall::StartForMemory(std::make_unique<WaitingCall>(std::move(call), std::move(go_on)), bytes);
+  auto resume = [then = std::move(then)](Call admitted, Ticket) mutable { then(std::move(admitted)); };
+  WaitingCall::StartForMemory(std::make_unique<WaitingCall>(std::move(call), std::move(resume)), bytes);
 }
 
 void ChargeShortRead(Call& call, admission::Cost cost) {
-  constexpr admission::Cost kLeastCost = 10;
+  constexpr admission::Cost kMinCost = 10;
   call.AddCost(cost);
-  if (cost < kLeastCost || call.client() == nullptr) return;
+  if (cost < kMinCost || call.client() == nullptr) return;
   call.loop().PutOff([ticket = call.client()->admission().short_reads().Charge(cost, call.ready())] {});
 }
 

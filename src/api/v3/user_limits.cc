@@ -10,7 +10,7 @@
 namespace kvorum::api_v3 {
 namespace {
 
-constexpr std::string_view kEverybody = "*";
+constexpr std::string_view kAnyUser = "*";
 
 /// A whole number above 0.
 bool ParseRate(std::string_view text, double* rate) {
@@ -47,7 +47,7 @@ absl::StatusOr<std::unique_ptr<UserLimits>> UserLimits::Parse(std::string_view t
 const UserLimits::Limit* UserLimits::Find(std::string_view user) const {
   auto found = limits_.find(user);
   // The default limit does not apply to root, so that an administrator can always intervene.
-  if (found == limits_.end() && user != auth::kRoot) found = limits_.find(kEverybody);
+  if (found == limits_.end() && user != auth::kRoot) found = limits_.find(kAnyUser);
   return found == limits_.end() ? nullptr : &found->second;
 }
 

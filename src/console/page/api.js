@@ -134,10 +134,10 @@ export const putOperation = (key, value, options = {}) => ({
 export const deleteOperation = (key) => ({ request_delete_range: { key: toBase64(key) } });
 
 /**
- * Watches a range: calls `tell(response)` for each response, and finally `ended(reason)`. Returns a cancel function. Uses a
+ * Watches a range: calls `onResponse(response)` for each response, and finally `ended(reason)`. Returns a cancel function. Uses a
  * WebSocket, because browsers allow only a few HTTP connections per server.
  */
-export function watch(range, tell, ended) {
+export function watch(range, onResponse, ended) {
   const url = new URL('../v3/watch', location.href);
   url.protocol = url.protocol.replace('http', 'ws');
   const socket = new WebSocket(url, token ? ['Bearer', token] : []);
@@ -153,7 +153,7 @@ export function watch(range, tell, ended) {
     const message = JSON.parse(data);
     if (message.error) return end(message.error.message);
     if (message.result.canceled) return end(message.result.cancel_reason || 'the watch was ended');
-    tell(message.result);
+    onResponse(message.result);
   };
   socket.onclose = () => end('the connection was closed');
   return () => {

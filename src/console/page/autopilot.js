@@ -1,7 +1,7 @@
 // The autopilot's status.
 
 import { call } from './api.js';
-import { button, h, icon, sayError, tag, visibleText } from './dom.js';
+import { button, h, icon, toastError, tag, visibleText } from './dom.js';
 import { refreshMembers, state } from './live.js';
 import { t } from './text.js';
 
@@ -11,7 +11,7 @@ export function roleTag({ isLearner, report }) {
   return state.runsItself ? tag(t('standby')) : tag(t('learner'), 'warning');
 }
 
-const pause = (isPaused) => call('console/pause', { pause: isPaused }).then(refreshMembers, sayError);
+const pause = (isPaused) => call('console/pause', { pause: isPaused }).then(refreshMembers, toastError);
 
 /** The leader's messages are in English. */
 export function activityNotice(leads) {

@@ -1,7 +1,7 @@
 // Backups: the archive, and snapshot downloads.
 
 import { ApiError, fromBase64, toBytes } from './api.js';
-import { button, commandLine, download, fill, h, icon, say, sayError } from './dom.js';
+import { button, commandLine, download, fill, h, icon, toast, toastError } from './dom.js';
 import { clock, duration, shellWord, size } from './format.js';
 import { refreshSession, state } from './live.js';
 import { t } from './text.js';
@@ -13,7 +13,7 @@ export class Backups {
   constructor() {
     this.archive = h('section', {});
     this.progress = h('span', { class: 'soft', role: 'status' });
-    this.download = button(t('Download a snapshot'), () => this.save().catch(sayError));
+    this.download = button(t('Download a snapshot'), () => this.save().catch(toastError));
     this.element = h('div', { class: 'page' }, h('header', {}, h('h1', {}, t('Backups'))), this.archive,
       h('section', {}, h('h2', {}, t('Snapshot')),
         h('p', {}, t('A file with all current keys. You can create a new cluster from it, with Kvorum or with etcd.')),
@@ -86,7 +86,7 @@ export class Backups {
         if (done) break;
       }
       download(pieces, `kvorum-${new Date().toISOString().slice(0, 16).replace(':', '')}.db`);
-      say(t('The snapshot was saved.'));
+      toast(t('The snapshot was saved.'));
     } finally {
       this.loading = null;
       this.download.disabled = false;

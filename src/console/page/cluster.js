@@ -2,7 +2,7 @@
 
 import { call, now } from './api.js';
 import { activityNotice, roleTag } from './autopilot.js';
-import { button, commandLine, fill, h, icon, iconButton, openDialog, openMenu, say, sayError, submitButton, table, tag, visibleText } from './dom.js';
+import { button, commandLine, fill, h, icon, iconButton, openDialog, openMenu, toast, toastError, submitButton, table, tag, visibleText } from './dom.js';
 import { duration, hexId, number, shellWord, size } from './format.js';
 import { hasLostMajority, leader, live, refreshMembers, state } from './live.js';
 import { lostMajority } from './majority.js';
@@ -150,7 +150,7 @@ function defragment(member) {
     actions: [submitButton(t('Defragment'))],
     submit: async () => {
       await call('maintenance/defragment');
-      say(t('The database was defragmented.'));
+      toast(t('The database was defragmented.'));
       await refreshMembers();
     },
   } : {});
@@ -195,7 +195,7 @@ function compact() {
     actions: [submitButton(t('Compact'), { danger: true })],
     submit: async () => {
       await call('kv/compaction', { revision: String(revision), physical: true });
-      say(t('The history was compacted. Now defragment each member.'));
+      toast(t('The history was compacted. Now defragment each member.'));
       await refreshMembers();
     },
   });
@@ -208,7 +208,7 @@ function clearAlarm(alarm) {
     actions: [submitButton(t('Clear'))],
     submit: async () => {
       await call('maintenance/alarm', { action: 'DEACTIVATE', memberID: alarm.memberID, alarm: alarm.alarm });
-      await refreshMembers().catch(sayError);
+      await refreshMembers().catch(toastError);
     },
   });
 }

@@ -117,7 +117,7 @@ const messages = h('div', { class: 'messages', role: 'status', 'aria-live': 'pol
 document.body.append(messages);
 
 /** Shows a message for a few seconds, or longer if there is an action. */
-export function say(text, { bad = false, action = null, label = '' } = {}) {
+export function toast(text, { bad = false, action = null, label = '' } = {}) {
   const message = h('div', { class: ['message', bad && 'bad'] }, h('span', {}, text));
   const remove = () => message.remove();
   if (action) {
@@ -131,8 +131,8 @@ export function say(text, { bad = false, action = null, label = '' } = {}) {
   setTimeout(remove, action || bad ? 15000 : 5000);
 }
 
-export const sayError = (error) => {
-  if (error.name !== 'AbortError') say(explain(error), { bad: true });
+export const toastError = (error) => {
+  if (error.name !== 'AbortError') toast(explain(error), { bad: true });
 };
 
 const EXPLAINED = [
@@ -217,7 +217,7 @@ export async function copy(text) {
     document.execCommand('copy');
     area.remove();
   }
-  say(t('Copied.'));
+  toast(t('Copied.'));
 }
 
 /** Shows the equivalent command for copying. If `text` is a function, the command is updated as `inputs` change. */

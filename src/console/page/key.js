@@ -1,7 +1,7 @@
 // One key: value, history and editor.
 
 import { call, changeIf, deleteOperation, fromBase64, fromText, putOperation, read, toBase64, toBytes, toText } from './api.js';
-import { button, commandLine, copy, download, explain, fill, h, icon, iconButton, keyName, nothing, openDialog, openMenu, say, sayError, submitButton, tag, timeAgo, visible, visibleText } from './dom.js';
+import { button, commandLine, copy, download, explain, fill, h, icon, iconButton, keyName, nothing, openDialog, openMenu, toast, toastError, submitButton, tag, timeAgo, visible, visibleText } from './dom.js';
 import { hexId, keyCommand, number, size } from './format.js';
 import { copyKey } from './key_actions.js';
 import { isSerializable, leader, live, mayWrite, state } from './live.js';
@@ -201,18 +201,18 @@ export class KeyView {
       const revision = await changeIf(this.key, this.record?.mod_revision ?? 0,
         putOperation(this.key, version.value, isLiving ? { ignore_lease: true } : {}));
       if (revision === false) {
-        say(t('The key was changed in the meantime. Check it again.'), { bad: true });
+        toast(t('The key was changed in the meantime. Check it again.'), { bad: true });
         return this.refresh();
       }
-      say(t('The value of revision {n} was restored.', { n: number(version.revision) }), {
+      toast(t('The value of revision {n} was restored.', { n: number(version.revision) }), {
         label: t('Undo'),
         action: () => changeIf(this.key, revision, isLiving
           ? putOperation(this.key, before.value, { ignore_lease: true })
-          : deleteOperation(this.key)).then(() => this.refresh(), sayError),
+          : deleteOperation(this.key)).then(() => this.refresh(), toastError),
       });
       return this.refresh();
     } catch (error) {
-      return sayError(error);
+      return toastError(error);
     }
   }
 
@@ -263,11 +263,11 @@ export class KeyView {
 
   async save() {
     const value = this.edited();
-    if (value === null) return say(t('This is not valid hexadecimal.'), { bad: true });
+    if (value === null) return toast(t('This is not valid hexadecimal.'), { bad: true });
     const lost = describe(this.editor.original).kind === 'JSON' && describe(value).kind !== 'JSON';
     if (lost && !this.editor.isWarned) {
       this.editor.isWarned = true;
-      return say(t('This is no longer valid JSON. To save it anyway, save again.'), { bad: true });
+      return toast(t('This is no longer valid JSON. To save it anyway, save again.'), { bad: true });
     }
     try {
       const isLiving = this.editor.modRevision !== 0;
@@ -276,9 +276,9 @@ export class KeyView {
       if (revision === false) return await this.refresh();
       this.editor = null;
       await this.refresh();
-      return say(t('Saved.'));
+      return toast(t('Saved.'));
     } catch (error) {
-      return sayError(error);
+      return toastError(error);
     }
   }
 

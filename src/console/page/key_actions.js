@@ -1,7 +1,7 @@
 // Dialogs for actions on keys, each with the equivalent command.
 
 import { call, changeIf, fromBase64, fromText, putOperation, rangeOf, read, toBase64, toText } from './api.js';
-import { commandLine, field, h, keyName, openDialog, say, submitButton } from './dom.js';
+import { commandLine, field, h, keyName, openDialog, toast, submitButton } from './dom.js';
 import { keyCommand, number } from './format.js';
 import { undoPrefix } from './prefix_actions.js';
 import { counted, t } from './text.js';
@@ -89,7 +89,7 @@ export async function deletePrefix(prefix, done) {
         throw new Error(t('There are now {n} keys. Check again.', { n: number(response.response_range.count) }));
       }
       done();
-      say(counted(response.response_delete_range.deleted ?? 0, '{n} key was deleted.', '{n} keys were deleted.'), {
+      toast(counted(response.response_delete_range.deleted ?? 0, '{n} key was deleted.', '{n} keys were deleted.'), {
         label: t('Undo…'),
         action: () => undoPrefix(prefix, Number(answer.header.revision) - 1),
       });

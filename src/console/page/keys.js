@@ -1,7 +1,7 @@
 // The keys view: the tree or search results on one side, and a key, a prefix or the overview on the other.
 
 import { call, fromBase64, fromText, toBase64 } from './api.js';
-import { button, explain, fill, foundName, h, icon, iconButton, keyName, nothing, sayError } from './dom.js';
+import { button, explain, fill, foundName, h, icon, iconButton, keyName, nothing, toastError } from './dom.js';
 import { number } from './format.js';
 import { KeyView } from './key.js';
 import { createKey, deletePrefix } from './key_actions.js';
@@ -84,7 +84,7 @@ export class Keys {
   async revealPrefix(name) {
     this.input.value = '';
     this.search();
-    await this.tree.reveal(name).catch(sayError);
+    await this.tree.reveal(name).catch(toastError);
     const node = this.tree.shown.find((each) => each.name === name && each.isPrefix);
     if (node && !node.isOpen) await this.tree.toggle(node);
     this.tree.element.querySelector('[tabindex="0"]')?.focus();
@@ -95,7 +95,7 @@ export class Keys {
     this.prefix = name;
     this.bar.hidden = false;
     fill(this.bar, keyName(name), button(t('Details'), () => this.go(name, true), { kind: 'quiet' }),
-      mayWrite(name) && button(t('Delete…'), () => deletePrefix(name, () => this.tree.reload()).catch(sayError), { kind: 'quiet danger-text' }));
+      mayWrite(name) && button(t('Delete…'), () => deletePrefix(name, () => this.tree.reload()).catch(toastError), { kind: 'quiet danger-text' }));
   }
 
   create() {
@@ -160,7 +160,7 @@ export class Keys {
           status.textContent = t('None of the {searched} keys has this in its name.', { searched: number(searched) });
         }
       } catch (error) {
-        sayError(error);
+        toastError(error);
       }
     };
     await find(FOUND);

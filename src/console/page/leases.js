@@ -1,7 +1,7 @@
 // Leases, with their expiry times and keys.
 
 import { call, fromBase64 } from './api.js';
-import { button, commandLine, copy, explain, fill, h, iconButton, keyName, nothing, openDialog, say, submitButton, table } from './dom.js';
+import { button, commandLine, copy, explain, fill, h, iconButton, keyName, nothing, openDialog, toast, submitButton, table } from './dom.js';
 import { duration, hexId, number } from './format.js';
 import { address } from './keys.js';
 import { counted, t } from './text.js';
@@ -73,7 +73,7 @@ export class Leases {
       actions: [submitButton(t('Revoke'), { danger: true })],
       submit: async () => {
         await call('lease/revoke', { ID: id });
-        say(t('The lease was revoked.'));
+        toast(t('The lease was revoked.'));
         await this.refresh();
       },
     });

@@ -6,7 +6,7 @@ const CHANGES_MS = 2000;
 const MEMBERS_MS = 3000;
 const HIDDEN_MS = 60000;
 const RECENT = 100;
-const MOST_AT_ONCE = 200;
+const MAX_AT_ONCE = 200;
 const SAMPLES = 360;
 
 /** Emits 'changes' (detail: the new changes, newest first, and `more`), 'members' and 'reachable'. */
@@ -24,7 +24,7 @@ export const state = {
   reachable: true,
 };
 
-const tell = (name, detail) => live.dispatchEvent(new CustomEvent(name, { detail }));
+const emit = (name, detail) => live.dispatchEvent(new CustomEvent(name, { detail }));
 
 const decode = (change) => ({ ...change, key: fromBase64(change.key), revision: Number(change.revision) });
 
@@ -36,7 +36,7 @@ export async function refreshChanges() {
   const answer = await call('console/recent', {
     serializable: isSerializable(),
     after_revision: String(after),
-    limit: String(state.recent ? MOST_AT_ONCE : RECENT),
+    limit: String(state.recent ? MAX_AT_ONCE : RECENT),
   });
   if (Number(answer.header.revision) < after) { // the revision went back, so the cluster was restored
     Object.assign(state, { revision: 0, recent: null });
@@ -46,7 +46,7 @@ export async function refreshChanges() {
   const isFirst = state.recent === null;
   state.revision = Math.max(after, Number(answer.header.revision));
   state.recent = [...changes, ...(state.recent ?? [])].slice(0, RECENT);
-  if (isFirst || changes.length > 0) tell('changes', { changes, more: answer.more ?? false, isFirst });
+  if (isFirst || changes.length > 0) emit('changes', { changes, more: answer.more ?? false, isFirst });
   return undefined;
 }
 
@@ -105,12 +105,12 @@ export async function refreshMembers() {
   state.runsItself = Boolean(reports.runs_itself);
   state.alarms = [...(status.errors ?? []).join('\n').matchAll(/memberID:(\d+) alarm:(\w+)/g)]
     .map(([, memberID, alarm]) => ({ memberID, alarm }));
-  tell('members');
+  emit('members');
 }
 
 export const leader = () => {
-  const told = (state.members ?? []).map((member) => member.report).filter(Boolean);
-  const newest = told.sort((a, b) => Number(b.term ?? 0) - Number(a.term ?? 0))[0];
+  const reporting = (state.members ?? []).map((member) => member.report).filter(Boolean);
+  const newest = reporting.sort((a, b) => Number(b.term ?? 0) - Number(a.term ?? 0))[0];
   return state.members?.find((member) => member.ID === newest?.leader) ?? null;
 };
 
@@ -146,7 +146,7 @@ function repeat(refresh, interval) {
 function setReachable(reachable) {
   if (state.reachable === reachable) return;
   state.reachable = reachable;
-  tell('reachable');
+  emit('reachable');
 }
 
 const turns = [repeat(refreshChanges, CHANGES_MS), repeat(refreshMembers, MEMBERS_MS)];
@@ -169,7 +169,7 @@ export async function refreshSession() {
     needsLogin: Boolean(session.authentication) && !session.user,
     hasToken: hasLogin(),
   };
-  tell('session');
+  emit('session');
   return state.session;
 }
 

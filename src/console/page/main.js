@@ -1,7 +1,7 @@
 // The frame of the page: login, routing and keyboard shortcuts.
 
 import { forgetLogin, login, logIn } from './api.js';
-import { button, field, fill, h, icon, openDialog, openMenu, sayError, submitButton } from './dom.js';
+import { button, field, fill, h, icon, openDialog, openMenu, toastError, submitButton } from './dom.js';
 import { Keys } from './keys.js';
 import { hasLostMajority, leader, live, refreshSession, start, state, stop } from './live.js';
 import { majorityTitle } from './majority.js';
@@ -65,7 +65,7 @@ addEventListener('hashchange', () => {
   }
   shownHash = location.hash;
   // Focus the new view, unless another element has the focus.
-  show().then(() => document.activeElement === document.body && main.focus({ preventScroll: true })).catch(sayError);
+  show().then(() => document.activeElement === document.body && main.focus({ preventScroll: true })).catch(toastError);
 });
 addEventListener('beforeunload', (event) => {
   if (view?.hasEdits?.()) event.preventDefault();

@@ -1,7 +1,7 @@
 // Adding, replacing and removing members, step by step, each with its command.
 
 import { call } from './api.js';
-import { button, commandLine, explain, field, fill, h, icon, openDialog, say, submitButton } from './dom.js';
+import { button, commandLine, explain, field, fill, h, icon, openDialog, toast, submitButton } from './dom.js';
 import { hexId, nameCommand, shellWord } from './format.js';
 import { live, refreshMembers, state } from './live.js';
 import { counted, t } from './text.js';
@@ -83,7 +83,7 @@ export function addMember({ learner = null, replaced = null } = {}) {
         commandLine(`kvorumctl member remove ${hexId(replaced.ID)}`),
         button(t('Remove {name}', { name: replaced.name }), () => remove(replaced).then(() => dialog.close(), (error) => dialog.showProblem(explain(error))), { kind: 'danger' })));
     if (isVoter && !replaced && dialog.open) {
-      say(t('{name} is now a member.', { name: member.name }));
+      toast(t('{name} is now a member.', { name: member.name }));
       dialog.close();
     }
   };
@@ -101,7 +101,7 @@ export function addMember({ learner = null, replaced = null } = {}) {
 
 async function remove(member) {
   await call('cluster/member/remove', { ID: member.ID });
-  say(t('{name} was removed.', { name: member.name || hexId(member.ID) }));
+  toast(t('{name} was removed.', { name: member.name || hexId(member.ID) }));
   await refreshMembers();
 }
 

@@ -8,16 +8,16 @@ import { byBytes, measure, prefixItems, Recount } from './usage.js';
 
 const BIGGEST = 6;
 const CHANGES = 12;
-const MOSTLY = 0.8; // a prefix with this share of all bytes is replaced by its children,
-const LEAST = 0.05; // unless even the largest child has less than this share
-const MOST_LEVELS = 4;
+const DOMINANT_SHARE = 0.8; // a prefix with this share of all bytes is replaced by its children,
+const MIN_SHARE = 0.05; // unless even the largest child has less than this share
+const MAX_LEVELS = 4;
 
 /** The prefixes that take the most room: all of Kubernetes is below "/registry/". */
 async function count(signal) {
   const { keys, bytes, prefixes } = await measure('', signal);
-  for (let i = 1; i < MOST_LEVELS && prefixes[0]?.bytes > bytes * MOSTLY; i += 1) {
+  for (let i = 1; i < MAX_LEVELS && prefixes[0]?.bytes > bytes * DOMINANT_SHARE; i += 1) {
     const below = (await measure(prefixes[0].name, signal)).prefixes;
-    if (below.length === 0 || below[0].bytes < bytes * LEAST) break;
+    if (below.length === 0 || below[0].bytes < bytes * MIN_SHARE) break;
     prefixes.splice(0, 1, ...below.slice(0, BIGGEST));
     prefixes.sort(byBytes);
   }

@@ -5,7 +5,7 @@ import { duration } from './format.js';
 import { t } from './text.js';
 
 const HEIGHT = 72;
-const LEAST = 60; // the minimum width, in measurements
+const MIN_SAMPLES = 60; // the minimum width, in measurements
 
 /** The least round number that is not below `value`. */
 export function ceiling(value) {
@@ -23,7 +23,7 @@ const time = (seconds) => new Date(seconds * 1000).toLocaleTimeString(document.d
 export function plot(title, lines, format, roof = ceiling) {
   const end = Math.max(...lines.map((line) => line.last), 0);
   const top = roof(Math.max(...lines.flatMap((line) => line.values), 0));
-  const width = Math.max(LEAST, ...lines.map((line) => line.values.length)); // a step for each measurement
+  const width = Math.max(MIN_SAMPLES, ...lines.map((line) => line.values.length)); // a step for each measurement
   const place = (line, i) => width - (end - line.last) / line.step - (line.values.length - 1 - i);
   const now = lines.map((line) => line.values.at(-1)).filter((value) => value !== undefined);
   const most = now.length > 0 ? format(Math.max(...now)) : '–';

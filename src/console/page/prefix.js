@@ -1,7 +1,7 @@
 // One prefix: size, latest changes and actions.
 
 import { call, fromBase64, toBase64 } from './api.js';
-import { button, fill, h, iconButton, keyName, sayError, timeAgo } from './dom.js';
+import { button, fill, h, iconButton, keyName, toastError, timeAgo } from './dom.js';
 import { number, size } from './format.js';
 import { deletePrefix } from './key_actions.js';
 import { isSerializable, live, mayWrite } from './live.js';
@@ -28,7 +28,7 @@ export class PrefixView {
         h('div', { class: 'actions' },
           button(t('Export…'), () => exportPrefix(prefix), { name: 'download' }),
           mayWrite(prefix) && button(t('Undo…'), () => undoPrefix(prefix, this.lastRevision && this.lastRevision - 1), { name: 'undo' }),
-          mayWrite(prefix) && iconButton('trash', t('Delete…'), () => deletePrefix(prefix, () => {}).catch(sayError)))),
+          mayWrite(prefix) && iconButton('trash', t('Delete…'), () => deletePrefix(prefix, () => {}).catch(toastError)))),
       this.facts, this.biggest, h('section', {}, h('h2', {}, t('Latest changes')), this.changes));
     this.recount = new Recount((signal) => Promise.all([this.showSizes(signal), this.showChanges(signal)]));
     this.onChanges = ({ detail }) => {

@@ -1,12 +1,12 @@
 // Exporting a prefix and undoing its changes, as `kvorumctl export` and `rollback` do it.
 
 import { call, fromBase64, rangeOf, toBase64, toText } from './api.js';
-import { commandLine, download, explain, field, fill, h, keyName, openDialog, say, submitButton } from './dom.js';
+import { commandLine, download, explain, field, fill, h, keyName, openDialog, toast, submitButton } from './dom.js';
 import { keyCommand, number } from './format.js';
 import { counted, t } from './text.js';
 
 const PAGE_BYTES = 2 << 20;
-const MOST_BYTES = 200 << 20; // of one state of a prefix, in a browser's memory
+const MAX_BYTES = 200 << 20; // of one state of a prefix, in a browser's memory
 const BYTES_PER_KEY = 200;
 const UNIT_BYTES = 2048;
 const TXN_KEYS = 64;
@@ -47,7 +47,7 @@ async function readAll(prefix, revision = 0) {
   const pairs = new Map();
   const request = { ...rangeOf(prefix), revision: String(revision), limit: '4' };
   const hold = holder(prefix);
-  for (let bytes = 0; bytes < MOST_BYTES;) {
+  for (let bytes = 0; bytes < MAX_BYTES;) {
     const { kvs = [], more, header } = await call('kv/range', request);
     for (const pair of kvs) pairs.set(pair.key, pair);
     if (!more) return pairs;
@@ -189,9 +189,9 @@ export function undoPrefix(prefix, revision) {
       await carryOut(prefix, plan, result).catch((error) => {
         throw new Error(`${explain(error)} ${t('Keys rolled back before that: {n}.', { n: number(result.changed) })}`);
       });
-      say(counted(result.changed, '{n} key was rolled back.', '{n} keys were rolled back.'));
+      toast(counted(result.changed, '{n} key was rolled back.', '{n} keys were rolled back.'));
       if (result.conflicts > 0) {
-        say(counted(result.conflicts, '{n} key was changed in the meantime and left alone.', '{n} keys were changed in the meantime and left alone.'), { bad: true });
+        toast(counted(result.conflicts, '{n} key was changed in the meantime and left alone.', '{n} keys were changed in the meantime and left alone.'), { bad: true });
       }
       return true;
     },

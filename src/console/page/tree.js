@@ -7,7 +7,7 @@ import { isSerializable, live } from './live.js';
 import { counted, t } from './text.js';
 
 const PAGE = 200; // later pages grow with the level, so that a long level needs few requests
-const MOST = 1000;
+const MAX_PAGE = 1000;
 const RELOAD_MS = 1000;
 
 export class KeyTree {
@@ -73,7 +73,7 @@ export class KeyTree {
   async reload(node = this.root) {
     const before = new Map((node.entries ?? []).filter((entry) => entry.isOpen).map((entry) => [entry.name, entry]));
     const fresh = { ...node, entries: null, next: '', loading: null };
-    await this.load(fresh, Math.min(MOST, Math.max(PAGE, node.entries?.length ?? 0)));
+    await this.load(fresh, Math.min(MAX_PAGE, Math.max(PAGE, node.entries?.length ?? 0)));
     for (const entry of fresh.entries) {
       const old = entry.isPrefix && before.get(entry.name);
       if (!old) continue;
@@ -167,7 +167,7 @@ export class KeyTree {
     this.active = node.name;
     if (node.isMore) {
       const known = node.parent.entries.length;
-      await this.load(node.parent, Math.min(MOST, Math.max(PAGE, known)));
+      await this.load(node.parent, Math.min(MAX_PAGE, Math.max(PAGE, known)));
       this.active = node.parent.entries[known]?.name;
       return this.render();
     }

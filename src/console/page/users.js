@@ -1,7 +1,7 @@
 // Users, roles and permissions.
 
 import { call, endOf, fromBase64, fromText, toBase64 } from './api.js';
-import { button, commandLine, explain, field, fill, h, icon, iconButton, nothing, openDialog, openMenu, say, submitButton, table, tag } from './dom.js';
+import { button, commandLine, explain, field, fill, h, icon, iconButton, nothing, openDialog, openMenu, toast, submitButton, table, tag } from './dom.js';
 import { keyCommand, nameCommand } from './format.js';
 import { refreshSession, state } from './live.js';
 import { t } from './text.js';
@@ -148,7 +148,7 @@ export class Users {
     const password = passwordInput();
     this.ask(t('New password for {name}', { name: user.name }), [field(t('Password'), password), commandLine(nameCommand('user passwd', user.name))], t('Save'), async () => {
       await call('auth/user/changepw', { name: user.name, password: password.value });
-      say(t('The password was changed.'));
+      toast(t('The password was changed.'));
     });
   }
 

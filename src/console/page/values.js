@@ -2,8 +2,8 @@
 
 import { fromBytes, toBytes, toText, toTextOfBeginning } from './api.js';
 
-const MOST_TEXT = 64 << 10; // shown at first; more takes a browser seconds
-const MOST_BYTES = 4 << 10;
+const MAX_TEXT = 64 << 10; // shown at first; more takes a browser seconds
+const MAX_BYTES = 4 << 10;
 const DEEPEST_LINE = 16; // of JSON: deeper, the spaces could be a thousand times the value
 const PREVIEW_BYTES = 160;
 const KUBERNETES = 'k8s\0';
@@ -21,7 +21,7 @@ export function describe(binary) {
   }
   const text = toText(binary);
   if (text === null || CONTROLS.test(text)) {
-    return { kind: 'bytes', text: null, shown: hexDump(binary), editable: binary.length <= MOST_BYTES };
+    return { kind: 'bytes', text: null, shown: hexDump(binary), editable: binary.length <= MAX_BYTES };
   }
   if (isJson(text)) return { kind: 'JSON', text, shown: layOutJson(text), editable: true };
   return { kind: isYaml(text) ? 'YAML' : 'text', text, shown: text, editable: true };
@@ -34,8 +34,8 @@ export function preview(binary) {
   return text === null || CONTROLS.test(text) ? toHex(binary.slice(0, PREVIEW_BYTES / 4)).replaceAll('\n', ' ') : text.replace(/\s+/g, ' ').trim();
 }
 
-export const isLong = (shown) => shown.length > MOST_TEXT;
-export const beginning = (shown) => shown.slice(0, MOST_TEXT);
+export const isLong = (shown) => shown.length > MAX_TEXT;
+export const beginning = (shown) => shown.slice(0, MAX_TEXT);
 
 function isJson(text) {
   if (!/^\s*[[{]/.test(text)) return false;
@@ -102,14 +102,14 @@ export function highlight(shown, kind) {
 
 export function hexDump(binary) {
   const lines = [];
-  for (let at = 0; at < Math.min(binary.length, MOST_BYTES); at += 16) {
+  for (let at = 0; at < Math.min(binary.length, MAX_BYTES); at += 16) {
     const part = binary.slice(at, at + 16);
     const hex = [...part].map((c) => c.charCodeAt(0).toString(16).padStart(2, '0'));
     const left = hex.slice(0, 8).join(' ').padEnd(23);
     const right = hex.slice(8).join(' ').padEnd(23);
     lines.push(`${at.toString(16).padStart(6, '0')}  ${left}  ${right}  ${part.replace(/[^\x20-\x7e]/g, '·')}`);
   }
-  if (binary.length > MOST_BYTES) lines.push('…');
+  if (binary.length > MAX_BYTES) lines.push('…');
   return lines.join('\n');
 }
 
@@ -240,7 +240,7 @@ function kubernetes(binary) {
 
 // Differences.
 
-const MOST_CELLS = 4e6;
+const MAX_CELLS = 4e6;
 
 /** The lines of two texts: [' ' | '-' | '+', line], those that both have once. */
 export function differences(before, after) {
@@ -258,7 +258,7 @@ export function differences(before, after) {
 
 /** By the longest common sequence of lines. */
 function middle(a, b) {
-  if (a.length * b.length > MOST_CELLS) return [...a.map((line) => ['-', line]), ...b.map((line) => ['+', line])];
+  if (a.length * b.length > MAX_CELLS) return [...a.map((line) => ['-', line]), ...b.map((line) => ['+', line])];
   const width = b.length + 1;
   const longest = new Uint32Array((a.length + 1) * width);
   for (let i = a.length - 1; i >= 0; i -= 1) {

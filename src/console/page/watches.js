@@ -55,7 +55,7 @@ export class Watches {
     const readable = state.session.readable ?? [];
     const ranges = prefix === '' && readable.length > 0 ? readable : [rangeOf(prefix)];
     let seen = 0;
-    const tell = (response) => {
+    const onResponse = (response) => {
       for (const event of response.events ?? []) {
         seen += 1;
         this.events.prepend(this.line(event));
@@ -63,7 +63,7 @@ export class Watches {
       while (this.events.childElementCount > KEPT) this.events.lastChild.remove();
       this.status.textContent = seen === 0 ? t('Watching. Nothing has changed yet.') : counted(seen, '{n} change', '{n} changes');
     };
-    const stops = ranges.map((range) => watch(range, tell, (reason) => {
+    const stops = ranges.map((range) => watch(range, onResponse, (reason) => {
       this.stop?.();
       this.showStopped(t('The watch has ended: {reason}.', { reason }));
     }));

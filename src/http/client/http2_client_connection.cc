@@ -27,8 +27,8 @@ constexpr int kMaxInterimResponses = 16;
 }  // namespace
 
 struct Http2ClientConnection::Request final : Stream {
-  Request(Http2ClientConnection* its_connection, std::shared_ptr<ClientExchange> its_exchange)
-      : connection(*its_connection), exchange(std::move(its_exchange)) {}
+  Request(Http2ClientConnection* owner, std::shared_ptr<ClientExchange> client_exchange)
+      : connection(*owner), exchange(std::move(client_exchange)) {}
 
   size_t Unsent(bool* last) const override {
     *last = true;
@@ -42,7 +42,7 @@ struct Http2ClientConnection::Request final : Stream {
   void OnHeadersEnd(bool last) override;
   void OnData(std::string_view data) override;
   void OnResponseEnd() override;
-  bool paused() const override { return !over && exchange->paused(); }
+  bool paused() const override { return !finished && exchange->paused(); }
   void OnNotSent(int) override { refused = true; }
   void OnClose(uint32_t http2_error) override { connection.OnRequestEnd(this, http2_error); }
 
@@ -57,15 +57,15 @@ struct Http2ClientConnection::Request final : Stream {
   int interim_responses = 0;
   bool refused = false;  // the request was not sent
   bool unsent = true;    // in unsent_
-  bool head_told = false;
-  bool over = false;  // the exchange has left or has the response, and gets no more callbacks
+  bool head_delivered = false;
+  bool finished = false;  // the exchange has left or has the response, and gets no more callbacks
   ClientResponse head;
 };
 
 bool Http2ClientConnection::Request::OnHeader(std::string_view name, std::string_view value) {
   header_bytes += name.size() + value.size() + 32;  // as RFC 9113 §6.5.2 counts
   if (header_bytes > kHeaderLimit) return false;
-  if (head_told || over) return true;  // trailers are ignored
+  if (head_delivered || finished) return true;  // trailers are ignored
   if (name[0] != ':') {
     if (head.headers.empty()) head.headers.reserve(kUsualHeaders);
     head.headers.emplace_back(name, value);
@@ -76,19 +76,19 @@ bool Http2ClientConnection::Request::OnHeader(std::string_view name, std::string
 }
 
 void Http2ClientConnection::Request::OnHeadersEnd(bool) {
-  if (over || head_told) return;
+  if (finished || head_delivered) return;
   if (head.status < 100) return Refuse("malformed HTTP status code");
   if (head.status < 200) {
     if (++interim_responses > kMaxInterimResponses) return Refuse("too many 1xx informational responses");
     head = ClientResponse();
     return;
   }
-  head_told = true;
+  head_delivered = true;
   exchange->OnHead(std::move(head));
 }
 
 void Http2ClientConnection::Request::Refuse(std::string_view why) {
-  over = true;
+  finished = true;
   connection.Reset(this, NGHTTP2_PROTOCOL_ERROR);
   exchange->OnBroken(absl::UnavailableError(absl::string_view(why.data(), why.size())), connection.answered_,
                      /*untouched=*/false);
@@ -96,13 +96,13 @@ void Http2ClientConnection::Request::Refuse(std::string_view why) {
 }
 
 void Http2ClientConnection::Request::OnData(std::string_view data) {
-  if (over) return;
+  if (finished) return;
   exchange->OnRead();
   exchange->OnData(data);
 }
 
 void Http2ClientConnection::Request::OnResponseEnd() {
-  if (std::exchange(over, true)) return;
+  if (std::exchange(finished, true)) return;
   connection.answered_ = true;
   // The answer is complete: the rest of the request, if there is one, is not wanted.
   if (nghttp2_session_get_stream_local_close(connection.session(), id()) == 0) {
@@ -134,11 +134,11 @@ bool Http2ClientConnection::HasRoom() const {
 void Http2ClientConnection::OnClosed(const absl::Status& reason) {
   Retire();
   for (const std::unique_ptr<Request>& request : requests_) {
-    if (std::exchange(request->over, true)) continue;
+    if (std::exchange(request->finished, true)) continue;
     if (nghttp2_session_get_stream_local_close(session(), request->id()) < 0) {  // not opened yet
       request->exchange->OnDisplaced(/*dial=*/true);
     } else {
-      request->exchange->OnBroken(reason, answered_, !request->head_told);
+      request->exchange->OnBroken(reason, answered_, !request->head_delivered);
     }
   }
 }
@@ -150,7 +150,7 @@ absl::Status Http2ClientConnection::ReadError(std::string_view why, bool broken)
 
 void Http2ClientConnection::Retire() {
   retired_ = true;
-  if (auto told = std::exchange(on_unusable_, nullptr)) told();
+  if (auto callback = std::exchange(on_unusable_, nullptr)) callback();
 }
 
 void Http2ClientConnection::OnGoAway() {
@@ -161,14 +161,14 @@ void Http2ClientConnection::OnGoAway() {
 void Http2ClientConnection::CloseIfDone() {
   if (closed() || !retired_) return;
   const bool done =
-      std::all_of(requests_.begin(), requests_.end(), [](const auto& one) { return one->over; });
+      std::all_of(requests_.begin(), requests_.end(), [](const auto& open) { return open->finished; });
   if (done) Close(absl::UnavailableError("the server is going away"));
 }
 
 Http2ClientConnection::Request* Http2ClientConnection::FindOf(const ClientExchange* exchange) const {
   if (closed()) return nullptr;
   for (const std::unique_ptr<Request>& request : requests_) {
-    if (request->exchange.get() == exchange && !request->over) return request.get();
+    if (request->exchange.get() == exchange && !request->finished) return request.get();
   }
   return nullptr;
 }
@@ -205,7 +205,7 @@ void Http2ClientConnection::Begin(std::shared_ptr<ClientExchange> exchange) {
 void Http2ClientConnection::Leave(const ClientExchange* exchange) {
   Request* const request = FindOf(exchange);
   if (request == nullptr) return;
-  request->over = true;
+  request->finished = true;
   Reset(request, NGHTTP2_CANCEL);
   CloseIfDone();
 }
@@ -221,14 +221,14 @@ void Http2ClientConnection::OnRequestEnd(Request* request, uint32_t http2_error)
   const std::unique_ptr<Request> ended = std::move(requests_.back());
   requests_.pop_back();
   if (ended->unsent) std::erase(unsent_, ended.get());
-  if (!std::exchange(ended->over, true)) {
+  if (!std::exchange(ended->finished, true)) {
     if (ended->refused || http2_error == NGHTTP2_REFUSED_STREAM) {
       ended->exchange->OnDisplaced(/*dial=*/retired_);
     } else {
       const std::string why = ended->header_bytes > kHeaderLimit
                                   ? "net/http: header too long"
                                   : fmt::format("stream error: {}", nghttp2_http2_strerror(http2_error));
-      ended->exchange->OnBroken(absl::UnavailableError(why), answered_, !ended->head_told);
+      ended->exchange->OnBroken(absl::UnavailableError(why), answered_, !ended->head_delivered);
     }
   }
   CloseIfDone();
@@ -237,7 +237,7 @@ void Http2ClientConnection::OnRequestEnd(Request* request, uint32_t http2_error)
 void Http2ClientConnection::OnFlushed(bool blocked) {
   std::erase_if(unsent_, [&](Request* request) {
     const bool sent = !blocked && nghttp2_session_get_stream_local_close(session(), request->id()) == 1;
-    if (request->over) {
+    if (request->finished) {
       request->unsent = false;
     } else if (sent) {
       request->unsent = false;

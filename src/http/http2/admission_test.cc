@@ -51,7 +51,7 @@ class Http2AdmissionTest : public ::testing::Test {
   bool Step() {
     const std::string out = peer_.Output();
     driver_.Feed(out);
-    most_held_bytes_ = std::max(most_held_bytes_, admission_->held_bytes());
+    peak_held_bytes_ = std::max(peak_held_bytes_, admission_->held_bytes());
     driver_.Pump();
     const std::string in = driver_.Take();
     peer_.Input(in);
@@ -77,7 +77,7 @@ class Http2AdmissionTest : public ::testing::Test {
   const ServerOptions options_{.handler = &handler_, .admission = admission_};
   SessionDriver driver_{loop_, options_, &NewHttp2Session};
   Peer peer_;
-  int64_t most_held_bytes_ = 0;
+  int64_t peak_held_bytes_ = 0;
 };
 
 TEST_F(Http2AdmissionTest, UploadsBeyondTheLimitWaitAndAllComplete) {
@@ -85,7 +85,7 @@ TEST_F(Http2AdmissionTest, UploadsBeyondTheLimitWaitAndAllComplete) {
   for (int i = 0; i < 50; ++i) Upload(kBodyBytes);
   Talk();
   for (const auto& [id, exchange] : peer_.exchanges) EXPECT_EQ(exchange.body, std::to_string(kBodyBytes));
-  EXPECT_LE(most_held_bytes_, kLimitBytes);
+  EXPECT_LE(peak_held_bytes_, kLimitBytes);
   EXPECT_LT(admission_->held_bytes(), admission::Client::kFreeBytes);
 }
 
@@ -93,7 +93,7 @@ TEST_F(Http2AdmissionTest, DownloadsBeyondTheLimitAreProducedAsTheyAreSent) {
   for (int i = 0; i < 100; ++i) peer_.Get("/download");
   Talk();
   for (const auto& [id, exchange] : peer_.exchanges) EXPECT_EQ(exchange.body.size(), kBodyBytes);
-  EXPECT_LE(most_held_bytes_, kLimitBytes / 2);
+  EXPECT_LE(peak_held_bytes_, kLimitBytes / 2);
 }
 
 TEST_F(Http2AdmissionTest, AStalledUploadLosesItsReservation) {

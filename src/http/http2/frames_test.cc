@@ -34,7 +34,7 @@ std::string Block(const std::string& path) { return "\x83\x86\x04" + BigEndian(p
 std::string Begin(uint32_t id, const std::string& path) {
   return Frame(Type::kHeaders, http2::kEndHeaders, id, Block(path));
 }
-std::string Ask(uint32_t id, const std::string& path) {
+std::string RequestFrame(uint32_t id, const std::string& path) {
   return Frame(Type::kHeaders, kWhole, id, Block(path));
 }
 
@@ -109,7 +109,7 @@ class RawClient {
   SystemLoop loop_{"test"};
   ServerOptions options_;
   std::unique_ptr<SessionDriver> driver_;
-  TheirDecoder decoder_;
+  Nghttp2Decoder decoder_;
   std::string block_;
 };
 
@@ -139,7 +139,7 @@ RC_GTEST_PROP(Http2Frames, PaddingPrioritiesAndPortionsChangeNothing, ()) {
 
 RC_GTEST_PROP(Http2Frames, RepeatedBytesMeanWhatTheTableSaysThen, ()) {
   RawClient client;
-  TheirEncoder encoder;
+  Nghttp2Encoder encoder;
   for (uint32_t id = 1; id < 80; id += 2) {
     if (*rc::gen::inRange(0, 20) == 0) encoder.LimitTable(*rc::gen::element<size_t>(0, 100, 4096));
     const std::string query = *rc::gen::element<std::string>("a", "b");
@@ -174,7 +174,7 @@ RC_GTEST_PROP(Http2Frames, ExactlyAsMuchIsSentAsTheWindowsAllow, ()) {
   std::map<uint32_t, int64_t> of_stream{{1, 0}, {3, 0}};
   client.Send(Set(Setting::kInitialWindowSize, initial));
   for (const uint32_t id : {1, 3}) {
-    client.Send(Ask(id, "/hold"));
+    client.Send(RequestFrame(id, "/hold"));
     client.Answer({}, std::string(kBody, 'b'));
   }
   const auto sent = [&client](uint32_t id) { return static_cast<int64_t>(client.streams[id].body.size()); };
@@ -204,10 +204,12 @@ TEST(Http2Frames, ConnectionErrors) {
       {"data of an idle stream", Frame(Type::kData, 0, 1, "x"), Error::kProtocol},
       {"a reset of an idle stream", Frame(Type::kReset, 0, 1, BigEndian(8)), Error::kProtocol},
       {"a window of an idle stream", Widen(1, 1), Error::kProtocol},
-      {"an even stream", Ask(2, "/hello"), Error::kProtocol},
-      {"a stream below an earlier one", Ask(3, "/hold") + Ask(1, "/hello"), Error::kProtocol},
+      {"an even stream", RequestFrame(2, "/hello"), Error::kProtocol},
+      {"a stream below an earlier one", RequestFrame(3, "/hold") + RequestFrame(1, "/hello"),
+       Error::kProtocol},
       {"a head behind the client's reset",
-       Begin(1, "/hold") + Frame(Type::kReset, 0, 1, BigEndian(8)) + Ask(1, "/hello"), Error::kProtocol},
+       Begin(1, "/hold") + Frame(Type::kReset, 0, 1, BigEndian(8)) + RequestFrame(1, "/hello"),
+       Error::kProtocol},
       {"too much padding", Begin(1, "/hold") + Frame(Type::kData, http2::kPadded, 1, "\2x"),
        Error::kProtocol},
       {"no room for the padding's length", Frame(Type::kHeaders, http2::kPadded, 1), Error::kFrameSize},
@@ -224,7 +226,8 @@ TEST(Http2Frames, ConnectionErrors) {
       {"a large initial window", Set(Setting::kInitialWindowSize, 1U << 31), Error::kFlowControl},
       {"a large window", Widen(0, INT32_MAX), Error::kFlowControl},
       {"a window made large by a setting",
-       Ask(1, "/hold") + Widen(1, 1 << 30) + Set(Setting::kInitialWindowSize, 1 << 30), Error::kFlowControl},
+       RequestFrame(1, "/hold") + Widen(1, 1 << 30) + Set(Setting::kInitialWindowSize, 1 << 30),
+       Error::kFlowControl},
       {"an empty window update", Widen(0, 0), Error::kProtocol},
       {"a push", Frame(Type::kPushPromise, http2::kEndHeaders, 1, BigEndian(2)), Error::kProtocol},
       {"a lone continuation", Frame(Type::kContinuation, http2::kEndHeaders, 1), Error::kProtocol},
@@ -233,11 +236,11 @@ TEST(Http2Frames, ConnectionErrors) {
       {"a malformed block", Frame(Type::kHeaders, kWhole, 1, "\x80"), Error::kCompression},
       {"a block that is cut off", Frame(Type::kHeaders, kWhole, 1, "\x04\x05/"), Error::kCompression},
   };
-  for (const auto& [what, frames, error] : cases) {
+  for (const auto& [description, frames, error] : cases) {
     RawClient client;
     client.Send(frames);
-    EXPECT_EQ(client.goaway, error) << what;
-    EXPECT_TRUE(client.driver().finished()) << what;
+    EXPECT_EQ(client.goaway, error) << description;
+    EXPECT_TRUE(client.driver().finished()) << description;
   }
 }
 
@@ -245,27 +248,27 @@ TEST(Http2Frames, StreamErrorsAbortTheirRequestAndNoOther) {
   std::string beyond_window = Begin(1, "/slow");
   for (int i = 0; i < 66; ++i) beyond_window += Frame(Type::kData, 0, 1, std::string(1 << 14, 'x'));
   const std::tuple<const char*, std::string, Error> cases[] = {
-      {"data behind the end", Ask(1, "/hold") + Frame(Type::kData, 0, 1, "x"), Error::kStreamClosed},
-      {"a head behind the end", Ask(1, "/hold") + Ask(1, "/hold"), Error::kStreamClosed},
+      {"data behind the end", RequestFrame(1, "/hold") + Frame(Type::kData, 0, 1, "x"), Error::kStreamClosed},
+      {"a head behind the end", RequestFrame(1, "/hold") + RequestFrame(1, "/hold"), Error::kStreamClosed},
       {"trailers that end nothing", Begin(1, "/hold") + Frame(Type::kHeaders, http2::kEndHeaders, 1),
        Error::kProtocol},
-      {"an empty window update", Ask(1, "/hold") + Widen(1, 0), Error::kProtocol},
-      {"a large window", Ask(1, "/hold") + Widen(1, INT32_MAX), Error::kFlowControl},
+      {"an empty window update", RequestFrame(1, "/hold") + Widen(1, 0), Error::kProtocol},
+      {"a large window", RequestFrame(1, "/hold") + Widen(1, INT32_MAX), Error::kFlowControl},
       {"data beyond the window", beyond_window, Error::kFlowControl},
   };
-  for (const auto& [what, frames, error] : cases) {
+  for (const auto& [description, frames, error] : cases) {
     RawClient client;
-    client.Send(frames + Ask(3, "/hello"));
-    EXPECT_THAT(client.streams[1].resets, ::testing::ElementsAre(error)) << what;
-    EXPECT_EQ(client.handler.aborted, 1) << what;
-    EXPECT_EQ(client.streams[3].body, "hello") << what;
+    client.Send(frames + RequestFrame(3, "/hello"));
+    EXPECT_THAT(client.streams[1].resets, ::testing::ElementsAre(error)) << description;
+    EXPECT_EQ(client.handler.aborted, 1) << description;
+    EXPECT_EQ(client.streams[3].body, "hello") << description;
   }
 }
 
 TEST(Http2Frames, DataForAStreamThatTheClientEndedIsRefusedOnce) {
   RawClient client;
-  client.Send(Ask(1, "/hello"));
-  client.Send(Frame(Type::kData, 0, 1, "x") + Frame(Type::kData, 0, 1, "y") + Ask(3, "/hello"));
+  client.Send(RequestFrame(1, "/hello"));
+  client.Send(Frame(Type::kData, 0, 1, "x") + Frame(Type::kData, 0, 1, "y") + RequestFrame(3, "/hello"));
   EXPECT_THAT(client.streams[1].resets, ::testing::ElementsAre(Error::kStreamClosed));
   EXPECT_EQ(client.streams[3].body, "hello");
 }
@@ -300,21 +303,21 @@ TEST(Http2Frames, WhatComesForAStreamThatTheServerResetIsDroppedButCounts) {
 
 TEST(Http2Frames, AStreamBeyondTheLimitIsRefusedUntilAnotherEnds) {
   RawClient client(/*max_streams=*/1);
-  client.Send(Ask(1, "/hold") + Ask(3, "/hello"));
+  client.Send(RequestFrame(1, "/hold") + RequestFrame(3, "/hello"));
   EXPECT_THAT(client.streams[3].resets, ::testing::ElementsAre(Error::kRefusedStream));
   client.Answer({}, "");
-  client.Send(Ask(5, "/hello"));
+  client.Send(RequestFrame(5, "/hello"));
   EXPECT_EQ(client.streams[5].body, "hello");
 }
 
 TEST(Http2Frames, FramesAreAsLongAsTheClientTakesThem) {
   RawClient client;
   const std::string value(40'000, 'v');
-  client.Send(Ask(1, "/hold"));
+  client.Send(RequestFrame(1, "/hold"));
   client.Answer({{"x", value}}, std::string(20'000, 'b'));
   EXPECT_THAT(client.streams[1].fields, ::testing::Contains(::testing::Pair("x", value)));
   EXPECT_EQ(client.longest_frame, http2::kDefaultFrameBytes);
-  client.Send(Set(Setting::kMaxFrameSize, 30'000) + Ask(3, "/hold"));
+  client.Send(Set(Setting::kMaxFrameSize, 30'000) + RequestFrame(3, "/hold"));
   client.Answer({}, std::string(40'000, 'b'));
   EXPECT_EQ(client.longest_frame, 30'000U);
 }
@@ -337,7 +340,7 @@ TEST(Http2Frames, AClientThatReadsNoHeadsIsNotReadFrom) {
   uint32_t id = 1;
   while (id < 1'000'000 && client.driver().wants_input()) {
     std::string frames;
-    for (int i = 0; i < 1000; ++i, id += 2) frames += Ask(id, "/head");
+    for (int i = 0; i < 1000; ++i, id += 2) frames += RequestFrame(id, "/head");
     client.driver().Feed(frames);
   }
   EXPECT_FALSE(client.driver().wants_input());
@@ -347,7 +350,7 @@ TEST(Http2Frames, AClientThatReadsNoHeadsIsNotReadFrom) {
 
 TEST(Http2Frames, AClientsGoAwayEndsTheConnectionWithItsLastStream) {
   RawClient client;
-  client.Send(Ask(1, "/hold") + Frame(Type::kGoAway, 0, 0, BigEndian(0) + BigEndian(0) + "bye"));
+  client.Send(RequestFrame(1, "/hold") + Frame(Type::kGoAway, 0, 0, BigEndian(0) + BigEndian(0) + "bye"));
   EXPECT_FALSE(client.driver().finished());
   client.Answer({}, "held");
   EXPECT_EQ(client.streams[1].body, "held");

@@ -10,15 +10,15 @@ namespace kvorum::http {
 namespace {
 
 /// 7-bit groups after an integer's first byte.
-constexpr int kMostNumberGroups = 5;
-constexpr size_t kKeptRoomBytes = 1 << 10;
+constexpr int kMaxNumberGroups = 5;
+constexpr size_t kKeptBufferBytes = 1 << 10;
 
 struct CodedText {
   std::string_view bytes;
   bool huffman = false;
 
-  std::optional<std::string_view> Decode(std::string& room) const {
-    return huffman ? DecodeHuffman(bytes, room) : bytes;
+  std::optional<std::string_view> Decode(std::string& buffer) const {
+    return huffman ? DecodeHuffman(bytes, buffer) : bytes;
   }
 };
 
@@ -37,7 +37,7 @@ class HpackDecoder::Input {
     if (!Has(1)) return false;
     *number = TakeByte() & prefix.mask();
     if (*number < prefix.mask()) return true;
-    for (int group = 0; group < kMostNumberGroups && Has(1); ++group) {
+    for (int group = 0; group < kMaxNumberGroups && Has(1); ++group) {
       const size_t byte = TakeByte();
       *number += (byte & 0x7f) << (7 * group);
       if (byte < 0x80) return true;
@@ -89,8 +89,8 @@ bool HpackDecoder::Feed(std::string_view piece, OnField on_field) {
 bool HpackDecoder::EndBlock() {
   if (!incomplete_.empty()) return false;
   block_has_field_ = false;
-  for (std::string* room : {&incomplete_, &name_room_, &value_room_}) {
-    if (room->capacity() > kKeptRoomBytes) std::string().swap(*room);
+  for (std::string* buffer : {&incomplete_, &name_buffer_, &value_buffer_}) {
+    if (buffer->capacity() > kKeptBufferBytes) std::string().swap(*buffer);
   }
   return true;
 }
@@ -132,8 +132,8 @@ bool HpackDecoder::ReadLiteral(Input& input, bool for_table, OnField on_field) {
   CodedText coded_value;
   if (!input.ReadText(&coded_value)) return false;
   // Decode only complete fields, or a long name would be decoded again for each piece of the value.
-  const std::optional<std::string_view> name = coded_name.Decode(name_room_);
-  const std::optional<std::string_view> value = coded_value.Decode(value_room_);
+  const std::optional<std::string_view> name = coded_name.Decode(name_buffer_);
+  const std::optional<std::string_view> value = coded_value.Decode(value_buffer_);
   if (!name || !value) return false;
   block_has_field_ = true;
   on_field(*name, *value);

@@ -56,8 +56,8 @@ class HpackDecoder {
 
   bool block_has_field_ = false;
   std::string incomplete_;
-  std::string name_room_;
-  std::string value_room_;
+  std::string name_buffer_;
+  std::string value_buffer_;
 };
 
 }  // namespace kvorum::http

@@ -9,13 +9,13 @@ namespace kvorum::http {
 namespace {
 
 /// Small, because each field causes a linear search.
-constexpr size_t kMostTableFields = 12;
+constexpr size_t kMaxTableFields = 12;
 
 void AppendNumber(std::string& block, hpack::Prefix prefix, size_t number) {
-  const size_t most = prefix.mask();
-  block.push_back(static_cast<char>(prefix.pattern | std::min(number, most)));
-  if (number < most) return;
-  for (number -= most; number >= 0x80; number >>= 7) block.push_back(static_cast<char>(number | 0x80));
+  const size_t prefix_max = prefix.mask();
+  block.push_back(static_cast<char>(prefix.pattern | std::min(number, prefix_max)));
+  if (number < prefix_max) return;
+  for (number -= prefix_max; number >= 0x80; number >>= 7) block.push_back(static_cast<char>(number | 0x80));
   block.push_back(static_cast<char>(number));
 }
 
@@ -24,7 +24,7 @@ void AppendPlainText(std::string& block, std::string_view text) {
   block.append(text);
 }
 
-bool ComesAgain(std::string_view name, std::string_view value) {
+bool IsWorthIndexing(std::string_view name, std::string_view value) {
   return name == "content-type" || (name == "grpc-status" && value == "0") ||
          (name == "grpc-message" && value.empty());
 }
@@ -58,8 +58,8 @@ void HpackEncoder::Add(std::string& block, std::string_view name, std::string_vi
     }
   }
   const size_t bytes = hpack::Field{name, value}.bytes();
-  const bool keeps =
-      ComesAgain(name, value) && table_.size() < kMostTableFields && used_bytes_ + bytes <= capacity_bytes_;
+  const bool keeps = IsWorthIndexing(name, value) && table_.size() < kMaxTableFields &&
+                     used_bytes_ + bytes <= capacity_bytes_;
   if (keeps) {
     table_.emplace_back(name, value);
     used_bytes_ += bytes;

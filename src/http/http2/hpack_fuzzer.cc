@@ -5,7 +5,7 @@
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   namespace http = kvorum::http;
   http::HpackDecoder ours;
-  http::TheirDecoder theirs;
+  http::Nghttp2Decoder theirs;
   for (size_t at = 0; at + 2 < size;) {
     const std::string_view block = http::TextOf(data, size).substr(at + 2, data[at + 1]);
     const std::optional<http::Headers> fields = http::DecodeInPortions(ours, block, size_t{data[at]} + 1);

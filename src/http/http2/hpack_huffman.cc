@@ -57,10 +57,10 @@ static_assert(kHuffman.end_code[kLongestCodeBits] == 1U << kLongestCodeBits, "an
 
 }  // namespace
 
-std::optional<std::string_view> DecodeHuffman(std::string_view code, std::string& room) {
-  const size_t most = code.size() * 8 / kShortestCodeBits;
-  if (room.size() < most) room.resize(most);
-  char* const begin = room.data();
+std::optional<std::string_view> DecodeHuffman(std::string_view code, std::string& buffer) {
+  const size_t max_bytes = code.size() * 8 / kShortestCodeBits;
+  if (buffer.size() < max_bytes) buffer.resize(max_bytes);
+  char* const begin = buffer.data();
   char* out = begin;
   uint64_t window = 0;
   int bits = 0;  // valid bits at the top of the window

@@ -39,7 +39,7 @@ std::optional<Headers> Decoded(std::string_view block) {
 }
 
 RC_GTEST_PROP(HpackDecoder, ReadsWhatNghttp2WritesInAnyPortions, ()) {
-  TheirEncoder encoder;
+  Nghttp2Encoder encoder;
   HpackDecoder decoder;
   for (int i = 0; i < 8; ++i) {
     if (*rc::gen::inRange(0, 4) == 0) encoder.LimitTable(*rc::gen::element<size_t>(0, 100, 4096));
@@ -53,7 +53,7 @@ TEST(HpackDecoder, KnowsTheHuffmanCodeOfEachByte) {
   for (int byte = 0; byte < 256; ++byte) {
     // Among short codes, so that the text shrinks and is coded.
     const Headers fields{{"x", std::string(20, 'e') + static_cast<char>(byte) + "e"}};
-    const std::string block = TheirEncoder().Encode(fields);
+    const std::string block = Nghttp2Encoder().Encode(fields);
     ASSERT_LT(block.size(), 24U);
     EXPECT_EQ(Decoded(block), fields) << byte;
   }
@@ -64,7 +64,7 @@ TEST(HpackDecoder, KnowsTheStaticTable) {
   for (size_t index = 1; index <= hpack::kStaticTable.size(); ++index)
     block += static_cast<char>(0x80 | index);
   ASSERT_TRUE(Decoded(block).has_value());
-  EXPECT_EQ(Decoded(block), TheirDecoder().Decode(block));
+  EXPECT_EQ(Decoded(block), Nghttp2Decoder().Decode(block));
 }
 
 TEST(HpackDecoder, AFieldMayTakeItsNameFromTheOneThatItPushesOut) {
@@ -87,12 +87,12 @@ TEST(HpackDecoder, RefusesWhatIsMalformed) {
       {"a whole byte of padding", "\x04\x82\x07\xff"},
       {"the end mark", "\x04\x84\xff\xff\xff\xff"},
   };
-  for (const auto& [what, block] : blocks) EXPECT_EQ(Decoded(block), std::nullopt) << what;
+  for (const auto& [description, block] : blocks) EXPECT_EQ(Decoded(block), std::nullopt) << description;
 }
 
 RC_GTEST_PROP(HpackEncoder, Nghttp2ReadsWhatItWritesWithAnyTable, ()) {
   HpackEncoder encoder;
-  TheirDecoder decoder;
+  Nghttp2Decoder decoder;
   for (int i = 0; i < 8; ++i) {
     while (*rc::gen::inRange(0, 4) == 3) {
       const auto bytes = *rc::gen::element<uint32_t>(0, 50, 100, 4096, 65'536);

@@ -5,9 +5,9 @@
 namespace kvorum::http {
 namespace {
 
-constexpr size_t kMostHeads = 4;
-constexpr size_t kMostCodedBytes = 128;
-constexpr size_t kMostHeaderBytes = 2 << 10;
+constexpr size_t kMaxCachedHeads = 4;
+constexpr size_t kMaxCodedBytes = 128;
+constexpr size_t kMaxCachedHeaderBytes = 2 << 10;
 
 }  // namespace
 
@@ -21,7 +21,7 @@ const Http2KnownHeads::Head* Http2KnownHeads::Find(std::string_view coded, uint6
 
 void Http2KnownHeads::Add(std::string_view coded, const StoredRequest& request, const Http2Rules& rules,
                           size_t header_bytes) {
-  if (coded.size() > kMostCodedBytes || header_bytes > kMostHeaderBytes) return;
+  if (coded.size() > kMaxCodedBytes || header_bytes > kMaxCachedHeaderBytes) return;
   // A copy: a request that is still held after its stream has closed counts as abandoned work.
   auto copy = std::make_shared<StoredRequest>();
   copy->method = copy->Keep(request.method);
@@ -30,7 +30,7 @@ void Http2KnownHeads::Add(std::string_view coded, const StoredRequest& request, 
   copy->authority = copy->Keep(request.authority);
   for (const auto& [name, value] : request.headers)
     copy->headers.emplace_back(copy->Keep(name), copy->Keep(value));
-  if (heads_.size() == kMostHeads) heads_.erase(heads_.begin());
+  if (heads_.size() == kMaxCachedHeads) heads_.erase(heads_.begin());
   heads_.push_back({.coded = std::string(coded),
                     .request = std::move(copy),
                     .rules = rules,

@@ -7,7 +7,7 @@ namespace {
 
 /// Applies even if the client accepts larger frames, because a response waits for one frame of each long
 /// response.
-constexpr size_t kMostFrameBytes = 64 << 10;
+constexpr size_t kMaxSentFrameBytes = 64 << 10;
 constexpr size_t kKeptBlockBytes = 1 << 10;
 
 }  // namespace
@@ -195,14 +195,14 @@ void Http2Sender::SendEnd(Response& response, const Headers& trailers) {
   SendBlock(response.id_, /*end=*/true);
 }
 
-void Http2Sender::LimitFrames(uint32_t bytes) { frame_bytes_ = std::min<size_t>(bytes, kMostFrameBytes); }
+void Http2Sender::LimitFrames(uint32_t bytes) { frame_bytes_ = std::min<size_t>(bytes, kMaxSentFrameBytes); }
 
-bool Http2Sender::Widen(uint32_t increment) {
+bool Http2Sender::IncreaseWindow(uint32_t increment) {
   window_ += increment;
   return window_ <= http2::kLargestWindow;
 }
 
-bool Http2Sender::Widen(Response& response, uint32_t increment) {
+bool Http2Sender::IncreaseWindow(Response& response, uint32_t increment) {
   response.credit_ += increment;
   Schedule(response);
   return WindowOf(response) <= http2::kLargestWindow;

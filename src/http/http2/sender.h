@@ -77,7 +77,7 @@ class Http2Sender {
   void AwaitTurn(Response& response);
   void EndTurn(Response& response);
   /// The most that the next frame of a response can carry.
-  int64_t FrameRoom(const Response& response) const {
+  int64_t MaxFramePayload(const Response& response) const {
     return std::min(WindowFor(response), static_cast<int64_t>(frame_bytes_));
   }
   /// Whether the stream's own window is exhausted.
@@ -90,14 +90,14 @@ class Http2Sender {
   /// The total over all responses.
   size_t queued_bytes() const { return queued_bytes_; }
 
-  // The client's limits. Widen returns false if a window overflows.
+  // The client's limits. IncreaseWindow returns false if a window overflows.
 
   void LimitHeaderTable(uint32_t bytes) { encoder_.LimitTable(bytes); }
   void LimitFrames(uint32_t bytes);
-  /// Responses that wait for their window go on after `Widen(response, 0)`.
+  /// Responses that wait for their window go on after `IncreaseWindow(response, 0)`.
   void SetInitialWindow(uint32_t bytes) { initial_window_ = bytes; }
-  bool Widen(uint32_t increment);
-  bool Widen(Response& response, uint32_t increment);
+  bool IncreaseWindow(uint32_t increment);
+  bool IncreaseWindow(Response& response, uint32_t increment);
 
   /// HEADERS or DATA were sent since the last call.
   bool TakeActivity() { return std::exchange(active_, false); }

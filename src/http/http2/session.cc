@@ -225,20 +225,20 @@ void Http2Session::OnSettingsEnd() {
 // Visits every stream, and therefore runs only once per batch of settings.
 void Http2Session::ApplyInitialWindow() {
   for (const auto& [id, stream] : streams_) {
-    if (!sender_.Widen(*stream, 0)) return Terminate(http2::Error::kFlowControl, "window_too_large");
+    if (!sender_.IncreaseWindow(*stream, 0)) return Terminate(http2::Error::kFlowControl, "window_too_large");
   }
 }
 
 void Http2Session::OnWindowUpdate(uint32_t id, uint32_t increment) {
   if (id == 0) {
     if (increment == 0) return Terminate(http2::Error::kProtocol, "empty_window_update");
-    if (!sender_.Widen(increment)) Terminate(http2::Error::kFlowControl, "window_too_large");
+    if (!sender_.IncreaseWindow(increment)) Terminate(http2::Error::kFlowControl, "window_too_large");
     return;
   }
   Http2Stream* const stream = CheckOpened(id) ? Find(id) : nullptr;
   if (stream == nullptr) return;
   if (increment == 0) return Refuse(*stream);
-  if (!sender_.Widen(*stream, increment)) Refuse(*stream, http2::Error::kFlowControl);
+  if (!sender_.IncreaseWindow(*stream, increment)) Refuse(*stream, http2::Error::kFlowControl);
 }
 
 void Http2Session::OnPing(std::string_view payload, bool ack) {

@@ -79,12 +79,12 @@ void Http2Stream::SetSharedBytes(size_t bytes) {
 }
 
 size_t Http2Stream::Room() {
-  constexpr int64_t kLeastRoomBytes = 4 << 10;
+  constexpr int64_t kMinPieceBytes = 4 << 10;
   if (!MaySend()) return 0;
   if (!session_->tight()) return ResponseWriter::Room();
   if (has_turn() && queued_bytes() == 0) {
-    return static_cast<size_t>(
-        std::clamp<int64_t>(session_->sender_.FrameRoom(*this), kLeastRoomBytes, Session::kTightRoomBytes));
+    return static_cast<size_t>(std::clamp<int64_t>(session_->sender_.MaxFramePayload(*this), kMinPieceBytes,
+                                                   Session::kTightRoomBytes));
   }
   session_->sender_.AwaitTurn(*this);
   session_->host_->WantFlush();

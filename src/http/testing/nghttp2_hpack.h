@@ -17,9 +17,9 @@
 
 namespace kvorum::http {
 
-class TheirEncoder {
+class Nghttp2Encoder {
  public:
-  TheirEncoder() {
+  Nghttp2Encoder() {
     nghttp2_hd_deflater* deflater = nullptr;
     KVORUM_CHECK(nghttp2_hd_deflate_new(&deflater, hpack::kDefaultTableBytes) == 0);
     deflater_.reset(deflater);
@@ -45,9 +45,9 @@ class TheirEncoder {
                                                                                  &nghttp2_hd_deflate_del};
 };
 
-class TheirDecoder {
+class Nghttp2Decoder {
  public:
-  TheirDecoder() {
+  Nghttp2Decoder() {
     nghttp2_hd_inflater* inflater = nullptr;
     KVORUM_CHECK(nghttp2_hd_inflate_new(&inflater) == 0);
     inflater_.reset(inflater);

@@ -17,7 +17,7 @@ namespace kvorum::http {
 namespace {
 
 /// From this many names on, a mismatch error gives their count instead of a list.
-constexpr size_t kMaxNamesTold = 100;
+constexpr size_t kMaxNamesListed = 100;
 constexpr int kMinRsaBits = 1024;
 
 void ReadNames(const X509* certificate, TlsPeer* names) {
@@ -140,14 +140,14 @@ std::string WrongNameText(const X509* certificate, const std::string& host) {
   if (valid.empty()) {
     return fmt::format("x509: certificate is not valid for any names, but wanted to match {}", host);
   }
-  if (valid.size() >= kMaxNamesTold) {
+  if (valid.size() >= kMaxNamesListed) {
     return fmt::format("x509: certificate is valid for {} {}, but none matched {}", valid.size(),
                        by_address ? "IP SANs" : "names", host);
   }
   return fmt::format("x509: certificate is valid for {}, not {}", fmt::join(valid, ", "), host);
 }
 
-std::string KeyObjection(const EVP_PKEY* key) {
+std::string KeyError(const EVP_PKEY* key) {
   switch (key == nullptr ? EVP_PKEY_NONE : EVP_PKEY_get_base_id(key)) {
     case EVP_PKEY_RSA:
       if (EVP_PKEY_get_bits(key) >= kMinRsaBits) return "";

@@ -51,7 +51,7 @@ Refusal CheckTime(const X509* certificate) {
               TimeText(early ? X509_get0_notBefore(certificate) : X509_get0_notAfter(certificate)))};
 }
 
-bool HasUnknownDuty(const X509* certificate) {
+bool HasUnhandledCriticalExtension(const X509* certificate) {
   constexpr std::array kKnown = {
       NID_key_usage,          NID_basic_constraints,       NID_subject_alt_name,
       NID_name_constraints,   NID_crl_distribution_points, NID_authority_key_identifier,
@@ -62,20 +62,20 @@ bool HasUnknownDuty(const X509* certificate) {
     if (X509_EXTENSION_get_critical(extension) == 0) continue;
     const int kind = OBJ_obj2nid(X509_EXTENSION_get_object(extension));
     if (std::find(kKnown.begin(), kKnown.end(), kind) == kKnown.end()) return true;
-    if (kind == NID_name_constraints && !KnowsConstraints(certificate)) return true;
+    if (kind == NID_name_constraints && !SupportsConstraints(certificate)) return true;
   }
   return false;
 }
 
 /// The checks that apply to each certificate of a chain.
-Refusal CheckByItself(X509* certificate) {
+Refusal CheckSingleCertificate(X509* certificate) {
   if (ASN1_STRING_type(X509_get0_serialNumber(certificate)) == V_ASN1_NEG_INTEGER) {
     return Rejected("x509: negative serial number");
   }
   if ((X509_get_extension_flags(certificate) & EXFLAG_INVALID) != 0 || HasMalformedNames(certificate)) {
     return Rejected("x509: malformed certificate");
   }
-  if (HasUnknownDuty(certificate)) return Rejected("x509: unhandled critical extension");
+  if (HasUnhandledCriticalExtension(certificate)) return Rejected("x509: unhandled critical extension");
   return CheckTime(certificate);
 }
 
@@ -99,14 +99,14 @@ std::string_view AlternativeNames(const X509* certificate) {
 }
 
 /// Whether both certificates have the same subject, key and alternative names, regardless of the issuer.
-bool IsSameHolder(const X509* a, const X509* b) {
+bool IsSameSubject(const X509* a, const X509* b) {
   return BytesIn(X509_get_subject_name(a)) == BytesIn(X509_get_subject_name(b)) &&
          X509_PUBKEY_eq(X509_get_X509_PUBKEY(a), X509_get_X509_PUBKEY(b)) == 1 &&
          AlternativeNames(a) == AlternativeNames(b);
 }
 
 /// Returns why the signature algorithm or key is unacceptable, or an empty string.
-std::string SignatureObjection(X509* certificate, const EVP_PKEY* key) {
+std::string SignatureError(X509* certificate, const EVP_PKEY* key) {
   int digest = NID_undef;
   int algorithm = NID_undef;
   X509_get_signature_info(certificate, &digest, &algorithm, nullptr, nullptr);
@@ -120,7 +120,7 @@ std::string SignatureObjection(X509* certificate, const EVP_PKEY* key) {
   // P-224 is accepted for certificate signatures, but not for handshakes.
   const bool is_p224 =
       key != nullptr && EVP_PKEY_get_base_id(key) == EVP_PKEY_EC && EVP_PKEY_get_bits(key) == 224;
-  return is_p224 ? "" : KeyObjection(key);
+  return is_p224 ? "" : KeyError(key);
 }
 
 std::string_view WrongSignatureText(const EVP_PKEY* key) {
@@ -140,13 +140,13 @@ class Search {
       : context_(context), usage_(side == CertificateOf::kClient ? XKU_SSL_CLIENT : XKU_SSL_SERVER) {}
 
   Refusal Run() {
-    X509* const own = X509_STORE_CTX_get0_cert(context_);
-    chain_ = {own};
-    if (IsTrusted(own) ? IsGood() : Extend()) {
+    X509* const leaf = X509_STORE_CTX_get0_cert(context_);
+    chain_ = {leaf};
+    if (IsTrusted(leaf) ? CheckChain() : Extend()) {
       X509_STORE_CTX_set0_verified_chain(context_, X509_chain_up_ref(ChainAsList().get()));
       return {};
     }
-    if (objection_.error != X509_V_OK) return objection_;
+    if (first_refusal_.error != X509_V_OK) return first_refusal_;
     return {.error = X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY,
             .why = "x509: certificate signed by unknown authority" + hint_};
   }
@@ -154,7 +154,7 @@ class Search {
  private:
   ListPtr ChainAsList() const {
     ListPtr list(sk_X509_new_null());
-    for (X509* one : chain_) sk_X509_push(list.get(), one);
+    for (X509* candidate : chain_) sk_X509_push(list.get(), candidate);
     return list;
   }
 
@@ -178,13 +178,14 @@ class Search {
   static std::vector<X509*> Issuers(const STACK_OF(X509) * list, X509* certificate) {
     std::vector<X509*> issuers;
     for (int i = 0; i < sk_X509_num(list); ++i) {
-      X509* const one = sk_X509_value(list, i);
-      if (BytesIn(X509_get_subject_name(one)) == BytesIn(X509_get_issuer_name(certificate)))
-        issuers.push_back(one);
+      X509* const candidate = sk_X509_value(list, i);
+      if (BytesIn(X509_get_subject_name(candidate)) == BytesIn(X509_get_issuer_name(certificate)))
+        issuers.push_back(candidate);
     }
     const std::string_view wanted = BytesIn(X509_get0_authority_key_id(certificate));
-    std::stable_partition(issuers.begin(), issuers.end(),
-                          [&](X509* one) { return BytesIn(X509_get0_subject_key_id(one)) == wanted; });
+    std::stable_partition(issuers.begin(), issuers.end(), [&](X509* candidate) {
+      return BytesIn(X509_get0_subject_key_id(candidate)) == wanted;
+    });
     return issuers;
   }
 
@@ -205,11 +206,12 @@ class Search {
     if (candidates_ == kMaxCandidates || (!is_trusted && sent_candidates_ == kMaxSentCandidates))
       return false;
     ++candidates_;
-    if (std::any_of(chain_.begin(), chain_.end(), [&](X509* one) { return IsSameHolder(one, issuer); })) {
+    if (std::any_of(chain_.begin(), chain_.end(),
+                    [&](X509* candidate) { return IsSameSubject(candidate, issuer); })) {
       return false;
     }
     if (!is_trusted) ++sent_candidates_;
-    if (const std::string why = Objection(issuer, is_trusted); !why.empty()) {
+    if (const std::string why = IssuerError(issuer, is_trusted); !why.empty()) {
       if (hint_.empty()) {
         hint_ = fmt::format(
             " (possibly because of \"{}\" while trying to verify candidate authority certificate \"{}\")",
@@ -218,60 +220,62 @@ class Search {
       return false;
     }
     chain_.push_back(issuer);
-    const bool found = is_trusted ? IsGood() : Extend();
+    const bool found = is_trusted ? CheckChain() : Extend();
     if (!found) chain_.pop_back();
     return found;
   }
 
   /// Returns why `issuer` is not a valid signer of the chain's last certificate, or an empty string.
-  std::string Objection(X509* issuer, bool is_trusted) const {
+  std::string IssuerError(X509* issuer, bool is_trusted) const {
     const uint32_t flags = X509_get_extension_flags(issuer);
-    const bool is_authority = (flags & EXFLAG_CA) != 0;
-    const bool says_so = (flags & EXFLAG_BCONS) != 0;
-    if ((says_so && !is_authority) || (!says_so && X509_get_version(issuer) == X509_VERSION_3) ||
+    const bool is_ca = (flags & EXFLAG_CA) != 0;
+    const bool has_basic_constraints = (flags & EXFLAG_BCONS) != 0;
+    if ((has_basic_constraints && !is_ca) ||
+        (!has_basic_constraints && X509_get_version(issuer) == X509_VERSION_3) ||
         (X509_get_key_usage(issuer) & KU_KEY_CERT_SIGN) == 0) {
       return "x509: invalid signature: parent certificate cannot sign this kind of certificate";
     }
     EVP_PKEY* const key = X509_get0_pubkey(issuer);
-    if (std::string why = SignatureObjection(chain_.back(), key); !why.empty()) return why;
-    const bool signed_by_it = X509_verify(chain_.back(), key) == 1;
+    if (std::string why = SignatureError(chain_.back(), key); !why.empty()) return why;
+    const bool signature_valid = X509_verify(chain_.back(), key) == 1;
     ERR_clear_error();
-    if (!signed_by_it) return std::string(WrongSignatureText(key));
-    if (Refusal refusal = CheckByItself(issuer); refusal.error != X509_V_OK) return refusal.why;
-    if (!is_trusted && !says_so) return "x509: certificate is not authorized to sign other certificates";
-    const long most = X509_get_pathlen(issuer);  // -1: any
-    if (most >= 0 && static_cast<long>(chain_.size()) - 1 > most) {
+    if (!signature_valid) return std::string(WrongSignatureText(key));
+    if (Refusal refusal = CheckSingleCertificate(issuer); refusal.error != X509_V_OK) return refusal.why;
+    if (!is_trusted && !has_basic_constraints)
+      return "x509: certificate is not authorized to sign other certificates";
+    const long max_path_length = X509_get_pathlen(issuer);  // -1: any
+    if (max_path_length >= 0 && static_cast<long>(chain_.size()) - 1 > max_path_length) {
       return "x509: too many intermediates for path length constraint";
     }
     return "";
   }
 
   /// The checks that apply to the chain as a whole.
-  bool IsGood() {
+  bool CheckChain() {
     Refusal refusal;
-    const bool usable = std::all_of(chain_.begin(), chain_.end(), [&](X509* one) {
-      return (X509_get_extended_key_usage(one) & (usage_ | XKU_ANYEKU)) != 0;
+    const bool usable = std::all_of(chain_.begin(), chain_.end(), [&](X509* candidate) {
+      return (X509_get_extended_key_usage(candidate) & (usage_ | XKU_ANYEKU)) != 0;
     });
     if (!usable) {
       refusal = Rejected("x509: certificate specifies an incompatible key usage");
     } else if (!MeetsPolicies()) {
       refusal = Rejected("x509: no valid chains built: 1 candidate chains with invalid policies");
-    } else if (const std::string why = ConstraintObjection(chain_); !why.empty()) {
+    } else if (const std::string why = NameConstraintError(chain_); !why.empty()) {
       refusal = Rejected(
           "x509: a root or intermediate certificate is not authorized to sign for this name: " + why);
     } else {
       return true;
     }
-    if (objection_.error == X509_V_OK) objection_ = std::move(refusal);
+    if (first_refusal_.error == X509_V_OK) first_refusal_ = std::move(refusal);
     return false;
   }
 
   /// Policies matter only if a CA has policy constraints (RFC 5280 §4.2.1.11).
   bool MeetsPolicies() const {
-    const bool asked = std::any_of(chain_.begin(), chain_.end(), [](const X509* one) {
-      return X509_get_ext_by_NID(one, NID_policy_constraints, -1) >= 0;
+    const bool constrained = std::any_of(chain_.begin(), chain_.end(), [](const X509* candidate) {
+      return X509_get_ext_by_NID(candidate, NID_policy_constraints, -1) >= 0;
     });
-    if (!asked || chain_.size() == 1) return true;
+    if (!constrained || chain_.size() == 1) return true;
     const ListPtr list = ChainAsList();
     const std::unique_ptr<STACK_OF(ASN1_OBJECT), FreeWith<FreeObjects>> any(sk_ASN1_OBJECT_new_null());
     sk_ASN1_OBJECT_push(any.get(), OBJ_nid2obj(NID_any_policy));
@@ -288,15 +292,15 @@ class Search {
   std::vector<X509*> chain_;  // borrowed from the candidate lists and the store
   int candidates_ = 0;
   int sent_candidates_ = 0;
-  Refusal objection_;  // the error of the first chain that reached a trusted CA
-  std::string hint_;   // why the first candidate was rejected
+  Refusal first_refusal_;  // the error of the first chain that reached a trusted CA
+  std::string hint_;       // why the first candidate was rejected
 };
 
 }  // namespace
 
 Refusal VerifyCertificate(X509_STORE_CTX* context, CertificateOf side, const std::string& host) {
-  X509* const own = X509_STORE_CTX_get0_cert(context);
-  if (std::string why = KeyObjection(X509_get0_pubkey(own)); !why.empty()) return Rejected(std::move(why));
+  X509* const leaf = X509_STORE_CTX_get0_cert(context);
+  if (std::string why = KeyError(X509_get0_pubkey(leaf)); !why.empty()) return Rejected(std::move(why));
   const STACK_OF(X509)* const sent = X509_STORE_CTX_get0_untrusted(context);
   for (int i = 0; i < sk_X509_num(sent); ++i) {
     const EVP_PKEY* const key = X509_get0_pubkey(sk_X509_value(sent, i));
@@ -307,9 +311,9 @@ Refusal VerifyCertificate(X509_STORE_CTX* context, CertificateOf side, const std
     return Rejected(fmt::format("tls: {} sent certificate containing RSA key larger than {} bits",
                                 side == CertificateOf::kClient ? "client" : "server", kMaxRsaBits));
   }
-  if (Refusal refusal = CheckByItself(own); refusal.error != X509_V_OK) return refusal;
-  if (!host.empty() && !IsFor(PeerOf(own), host)) {
-    return {.error = X509_V_ERR_HOSTNAME_MISMATCH, .why = WrongNameText(own, host)};
+  if (Refusal refusal = CheckSingleCertificate(leaf); refusal.error != X509_V_OK) return refusal;
+  if (!host.empty() && !IsFor(PeerOf(leaf), host)) {
+    return {.error = X509_V_ERR_HOSTNAME_MISMATCH, .why = WrongNameText(leaf, host)};
   }
   return Search(context, side).Run();
 }

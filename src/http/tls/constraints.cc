@@ -139,31 +139,32 @@ bool AnyCovers(const Subtrees* subtrees, const Name& name, bool excluded, bool* 
   return false;
 }
 
-std::string Objection(const NAME_CONSTRAINTS& constraints, const Name& name) {
-  const auto say = [&](std::string_view what) {
+std::string NameError(const NAME_CONSTRAINTS& constraints, const Name& name) {
+  const auto describe = [&](std::string_view problem) {
     return fmt::format("{} \"{}\" {}", KindText(name.kind),
-                       name.kind == GEN_IPADD ? AddressText(name.value) : name.value, what);
+                       name.kind == GEN_IPADD ? AddressText(name.value) : name.value, problem);
   };
   const std::string_view domain = DomainOf(name);
   if (name.kind != GEN_IPADD && (!IsDomain(domain) || (name.kind == GEN_URI && domain.empty()))) {
-    return say("cannot be matched against constraints");
+    return describe("cannot be matched against constraints");
   }
   bool any = false;
   if (!AnyCovers(constraints.permittedSubtrees, name, false, &any) && any) {
-    return say("is not permitted by any constraint");
+    return describe("is not permitted by any constraint");
   }
-  return AnyCovers(constraints.excludedSubtrees, name, true, &any) ? say("is excluded by a constraint") : "";
+  return AnyCovers(constraints.excludedSubtrees, name, true, &any) ? describe("is excluded by a constraint")
+                                                                   : "";
 }
 
 }  // namespace
 
-std::string ConstraintObjection(const std::vector<X509*>& chain) {
+std::string NameConstraintError(const std::vector<X509*>& chain) {
   for (size_t issuer = 1; issuer < chain.size(); ++issuer) {
     const ConstraintsPtr constraints = ConstraintsOf(chain[issuer]);
     if (constraints == nullptr) continue;
     for (size_t i = 0; i < issuer; ++i) {
       for (const Name& name : NamesOf(chain[i])) {
-        if (std::string why = Objection(*constraints, name); !why.empty()) return why;
+        if (std::string why = NameError(*constraints, name); !why.empty()) return why;
       }
     }
   }
@@ -178,7 +179,7 @@ bool HasMalformedNames(const X509* certificate) {
   });
 }
 
-bool KnowsConstraints(const X509* certificate) {
+bool SupportsConstraints(const X509* certificate) {
   const ConstraintsPtr constraints = ConstraintsOf(certificate);
   if (constraints == nullptr) return true;
   for (const Subtrees* subtrees : {constraints->permittedSubtrees, constraints->excludedSubtrees}) {

@@ -90,7 +90,7 @@ std::string RevokedSerial(const RevokedSerials& revoked, const STACK_OF(X509) * 
   return "";
 }
 
-Refusal Judge(X509_STORE_CTX* store, const Verification& verification) {
+Refusal VerifyPeer(X509_STORE_CTX* store, const Verification& verification) {
   const CertificateOf side = verification.of_client ? CertificateOf::kClient : CertificateOf::kServer;
   Refusal refusal = VerifyCertificate(store, side, verification.host);
   if (refusal.error != X509_V_OK) {
@@ -113,9 +113,9 @@ int Verify(X509_STORE_CTX* store, void*) {
   const auto* ssl =
       static_cast<const SSL*>(X509_STORE_CTX_get_ex_data(store, SSL_get_ex_data_X509_STORE_CTX_idx()));
   auto* verification = static_cast<Verification*>(SSL_get_ex_data(ssl, VerificationIndex()));
-  Refusal refusal = verification->options->skip_verify ? Refusal() : Judge(store, *verification);
+  Refusal refusal = verification->options->skip_verify ? Refusal() : VerifyPeer(store, *verification);
   X509_STORE_CTX_set_error(store, refusal.error);
-  if (refusal.error == X509_V_OK) return EndTicketsWith(ssl, X509_STORE_CTX_get0_chain(store)) ? 1 : 0;
+  if (refusal.error == X509_V_OK) return LimitTicketLifetime(ssl, X509_STORE_CTX_get0_chain(store)) ? 1 : 0;
   verification->refused = std::move(refusal.why);
   verification->peer = PeerOf(X509_STORE_CTX_get0_cert(store));
   return 0;
@@ -150,13 +150,13 @@ RevokedSerials SerialsOf(const std::vector<CrlPtr>& lists) {
 
 /// Peers do not send trusted CAs, so these are checked for revocation when loaded. Only the lists of the CA's
 /// issuer count, because serial numbers are unique only per issuer.
-bool IsRevokedByItsIssuer(X509* authority, const std::vector<CrlPtr>& lists) {
-  const X509_NAME* const issuer = X509_get_issuer_name(authority);
-  if (X509_NAME_cmp(issuer, X509_get_subject_name(authority)) == 0) return false;
+bool IsRevokedByIssuer(X509* ca, const std::vector<CrlPtr>& lists) {
+  const X509_NAME* const issuer = X509_get_issuer_name(ca);
+  if (X509_NAME_cmp(issuer, X509_get_subject_name(ca)) == 0) return false;
   return std::any_of(lists.begin(), lists.end(), [&](const CrlPtr& list) {
     X509_REVOKED* entry = nullptr;
     return X509_NAME_cmp(issuer, X509_CRL_get_issuer(list.get())) == 0 &&
-           X509_CRL_get0_by_cert(list.get(), &entry, authority) != 0;
+           X509_CRL_get0_by_cert(list.get(), &entry, ca) != 0;
   });
 }
 
@@ -198,7 +198,7 @@ absl::StatusOr<std::shared_ptr<const TlsContext>> SslContext::Make(const TlsOpti
   absl::StatusOr<std::string> wire = EncodeProtocols(protocols);
   if (!wire.ok()) return wire.status();
   context->protocols_ = *std::move(wire);
-  const Stamp before = context->Look();
+  const Stamp before = context->StatFiles();
   absl::StatusOr<Loaded> loaded = context->Load();
   if (!loaded.ok()) return loaded.status();
   absl::MutexLock lock(&context->mutex_);
@@ -216,7 +216,7 @@ bool SslContext::Stamp::operator==(const Stamp& other) const {
                     });
 }
 
-SslContext::Stamp SslContext::Look() const {
+SslContext::Stamp SslContext::StatFiles() const {
   Stamp stamp;
   for (const std::string* file :
        {&options_.cert_file, &options_.key_file, &options_.trusted_ca_file, &options_.crl_file}) {
@@ -229,7 +229,7 @@ SslContext::Stamp SslContext::Look() const {
 
 SslContext::Loaded SslContext::Current() const {
   absl::MutexLock lock(&mutex_);
-  Stamp now = Look();
+  Stamp now = StatFiles();
   if (now == stamp_) return current_;
   stamp_ = std::move(now);
   absl::StatusOr<Loaded> loaded = Load();
@@ -273,11 +273,11 @@ absl::StatusOr<SslContext::Loaded> SslContext::Load() const {
     KVORUM_ASSIGN_OR_RETURN(lists, ReadRevocationLists(options_.crl_file, *options_.logger));
   }
   loaded.revoked = std::make_shared<const RevokedSerials>(SerialsOf(lists));
-  KVORUM_RETURN_IF_ERROR(LoadAuthorities(context, lists));
+  KVORUM_RETURN_IF_ERROR(LoadCas(context, lists));
   STACK_OF(X509)* chain = nullptr;
   SSL_CTX_get0_chain_certs(context, &chain);
   loaded.expiry.certificate = ExpiryOfChain(SSL_CTX_get0_certificate(context), chain);
-  if (!options_.trusted_ca_file.empty()) loaded.expiry.authority = ExpiryOfAuthorities(context);
+  if (!options_.trusted_ca_file.empty()) loaded.expiry.authority = ExpiryOfCas(context);
   SSL_CTX_set_cert_verify_callback(context, &Verify, nullptr);
   if (verifies) {
     SSL_CTX_set_verify(context, SSL_VERIFY_PEER | (server ? SSL_VERIFY_FAIL_IF_NO_PEER_CERT : 0), nullptr);
@@ -355,24 +355,24 @@ absl::Status SslContext::LoadCertificate(SSL_CTX* context) const {
   return absl::InvalidArgumentError(fmt::format("tls: {} ({})", LibraryErrorText(), options_.cert_file));
 }
 
-absl::Status SslContext::LoadAuthorities(SSL_CTX* context, const std::vector<CrlPtr>& lists) const {
+absl::Status SslContext::LoadCas(SSL_CTX* context, const std::vector<CrlPtr>& lists) const {
   if (options_.trusted_ca_file.empty()) {
     const bool wanted = side_ == Side::kServer ? options_.client_cert_auth : !options_.skip_verify;
     if (wanted) SSL_CTX_set_default_verify_paths(context);
     ERR_clear_error();
     return absl::OkStatus();
   }
-  KVORUM_ASSIGN_OR_RETURN(const std::vector<X509Ptr> authorities,
-                          ReadAuthorities(options_.trusted_ca_file, *options_.logger));
-  for (const X509Ptr& authority : authorities) {
-    if (IsRevokedByItsIssuer(authority.get(), lists)) {
+  KVORUM_ASSIGN_OR_RETURN(const std::vector<X509Ptr> cas,
+                          ReadCas(options_.trusted_ca_file, *options_.logger));
+  for (const X509Ptr& ca : cas) {
+    if (IsRevokedByIssuer(ca.get(), lists)) {
       KVORUM_LOG(*options_.logger, kWarn, "not trusting a CA that its issuer has revoked",
                  {"trusted-ca-file", options_.trusted_ca_file},
-                 {"common-name", PeerOf(authority.get()).common_name});
+                 {"common-name", PeerOf(ca.get()).common_name});
       continue;
     }
-    if (X509_STORE_add_cert(SSL_CTX_get_cert_store(context), authority.get()) != 1 ||
-        (side_ == Side::kServer && SSL_CTX_add_client_CA(context, authority.get()) != 1)) {
+    if (X509_STORE_add_cert(SSL_CTX_get_cert_store(context), ca.get()) != 1 ||
+        (side_ == Side::kServer && SSL_CTX_add_client_CA(context, ca.get()) != 1)) {
       return absl::InvalidArgumentError(
           fmt::format("x509: {} ({})", LibraryErrorText(), options_.trusted_ca_file));
     }

@@ -67,13 +67,13 @@ class SslContext final : public TlsContext {
     std::vector<struct stat> files;
     bool operator==(const Stamp& other) const;
   };
-  Stamp Look() const;
+  Stamp StatFiles() const;
   /// Reloads changed files. If that fails, returns the last good state.
   Loaded Current() const;
 
   absl::StatusOr<Loaded> Load() const;
   absl::Status LoadCertificate(SSL_CTX* context) const;
-  absl::Status LoadAuthorities(SSL_CTX* context, const std::vector<CrlPtr>& lists) const;
+  absl::Status LoadCas(SSL_CTX* context, const std::vector<CrlPtr>& lists) const;
   absl::Status SetVersions(SSL_CTX* context) const;
   absl::Status SetCiphers(SSL_CTX* context) const;
 

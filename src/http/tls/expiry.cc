@@ -30,14 +30,14 @@ ExpiryTime ExpiryOfChain(const X509* first, const STACK_OF(X509) * others) {
   return end;
 }
 
-ExpiryTime ExpiryOfAuthorities(const SSL_CTX* context) {
+ExpiryTime ExpiryOfCas(const SSL_CTX* context) {
   std::map<uint64_t, ExpiryTime> by_name;
   const STACK_OF(X509_OBJECT)* const objects = X509_STORE_get0_objects(SSL_CTX_get_cert_store(context));
   for (int i = 0; i < sk_X509_OBJECT_num(objects); ++i) {
-    X509* const authority = X509_OBJECT_get0_X509(sk_X509_OBJECT_value(objects, i));
-    if (authority == nullptr) continue;
-    ExpiryTime& end = by_name[X509_subject_name_hash(authority)];
-    end = std::max(end, NotAfter(authority));
+    X509* const ca = X509_OBJECT_get0_X509(sk_X509_OBJECT_value(objects, i));
+    if (ca == nullptr) continue;
+    ExpiryTime& end = by_name[X509_subject_name_hash(ca)];
+    end = std::max(end, NotAfter(ca));
   }
   ExpiryTime first;
   for (const auto& [name, end] : by_name) first = Earlier(first, end);

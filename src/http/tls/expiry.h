@@ -30,6 +30,6 @@ ExpiryTime Earlier(ExpiryTime a, ExpiryTime b);
 /// Either may be null.
 ExpiryTime ExpiryOfChain(const X509* first, const STACK_OF(X509) * others);
 /// REQUIRES: no connection uses the context yet
-ExpiryTime ExpiryOfAuthorities(const SSL_CTX* context);
+ExpiryTime ExpiryOfCas(const SSL_CTX* context);
 
 }  // namespace kvorum::http

@@ -24,8 +24,8 @@ constexpr size_t kMaxFileBytes = 16 << 20;
 constexpr std::string_view kCertificate = "CERTIFICATE";
 constexpr std::string_view kKey = "PRIVATE KEY";
 
-absl::Status Bad(std::string_view what, std::string_view file, std::string_view why = {}) {
-  return absl::InvalidArgumentError(fmt::format("{} ({}{}{})", what, file, why.empty() ? "" : ": ", why));
+absl::Status TlsFileError(std::string_view problem, std::string_view file, std::string_view why = {}) {
+  return absl::InvalidArgumentError(fmt::format("{} ({}{}{})", problem, file, why.empty() ? "" : ": ", why));
 }
 
 absl::StatusOr<std::string> ReadWhole(const std::string& path) {
@@ -43,7 +43,7 @@ absl::StatusOr<std::string> ReadWhole(const std::string& path) {
   absl::Status read = n < 0 ? failed("read") : absl::OkStatus();
   ::close(fd);
   if (!read.ok()) return read;
-  if (n > 0) return Bad("a file that is too long", path);
+  if (n > 0) return TlsFileError("a file that is too long", path);
   return content;
 }
 
@@ -76,8 +76,9 @@ absl::StatusOr<X509Ptr> ParseCertificate(const PemBlock& block, const std::strin
   auto [object, whole] = Parsed<d2i_X509>(block.der);
   X509Ptr certificate(object);
   if (certificate != nullptr && whole) return certificate;
-  return Bad("x509: malformed certificate", path,
-             block.type == kCertificate ? "" : fmt::format("it has a block of the type {}", block.type));
+  return TlsFileError(
+      "x509: malformed certificate", path,
+      block.type == kCertificate ? "" : fmt::format("it has a block of the type {}", block.type));
 }
 
 bool IsKey(const PemBlock& block) {
@@ -88,22 +89,23 @@ bool IsKey(const PemBlock& block) {
 absl::Status Missing(const std::vector<PemBlock>& blocks, bool key, const std::string& path,
                      std::string_view content) {
   if (blocks.empty()) {
-    return Bad(fmt::format("tls: failed to find any PEM data in {} input", key ? "key" : "certificate"), path,
-               WhyNoPem(content));
+    return TlsFileError(
+        fmt::format("tls: failed to find any PEM data in {} input", key ? "key" : "certificate"), path,
+        WhyNoPem(content));
   }
   if (!key && blocks.size() == 1 && IsKey(blocks[0])) {
-    return Bad(
+    return TlsFileError(
         "tls: failed to find certificate PEM data in certificate input, but did find a private key; PEM "
         "inputs may have been switched",
         path);
   }
   if (key && blocks.size() == 1 && blocks[0].type == kCertificate) {
-    return Bad("tls: found a certificate rather than a key in the PEM for the private key", path);
+    return TlsFileError("tls: found a certificate rather than a key in the PEM for the private key", path);
   }
   std::vector<std::string_view> types;
   types.reserve(blocks.size());
   for (const PemBlock& block : blocks) types.push_back(block.type);
-  return Bad(
+  return TlsFileError(
       fmt::format("tls: failed to find {} in {} input after skipping PEM blocks of the following types: [{}]",
                   key ? "PEM block with type ending in \"PRIVATE KEY\"" : "\"CERTIFICATE\" PEM block",
                   key ? "key" : "certificate", fmt::join(types, " ")),
@@ -116,8 +118,8 @@ absl::StatusOr<std::vector<X509Ptr>> ReadChain(const std::string& path, Logger& 
   std::vector<X509Ptr> chain;
   for (const PemBlock& block : blocks) {
     if (block.type != kCertificate) continue;
-    KVORUM_ASSIGN_OR_RETURN(X509Ptr one, ParseCertificate(block, path));
-    chain.push_back(std::move(one));
+    KVORUM_ASSIGN_OR_RETURN(X509Ptr parsed, ParseCertificate(block, path));
+    chain.push_back(std::move(parsed));
   }
   if (chain.empty()) return Missing(blocks, /*key=*/false, path, content);
   return chain;
@@ -131,10 +133,10 @@ absl::StatusOr<KeyPtr> ReadKey(const std::string& path, Logger& logger) {
   KeyPtr key(Parsed<d2i_AutoPrivateKey>(block->der).first);
   if (key != nullptr) return key;
   const bool encrypted = block->encrypted || block->type.starts_with("ENCRYPTED");
-  return Bad("tls: failed to parse private key", path,
-             encrypted                             ? "it is encrypted with a pass phrase"
-             : block->type.starts_with("OPENSSH ") ? "it is in OpenSSH format"
-                                                   : "");
+  return TlsFileError("tls: failed to parse private key", path,
+                      encrypted                             ? "it is encrypted with a pass phrase"
+                      : block->type.starts_with("OPENSSH ") ? "it is in OpenSSH format"
+                                                            : "");
 }
 
 }  // namespace
@@ -146,32 +148,33 @@ absl::StatusOr<CertificateAndKey> ReadCertificateAndKey(const std::string& cert_
   KVORUM_ASSIGN_OR_RETURN(both.key, ReadKey(key_file, logger));
   const std::string files = fmt::format("{}, {}", cert_file, key_file);
   const EVP_PKEY* const public_key = X509_get0_pubkey(both.chain.front().get());
-  if (const std::string why = KeyObjection(public_key); !why.empty()) return Bad(why, cert_file);
-  const auto owner = std::find_if(both.chain.begin(), both.chain.end(), [&](const X509Ptr& one) {
-    return X509_check_private_key(one.get(), both.key.get()) == 1;
+  if (const std::string why = KeyError(public_key); !why.empty()) return TlsFileError(why, cert_file);
+  const auto owner = std::find_if(both.chain.begin(), both.chain.end(), [&](const X509Ptr& parsed) {
+    return X509_check_private_key(parsed.get(), both.key.get()) == 1;
   });
   ERR_clear_error();
   if (owner == both.chain.begin()) return both;
   const bool same_type = EVP_PKEY_get_base_id(public_key) == EVP_PKEY_get_base_id(both.key.get());
-  return Bad(same_type ? "tls: private key does not match public key"
-                       : "tls: private key type does not match public key type",
-             files,
-             owner == both.chain.end()
-                 ? ""
-                 : fmt::format("the key belongs to certificate {} of the file, which must come first",
-                               owner - both.chain.begin() + 1));
+  return TlsFileError(
+      same_type ? "tls: private key does not match public key"
+                : "tls: private key type does not match public key type",
+      files,
+      owner == both.chain.end()
+          ? ""
+          : fmt::format("the key belongs to certificate {} of the file, which must come first",
+                        owner - both.chain.begin() + 1));
 }
 
-absl::StatusOr<std::vector<X509Ptr>> ReadAuthorities(const std::string& path, Logger& logger) {
+absl::StatusOr<std::vector<X509Ptr>> ReadCas(const std::string& path, Logger& logger) {
   KVORUM_ASSIGN_OR_RETURN(const std::string content, ReadWhole(path));
   const std::vector<PemBlock> blocks = ReadBlocks(path, content, logger);
   if (blocks.empty()) return Missing(blocks, /*key=*/false, path, content);
-  std::vector<X509Ptr> authorities;
+  std::vector<X509Ptr> cas;
   for (const PemBlock& block : blocks) {
-    KVORUM_ASSIGN_OR_RETURN(X509Ptr one, ParseCertificate(block, path));
-    authorities.push_back(std::move(one));
+    KVORUM_ASSIGN_OR_RETURN(X509Ptr parsed, ParseCertificate(block, path));
+    cas.push_back(std::move(parsed));
   }
-  return authorities;
+  return cas;
 }
 
 absl::StatusOr<std::vector<CrlPtr>> ReadRevocationLists(const std::string& path, Logger& logger) {
@@ -183,10 +186,10 @@ absl::StatusOr<std::vector<CrlPtr>> ReadRevocationLists(const std::string& path,
   for (const PemBlock& block : blocks) {
     CrlPtr list(Parsed<d2i_X509_CRL>(block.der).first);
     if (list == nullptr) {
-      return Bad("x509: malformed crl", path,
-                 pem                        ? fmt::format("it has a block of the type {}", block.type)
-                 : content.starts_with('0') ? ""  // DER of something else
-                                            : WhyNoPem(content));
+      return TlsFileError("x509: malformed crl", path,
+                          pem ? fmt::format("it has a block of the type {}", block.type)
+                          : content.starts_with('0') ? ""  // DER of something else
+                                                     : WhyNoPem(content));
     }
     lists.push_back(std::move(list));
   }

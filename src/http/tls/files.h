@@ -28,7 +28,7 @@ struct CertificateAndKey {
 absl::StatusOr<CertificateAndKey> ReadCertificateAndKey(const std::string& cert_file,
                                                         const std::string& key_file, Logger& logger);
 /// Returns at least one certificate.
-absl::StatusOr<std::vector<X509Ptr>> ReadAuthorities(const std::string& path, Logger& logger);
+absl::StatusOr<std::vector<X509Ptr>> ReadCas(const std::string& path, Logger& logger);
 /// Accepts PEM or DER. Returns at least one list.
 absl::StatusOr<std::vector<CrlPtr>> ReadRevocationLists(const std::string& path, Logger& logger);
 

@@ -38,24 +38,24 @@ const std::vector<SharedKey>& KeysOf(const SSL* connection) {
   return *static_cast<const std::vector<SharedKey>*>(SSL_CTX_get_app_data(SSL_get_SSL_CTX(connection)));
 }
 
-unsigned int CopyKey(const SharedKey& from, unsigned char* key, unsigned int room) {
-  KVORUM_CHECK(room >= from.key.size());
+unsigned int CopyKey(const SharedKey& from, unsigned char* key, unsigned int capacity) {
+  KVORUM_CHECK(capacity >= from.key.size());
   std::ranges::copy(from.key, key);
   return static_cast<unsigned int>(from.key.size());
 }
 
-unsigned int OfferKey(SSL* connection, const char* /*hint*/, char* identity, unsigned int identity_room,
-                      unsigned char* key, unsigned int room) {
+unsigned int OfferKey(SSL* connection, const char* /*hint*/, char* identity, unsigned int identity_capacity,
+                      unsigned char* key, unsigned int capacity) {
   const SharedKey& first = KeysOf(connection).front();
-  KVORUM_CHECK(identity_room > first.identity.size());
+  KVORUM_CHECK(identity_capacity > first.identity.size());
   *std::ranges::copy(first.identity, identity).out = '\0';
-  return CopyKey(first, key, room);
+  return CopyKey(first, key, capacity);
 }
 
-unsigned int FindKey(SSL* connection, const char* identity, unsigned char* key, unsigned int room) {
+unsigned int FindKey(SSL* connection, const char* identity, unsigned char* key, unsigned int capacity) {
   const std::vector<SharedKey>& keys = KeysOf(connection);
   const auto found = std::ranges::find(keys, std::string_view(identity), &SharedKey::identity);
-  return found == keys.end() ? 0 : CopyKey(*found, key, room);
+  return found == keys.end() ? 0 : CopyKey(*found, key, capacity);
 }
 
 class ToleratedStream final : public ByteStream {

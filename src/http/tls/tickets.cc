@@ -12,7 +12,7 @@ namespace {
 constexpr time_t kTicketSeconds = 7200;
 
 /// The expiry time is stored in the ticket, and inherited by resumed sessions.
-std::optional<time_t> TicketEnd(SSL_SESSION* session) {
+std::optional<time_t> TicketExpiry(SSL_SESSION* session) {
   void* data = nullptr;
   size_t size = 0;
   time_t end = 0;
@@ -31,13 +31,13 @@ int OnClientHello(SSL* ssl, int* /*alert*/, void* /*argument*/) {
 }
 
 int OnNewTicket(SSL* ssl, void* /*argument*/) {
-  return TicketEnd(SSL_get_session(ssl)) || EndTicketsWith(ssl, nullptr) ? 1 : 0;
+  return TicketExpiry(SSL_get_session(ssl)) || LimitTicketLifetime(ssl, nullptr) ? 1 : 0;
 }
 
 SSL_TICKET_RETURN OnTicket(SSL* /*ssl*/, SSL_SESSION* session, const unsigned char* /*key_name*/,
                            size_t /*key_name_size*/, SSL_TICKET_STATUS status, void* /*argument*/) {
   const bool ours = status == SSL_TICKET_SUCCESS || status == SSL_TICKET_SUCCESS_RENEW;
-  const bool valid = ours && std::time(nullptr) < TicketEnd(session).value_or(0);
+  const bool valid = ours && std::time(nullptr) < TicketExpiry(session).value_or(0);
   return valid ? SSL_TICKET_RETURN_USE_RENEW : SSL_TICKET_RETURN_IGNORE_RENEW;
 }
 
@@ -52,7 +52,7 @@ void EnableTickets(SSL_CTX* context) {
   SSL_CTX_set_session_ticket_cb(context, &OnNewTicket, &OnTicket, nullptr);
 }
 
-bool EndTicketsWith(const SSL* ssl, const STACK_OF(X509) * chain) {
+bool LimitTicketLifetime(const SSL* ssl, const STACK_OF(X509) * chain) {
   time_t end = std::time(nullptr) + kTicketSeconds;
   for (int i = 0; i < sk_X509_num(chain); ++i) {
     std::tm expiry{};

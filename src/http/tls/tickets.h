@@ -14,6 +14,6 @@ void EnableTickets(SSL_CTX* context);
 
 /// Prevents resuming this handshake's session after any certificate of `chain` expires. Returns false on
 /// failure.
-bool EndTicketsWith(const SSL* ssl, const STACK_OF(X509) * chain);
+bool LimitTicketLifetime(const SSL* ssl, const STACK_OF(X509) * chain);
 
 }  // namespace kvorum::http

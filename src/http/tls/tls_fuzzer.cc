@@ -51,7 +51,7 @@ void Read(std::string_view text) {
   std::vector<X509Ptr> certificates;
   const auto* next = reinterpret_cast<const uint8_t*>(text.data());
   const uint8_t* const end = next + text.size();
-  while (X509* one = d2i_X509(nullptr, &next, end - next)) certificates.emplace_back(one);
+  while (X509* parsed = d2i_X509(nullptr, &next, end - next)) certificates.emplace_back(parsed);
   ERR_clear_error();
   if (certificates.size() < 2) return;
   for (const CertificateOf side : {CertificateOf::kClient, CertificateOf::kServer}) Check(certificates, side);
