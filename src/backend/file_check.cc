@@ -25,8 +25,6 @@ namespace {
 using lmdb::Load;
 using Record = TreeCheck::Record;
 
-constexpr size_t kLargestPage = 32768;
-
 class FileCheck {
  public:
   FileCheck(const std::string& path, int fd, uint64_t size) : path_(path), fd_(fd), size_(size) {}
@@ -76,7 +74,7 @@ class FileCheck {
     std::string buffer;
     KVORUM_ASSIGN_OR_RETURN(
         const std::string_view head,
-        Read(0, std::min<uint64_t>(size_, kLargestPage + sizeof(lmdb::MetaPage)), buffer));
+        Read(0, std::min<uint64_t>(size_, lmdb::kMaxPageBytes + sizeof(lmdb::MetaPage)), buffer));
     const auto meta_at = [head](size_t offset) {
       return Load<lmdb::MetaPage>(head.substr(std::min(offset, head.size()))).value_or(lmdb::MetaPage{});
     };
@@ -87,14 +85,13 @@ class FileCheck {
     page_bytes_ = first.free_pages.page_bytes;
     const lmdb::MetaPage second = meta_at(page_bytes_);
     const auto is_meta = [this](const lmdb::MetaPage& page) {
-      constexpr uint16_t kMetaPage = 8;
-      return page.head.flags == kMetaPage && page.magic == lmdb::kMagic && page.version == 1 &&
-             page.free_pages.page_bytes == page_bytes_;
+      return page.head.flags == lmdb::kMetaPage && page.magic == lmdb::kMagic &&
+             page.version == lmdb::kVersion && page.free_pages.page_bytes == page_bytes_;
     };
     meta_ = first.transaction > second.transaction ? first : second;
     const uint64_t older = std::min(first.transaction, second.transaction);
     const bool sound = is_meta(first) && is_meta(second) && std::has_single_bit(page_bytes_) &&
-                       page_bytes_ <= kLargestPage && meta_.transaction - older <= 1 &&
+                       page_bytes_ <= lmdb::kMaxPageBytes && meta_.transaction - older <= 1 &&
                        (meta_.free_pages.flags & ~MDB_NOSUBDIR) == lmdb::kIntegerKeys &&
                        meta_.main.flags == 0;
     if (!sound) return Damaged("a meta page is corrupt");

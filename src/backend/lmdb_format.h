@@ -12,6 +12,8 @@ namespace kvorum::backend::lmdb {
 inline constexpr uint32_t kMagic = 0xBEEFC0DE;
 inline constexpr uint32_t kVersion = 1;
 inline constexpr uint64_t kNoPage = UINT64_MAX;
+inline constexpr size_t kMaxPageBytes = 32768;
+inline constexpr int kMaxDepth = 32;  ///< the limit of LMDB's cursors
 
 /// A table: the value of its name in the main table.
 struct Tree {

@@ -14,7 +14,6 @@ namespace {
 
 using lmdb::Load;
 
-constexpr int kMaxDepth = 32;
 constexpr size_t kMaxCorrectedBytes = size_t{128} << 10;
 
 /// The difference between the stored and the computed checksum. REQUIRES: `stored` is long enough
@@ -30,13 +29,6 @@ bool DiffersInOneBit(std::string_view a, std::string_view b) {
   int bits = 0;
   for (size_t i = 0; i < a.size(); ++i) bits += std::popcount(static_cast<uint8_t>(a[i] ^ b[i]));
   return bits == 1;
-}
-
-/// The key of the node whose offset stands at `at`; empty if that is malformed.
-std::string_view KeyAt(std::string_view page, size_t at) {
-  const size_t offset = Load<uint16_t>(page, at).value_or(0);
-  const std::optional<lmdb::NodeHead> head = Load<lmdb::NodeHead>(page, offset);
-  return head && offset >= sizeof(lmdb::PageHead) ? page.substr(offset + sizeof(*head), head->key_bytes) : "";
 }
 
 }  // namespace
@@ -117,55 +109,46 @@ void LooseTrees::WalkOrphans(uint64_t last_page, absl::FunctionRef<void(const No
   }
 }
 
-void LooseTrees::WalkPage(uint64_t number, int depth, Range range,
+void LooseTrees::WalkPage(uint64_t number, int depth, lmdb::KeyRange range,
                           absl::FunctionRef<void(const Node*)> visit) {
-  const bool is_new = depth < kMaxDepth && number < file_bytes_ / page_bytes_ && taken_.insert(number).second;
-  const std::string page = is_new ? Read(number * page_bytes_, page_bytes_).value_or("") : "";
-  const lmdb::PageHead head = Load<lmdb::PageHead>(page).value_or(lmdb::PageHead{});
+  const bool is_new =
+      depth < lmdb::kMaxDepth && number < file_bytes_ / page_bytes_ && taken_.insert(number).second;
+  const std::string bytes = is_new ? Read(number * page_bytes_, page_bytes_).value_or("") : "";
+  const lmdb::Page page(bytes);
+  const lmdb::PageHead& head = page.head();
   const bool is_branch = head.flags == lmdb::kBranchPage;
   // The records of a leaf have checksums, so one wrong field of its header does no harm.
   const bool is_leaf = head.flags == lmdb::kLeafPage || (!is_branch && head.number == number && number > 1);
   // A misdirected write has put another page here, whose records have valid checksums too.
   const bool is_misplaced =
       std::popcount(head.number ^ number) > 1 && head.number > 1 && head.number < file_bytes_ / page_bytes_;
-  if (page.empty() || is_misplaced || !(is_branch || is_leaf)) return visit(nullptr);
-  const size_t end = std::min<size_t>(head.offsets_end, page.size());
+  if (bytes.empty() || is_misplaced || !(is_branch || is_leaf)) return visit(nullptr);
   // A corrupt key in a branch page usually gives an impossible range, or one that excludes only some records.
   // The last range has no end, but its key is a copy of the leaf's first key.
   const bool is_below_range =
-      end > sizeof(head) && KeyAt(page, end - 2) < range.from &&
-      (range.to.empty() ? !DiffersInOneBit(KeyAt(page, sizeof(head)), range.from) : range.from < range.to);
-  for (size_t at = sizeof(head); at < end; at += 2) {
-    const size_t offset = Load<uint16_t>(page, at).value_or(0);
-    const std::optional<lmdb::NodeHead> child = Load<lmdb::NodeHead>(page, offset);
-    if (is_branch && child && offset >= sizeof(head)) {
-      WalkPage(child->child(), depth + 1,
-               {.from = at == sizeof(head) ? range.from : KeyAt(page, at),
-                .to = at + 2 < end ? KeyAt(page, at + 2) : range.to},
-               visit);
+      page.node_count() > 0 && page.last_key() < range.from &&
+      (range.to.empty() ? !DiffersInOneBit(page.key(0), range.from) : range.from < range.to);
+  for (size_t i = 0; i < page.node_count(); ++i) {
+    const std::optional<lmdb::Page::Node> stored = page.node(i);
+    if (is_branch && stored) {
+      WalkPage(page.child(i), depth + 1, page.ChildRange(i, range), visit);
     } else {
-      std::optional<Node> node = is_leaf ? NodeAt(page, number, offset) : std::nullopt;
+      std::optional<Node> node = stored ? LocateValue(*stored, number) : std::nullopt;
       if (node) node->is_out_of_range = is_below_range && node->key < range.from;
       visit(node ? &*node : nullptr);
     }
   }
 }
 
-std::optional<LooseTrees::Node> LooseTrees::NodeAt(std::string_view page, uint64_t number,
-                                                   size_t offset) const {
-  const std::optional<lmdb::NodeHead> head = Load<lmdb::NodeHead>(page, offset);
-  const size_t key_at = offset + sizeof(lmdb::NodeHead);
-  if (!head || offset < sizeof(lmdb::PageHead) || head->key_bytes == 0 ||
-      key_at + head->key_bytes > page.size())
-    return std::nullopt;
-  const size_t value_at = key_at + head->key_bytes;
-  Node node{.key = page.substr(key_at, head->key_bytes),
-            .flags = head->flags,
-            .value_offset = number * page_bytes_ + value_at,
-            .value_bytes = head->low};
-  if (head->flags != lmdb::kOverflowNode)
-    return value_at + head->low <= page.size() ? std::optional(node) : std::nullopt;
-  node.value_offset = Load<uint64_t>(page, value_at).value_or(0) * page_bytes_ + sizeof(lmdb::PageHead);
+std::optional<LooseTrees::Node> LooseTrees::LocateValue(const lmdb::Page::Node& stored,
+                                                        uint64_t page_number) const {
+  if (stored.key.empty() || stored.key.size() != stored.head.key_bytes) return std::nullopt;
+  Node node{.key = stored.key,
+            .value_offset = page_number * page_bytes_ + stored.value_offset(),
+            .value_bytes = stored.head.low};
+  if (stored.head.flags != lmdb::kOverflowNode)
+    return stored.value.size() == node.value_bytes ? std::optional(node) : std::nullopt;
+  node.value_offset = Load<uint64_t>(stored.value).value_or(0) * page_bytes_ + sizeof(lmdb::PageHead);
   return node;
 }
 

@@ -8,7 +8,7 @@
 
 #include "absl/container/flat_hash_set.h"
 #include "absl/functional/function_ref.h"
-#include "backend/lmdb_format.h"
+#include "backend/lmdb_page.h"
 
 namespace kvorum::backend {
 
@@ -22,7 +22,6 @@ class LooseTrees {
 
   struct Node {
     std::string_view key;
-    uint16_t flags = 0;
     uint64_t value_offset = 0;  ///< in the file
     uint32_t value_bytes = 0;
     /// The whole leaf is below the range that the branch pages give it, as after a lost write of a page.
@@ -41,12 +40,8 @@ class LooseTrees {
   std::optional<std::string> Read(uint64_t offset, size_t bytes) const;
 
  private:
-  struct Range {
-    std::string_view from;
-    std::string_view to;  ///< empty: no limit
-  };
-  void WalkPage(uint64_t number, int depth, Range range, absl::FunctionRef<void(const Node*)> visit);
-  std::optional<Node> NodeAt(std::string_view page, uint64_t number, size_t offset) const;
+  void WalkPage(uint64_t number, int depth, lmdb::KeyRange range, absl::FunctionRef<void(const Node*)> visit);
+  std::optional<Node> LocateValue(const lmdb::Page::Node& stored, uint64_t page_number) const;
 
   const int descriptor_;
   const uint64_t file_bytes_;

@@ -27,8 +27,6 @@ namespace {
 using lmdb::Load;
 using Node = LooseTrees::Node;
 
-constexpr size_t kMaxPageBytes = 32768;
-
 /// Where a stored record lies in the file.
 struct Location {
   std::string key;
@@ -126,7 +124,7 @@ class SalvagedView final : public ReadView {
     const LooseTrees file(descriptor_, file_bytes, kPageBytes);
     std::vector<lmdb::MetaPage> metas;
     // Early releases took the system's page size.
-    for (size_t page_bytes = kPageBytes; page_bytes <= kMaxPageBytes; page_bytes *= 2) {
+    for (size_t page_bytes = kPageBytes; page_bytes <= lmdb::kMaxPageBytes; page_bytes *= 2) {
       for (const size_t offset : {size_t{0}, page_bytes}) {
         const auto meta = Load<lmdb::MetaPage>(file.Read(offset, sizeof(lmdb::MetaPage)).value_or(""));
         if (meta && meta->magic == lmdb::kMagic && meta->free_pages.page_bytes == page_bytes)

@@ -2,7 +2,6 @@
 
 #include <cstdint>
 #include <functional>
-#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -10,7 +9,7 @@
 #include "absl/container/flat_hash_set.h"
 #include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
-#include "backend/lmdb_format.h"
+#include "backend/lmdb_page.h"
 
 namespace kvorum::backend {
 
@@ -22,11 +21,7 @@ class TreeCheck {
  public:
   /// Gives a page, which it may put into `buffer`.
   using Pages = std::function<absl::StatusOr<std::string_view>(uint64_t number, std::string& buffer)>;
-  struct Record {
-    lmdb::NodeHead head;
-    std::string_view key;
-    std::string_view value;  ///< of an overflow node: the number of its first page
-  };
+  using Record = lmdb::Page::Node;
   using Visit = absl::FunctionRef<absl::Status(const Record&)>;
 
   /// `path` is for messages.
@@ -41,18 +36,20 @@ class TreeCheck {
   absl::Status Damaged(uint64_t page, std::string_view what) const;
 
  private:
-  class Page;
   /// Where a page is expected, as its parent says.
   struct Place {
     uint64_t number = 0;
-    int levels = 0;          ///< 1 for a leaf
-    bool has_order = true;   ///< false: its keys are numbers
-    std::string_view low;    ///< no key is below it
-    std::string_view high;   ///< all keys are below it; empty: no bound
+    int levels = 0;         ///< 1 for a leaf
+    bool has_order = true;  ///< false: its keys are numbers
+    lmdb::KeyRange range;
     uint64_t reference = 0;  ///< tells the node that points here from all others
+
+    bool is_leaf() const { return levels == 1; }
+    Place Child(const lmdb::Page& page, size_t i) const;
   };
 
   absl::StatusOr<Place> RootOf(const lmdb::Tree& tree) const;
+  absl::Status CheckPage(const lmdb::Page& page, const Place& place) const;
   absl::Status Walk(const Place& place, Visit visit);
   absl::Status WalkAround(const Place& place, std::string_view first, std::string_view last);
 
