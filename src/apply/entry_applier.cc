@@ -21,7 +21,7 @@ absl::StatusOr<EntryApplier::Outcome> EntryApplier::Apply(const raft::Entry& ent
   if (entry.type != raft::EntryType::kNormal) {
     outcome = ApplyConfChange(entry, is_awaited);
   } else if (!entry.data.empty()) {
-    if (entry.compressed != nullptr) backend.Offer(entry.data, entry.compressed);
+    if (entry.compressed != nullptr) backend.compression().Offer(entry.data, entry.compressed);
     outcome = ApplyNormal(entry, is_awaited);
   }
   // One that cannot be applied must not count as applied; the database is not written to any more.

@@ -51,6 +51,16 @@ absl::StatusOr<std::string_view> ReadView::Open(Bucket bucket, std::string_view 
   return buffer.empty() ? value : Keep(std::move(buffer));
 }
 
+RecordCompression& Backend::compression() const {
+  static RecordCompression none;
+  return none;
+}
+
+CompressedWalMark& Backend::compressed_wal_mark() const {
+  static CompressedWalMark none;
+  return none;
+}
+
 void Backend::PutPack(const RecordPack& pack) {
   RecordPack::ForEach(pack.encoded(), [this](std::string_view key, std::string_view value) {
     Put(Bucket::kKey, key, Bytes::Copy(value));

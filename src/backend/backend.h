@@ -13,12 +13,13 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "backend/cold_values.h"
+#include "backend/compressed_wal_mark.h"
+#include "backend/record_compression.h"
 #include "backend/record_pack.h"
 #include "base/byte_sizes.h"
 #include "base/bytes.h"
 #include "base/clock.h"
 #include "base/record_room.h"
-#include "compression/compressed_value.h"
 
 namespace kvorum::backend {
 
@@ -141,14 +142,6 @@ struct AppliedPosition {
   uint64_t term = 0;
 };
 
-struct NewestDictionary {
-  compression::SharedDictionary dictionary;
-  size_t number = 0;        ///< also how many the database has
-  uint64_t file = 0;        ///< changes with each defragmentation and replacement
-  uint64_t min_epoch = 0;   ///< the database takes no dictionary with a lower epoch
-  uint64_t next_epoch = 0;  ///< of a dictionary of values that are written from now on
-};
-
 /// The embedded database. Writes go to a buffer in memory and return; a committer moves them to disk every
 /// batch interval, or batch limit of writes, together with the applied position: after a crash the database
 /// is as it was after some whole entry, and says which. One writer thread (the applier); views from any
@@ -162,10 +155,6 @@ class Backend {
   /// own. EndEntry waits only where the buffer is over its limit. REQUIRES: positions do not fall
   virtual void BeginEntry() = 0;
   virtual void EndEntry(AppliedPosition position) = 0;
-
-  /// Until EndEntry, a record whose value is one of these is stored with that frame, and not compressed
-  /// again.
-  virtual void Offer(const Bytes& /*entry*/, const compression::SharedValues& /*values*/) {}
 
   /// Whether some entries of a few kilobytes can be put without waiting for the disk. On the writer thread.
   virtual bool HasRoom() const { return true; }
@@ -204,24 +193,13 @@ class Backend {
   /// Thread-safe.
   virtual absl::Status FindFile() const { return absl::OkStatus(); }
 
-  // Compression (docs/compression.md). All thread-safe.
+  /// Both live as long as the backend. By default they do nothing.
+  virtual RecordCompression& compression() const;
+  virtual CompressedWalMark& compressed_wal_mark() const;
 
-  virtual bool compresses() const { return false; }
-  /// Whether records that were written earlier may be compressed.
-  virtual bool has_compressed_records() const { return false; }
-  /// For the records that are written from now on. Without a value: as when the database was opened.
-  virtual void SetCompression(std::optional<bool> /*is_on*/) {}
   /// A defragmentation fails rather than grow the database beyond `quota`. Not positive: no limit.
+  /// Thread-safe.
   virtual void SetQuota(StoredBytes /*quota*/) {}
-  virtual NewestDictionary newest_dictionary() const { return {}; }
-  /// Whether the file's format version says that the WAL may have compressed entries. Earlier releases refuse
-  /// such a file. The mark survives Defragment and Replace.
-  virtual bool marks_compressed_wal() const { return false; }
-  /// Sets or clears that mark durably. `done` may run on another thread.
-  virtual void MarkCompressedWal(bool /*is_marked*/, absl::AnyInvocable<void(absl::Status)> done) {
-    done(absl::OkStatus());
-  }
-
   /// Rewrites the file without its free pages while reads and writes go on; none of them waits longer than
   /// for the final swap. `done` runs on another thread. Errors: FailedPrecondition while one is running,
   /// ResourceExhausted where the disk has no room for a second file or the copy would outgrow the quota,

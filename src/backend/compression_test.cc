@@ -66,15 +66,15 @@ class CompressedDatabase : public ::testing::Test {
     const std::string value = entries::Text(dictionary, 3000);
     const entries::TestEntry entry = entries::EntryOf({Noise(600), value}, entries::DictionaryOf(dictionary));
     backend_->BeginEntry();
-    backend_->Offer(entry.plain, entry.values);
+    backend_->compression().Offer(entry.plain, entry.values);
     Put(value);
     backend_->EndEntry({.index = written_.size(), .term = 1});
     return std::string(entry.values->back().frame.view());
   }
   void Mark(bool is_marked) {
     std::promise<absl::Status> done;
-    backend_->MarkCompressedWal(is_marked,
-                                [&done](absl::Status status) { done.set_value(std::move(status)); });
+    backend_->compressed_wal_mark().Set(is_marked,
+                                        [&done](absl::Status status) { done.set_value(std::move(status)); });
     ASSERT_EQ(done.get_future().get(), absl::OkStatus());
   }
   void Reopen(bool compression) {
@@ -156,7 +156,7 @@ TEST_F(CompressedDatabase, KeepsOfferedFramesWhileItHasRoomForTheirDictionaries)
   std::vector<std::string> frames;
   for (uint64_t i = 0; i < Dictionaries::kMost + 3; ++i) frames.push_back(PutOffered(i));
   Reopen(true);
-  EXPECT_EQ(backend_->newest_dictionary().dictionary,
+  EXPECT_EQ(backend_->compression().newest_dictionary().dictionary,
             compression::testing::DictionaryOf(Dictionaries::kMost - 1));
   const std::unique_ptr<ReadView> view = backend_->NewReadView();
   ExpectAllIn(*view);
@@ -169,13 +169,13 @@ TEST_F(CompressedDatabase, KeepsOfferedFramesWhileItHasRoomForTheirDictionaries)
 
 TEST_F(CompressedDatabase, MakesRoomWhenItIsFullOfDictionaries) {
   for (uint64_t i = 0; i <= Dictionaries::kMost; ++i) PutOffered(i);
-  const uint64_t file = backend_->newest_dictionary().file;
-  for (uint64_t index = written_.size(); backend_->newest_dictionary().file == file;
+  const uint64_t file = backend_->compression().newest_dictionary().file;
+  for (uint64_t index = written_.size(); backend_->compression().newest_dictionary().file == file;
        std::this_thread::yield()) {
     backend_->BeginEntry();
     backend_->EndEntry({.index = ++index, .term = 1});
   }
-  EXPECT_LT(backend_->newest_dictionary().number, 2U);
+  EXPECT_LT(backend_->compression().newest_dictionary().number, 2U);
   ExpectAllIn(*backend_->NewReadView());
 }
 
@@ -190,10 +190,11 @@ TEST_F(CompressedDatabase, AdaptsToANewWorkloadAsQuicklyAsToTheFirst) {
   bytes_for(1, 18);
   bytes_for(2, 3);
   EXPECT_LT(bytes_for(2, 1), (1 << 20) / 10);
-  const size_t dictionaries = backend_->newest_dictionary().number;
+  const size_t dictionaries = backend_->compression().newest_dictionary().number;
   bytes_for(1, 3);
   EXPECT_LT(bytes_for(1, 1), (1 << 20) / 10);
-  EXPECT_EQ(backend_->newest_dictionary().number, dictionaries) << "the first dictionary is used again";
+  EXPECT_EQ(backend_->compression().newest_dictionary().number, dictionaries)
+      << "the first dictionary is used again";
 }
 
 TEST_F(CompressedDatabase, ADictionaryFromBeforeACompactionDoesNotReturn) {
@@ -203,7 +204,7 @@ TEST_F(CompressedDatabase, ADictionaryFromBeforeACompactionDoesNotReturn) {
   for (int start = 0; start < 2; ++start) {
     PutOffered(1);
     Reopen(true);
-    EXPECT_EQ(backend_->newest_dictionary().number, 0U);
+    EXPECT_EQ(backend_->compression().newest_dictionary().number, 0U);
   }
   ExpectAllIn(*backend_->NewReadView());
 }
@@ -224,7 +225,7 @@ TEST_F(CompressedDatabase, NoPageOfADictionaryIsIndispensable) {
   backend_->BeginEntry();  // a file without an applied index is an unfinished copy
   backend_->EndEntry({.index = 1, .term = 1});
   Reopen(true);
-  const std::string content(backend_->newest_dictionary().dictionary->content());
+  const std::string content(backend_->compression().newest_dictionary().dictionary->content());
   backend_.reset();
   const std::string intact = File();
   const size_t begin = intact.find(content);
@@ -275,17 +276,17 @@ TEST_F(CompressedDatabase, AStreamOfRecordsBringsTheDictionariesThatTheyNeed) {
 TEST_F(CompressedDatabase, TheMarkOfACompressedWalSurvivesEveryNewFile) {
   PutOffered(1);
   Mark(true);
-  backend_->SetCompression(false);
+  backend_->compression().SetEnabled(false);
   Defragment();
   std::promise<absl::Status> replaced;
   backend_->Replace(MemoryBackend::Create()->NewReadView(), {.index = 9, .term = 1},
                     [&replaced](absl::Status status) { replaced.set_value(std::move(status)); });
   ASSERT_EQ(replaced.get_future().get(), absl::OkStatus());
   Reopen(false);
-  EXPECT_TRUE(backend_->marks_compressed_wal());
+  EXPECT_TRUE(backend_->compressed_wal_mark().is_set());
   Mark(false);
   Reopen(false);
-  EXPECT_FALSE(backend_->marks_compressed_wal());
+  EXPECT_FALSE(backend_->compressed_wal_mark().is_set());
 }
 
 TEST_F(CompressedDatabase, StaysOfVersionOneWhileNothingShrinks) {

@@ -29,7 +29,7 @@ class FileCompression {
   /// Whether any record may be compressed.
   bool is_used() const { return is_used_.load(std::memory_order_acquire); }
   const Dictionaries& dictionaries() const { return dictionaries_; }
-  /// See Backend::marks_compressed_wal.
+  /// See CompressedWalMark.
   bool marks_wal() const { return marks_wal_.load(std::memory_order_acquire); }
   absl::Status MarkWal(const Table& keys, bool is_marked);
 

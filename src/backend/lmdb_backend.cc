@@ -23,6 +23,62 @@ LmdbOptions WithMetrics(LmdbOptions options, metrics::Registry* fallback) {
   return options;
 }
 
+class LmdbCompression final : public RecordCompression {
+ public:
+  LmdbCompression(const LmdbOptions* options, Backlog* backlog, Rewriter* rewriter, metrics::Gauge* gauge)
+      : options_(*options), backlog_(*backlog), rewriter_(*rewriter), gauge_(*gauge) {
+    gauge_.Set(backlog_.compresses() ? 1 : 0);
+  }
+
+  bool is_enabled() const override { return backlog_.compresses(); }
+  void SetEnabled(std::optional<bool> is_on) override {
+    backlog_.SetCompression(ShouldCompress(
+        {.setting = is_on, .was_compressed = options_.compression == true || has_compressed_records()}));
+    gauge_.Set(is_enabled() ? 1 : 0);
+  }
+  bool has_compressed_records() const override { return backlog_.env()->compression().is_used(); }
+  NewestDictionary newest_dictionary() const override {
+    return backlog_.env()->compression().dictionaries().newest();
+  }
+  void Offer(const Bytes& entry, const compression::SharedValues& values) override {
+    backlog_.Offer({.entry = entry, .values = values});
+  }
+
+  /// Defragments a file that many changes of the workload have filled with old dictionaries. The rewriter
+  /// logs the outcome.
+  void AfterEntry(uint64_t index) {
+    constexpr uint64_t kEntriesPerCheck = 256;
+    if (index % kEntriesPerCheck != 0 || options_.durable_at_close ||
+        !backlog_.env()->compression().dictionaries().has_overflowed() || !is_enabled() ||
+        SystemClock().Now() < next_dictionary_renewal_)
+      return;
+    next_dictionary_renewal_ = SystemClock().Now() + std::chrono::hours(1);
+    KVORUM_LOG(*options_.logger, kInfo, "the database has no room for another compression dictionary");
+    rewriter_.Defragment([](const absl::Status&) {});
+  }
+
+ private:
+  const LmdbOptions& options_;
+  Backlog& backlog_;
+  Rewriter& rewriter_;
+  metrics::Gauge& gauge_;
+  MonotonicTime next_dictionary_renewal_ = MonotonicTime::min();  // of the writer
+};
+
+class LmdbWalMark final : public CompressedWalMark {
+ public:
+  LmdbWalMark(Backlog* backlog, Committer* committer) : backlog_(*backlog), committer_(*committer) {}
+
+  bool is_set() const override { return backlog_.env()->compression().marks_wal(); }
+  void Set(bool is_marked, Backlog::Done done) override {
+    committer_.MarkCompressedWal(is_marked, std::move(done));
+  }
+
+ private:
+  Backlog& backlog_;
+  Committer& committer_;
+};
+
 /// Writes wait in the Backlog until the Committer moves them into the file, which the Rewriter may replace.
 class LmdbBackend final : public Backend {
  public:
@@ -34,9 +90,7 @@ class LmdbBackend final : public Backend {
         lock_(std::move(lock)),
         backlog_(&options_, std::move(env), std::move(last_key), applied),
         committer_(&options_, &backlog_, sizes, std::bind_front(&Rewriter::Discard, &rewriter_)),
-        rewriter_(&options_, &backlog_, &committer_) {
-    compresses_.Set(backlog_.compresses() ? 1 : 0);
-  }
+        rewriter_(&options_, &backlog_, &committer_) {}
   ~LmdbBackend() override {
     if (committer_.is_running()) LmdbBackend::Close().IgnoreError();
   }
@@ -44,7 +98,7 @@ class LmdbBackend final : public Backend {
   void BeginEntry() override { backlog_.BeginEntry(); }
   void EndEntry(AppliedPosition position) override {
     backlog_.EndEntry(position);
-    if (position.index % kEntriesPerDictionaryCheck == 0) MakeRoomForDictionaries();
+    compression_.AfterEntry(position.index);
   }
   void PutPack(const RecordPack& pack) override {
     if (!backlog_.AppendPack(pack)) Backend::PutPack(pack);
@@ -67,25 +121,10 @@ class LmdbBackend final : public Backend {
     rewriter_.Replace(std::move(content), position, std::move(done));
   }
   void Defragment(Done done) override { rewriter_.Defragment(std::move(done)); }
-
-  void Offer(const Bytes& entry, const compression::SharedValues& values) override {
-    backlog_.Offer({.entry = entry, .values = values});
-  }
-  bool compresses() const override { return backlog_.compresses(); }
-  bool has_compressed_records() const override { return backlog_.env()->compression().is_used(); }
-  void SetCompression(std::optional<bool> is_on) override {
-    backlog_.SetCompression(ShouldCompress(
-        {.setting = is_on, .was_compressed = options_.compression == true || has_compressed_records()}));
-    compresses_.Set(compresses() ? 1 : 0);
-  }
   void SetQuota(StoredBytes quota) override { rewriter_.SetQuota(quota); }
-  NewestDictionary newest_dictionary() const override {
-    return backlog_.env()->compression().dictionaries().newest();
-  }
-  bool marks_compressed_wal() const override { return backlog_.env()->compression().marks_wal(); }
-  void MarkCompressedWal(bool is_marked, Done done) override {
-    committer_.MarkCompressedWal(is_marked, std::move(done));
-  }
+
+  RecordCompression& compression() const override { return compression_; }
+  CompressedWalMark& compressed_wal_mark() const override { return wal_mark_; }
 
   absl::Status FindFile() const override { return committer_.FindFile(); }
   absl::Status Close() override {
@@ -96,19 +135,6 @@ class LmdbBackend final : public Backend {
   }
 
  private:
-  static constexpr uint64_t kEntriesPerDictionaryCheck = 256;
-
-  /// After many changes of the workload, a file is full of old dictionaries. The rewriter logs the outcome.
-  void MakeRoomForDictionaries() {
-    if (options_.durable_at_close || !backlog_.env()->compression().dictionaries().has_overflowed() ||
-        !compresses() || SystemClock().Now() < next_dictionary_renewal_)
-      return;
-    next_dictionary_renewal_ = SystemClock().Now() + std::chrono::hours(1);
-    KVORUM_LOG(*options_.logger, kInfo, "the database has no room for another compression dictionary");
-    rewriter_.Defragment([](const absl::Status&) {});
-  }
-
-  MonotonicTime next_dictionary_renewal_ = MonotonicTime::min();  // of the writer
   metrics::Registry own_metrics_;
   const LmdbOptions options_;
   metrics::Gauge& compresses_ = options_.metrics->NewGauge(
@@ -117,6 +143,8 @@ class LmdbBackend final : public Backend {
   Backlog backlog_;
   Committer committer_;
   Rewriter rewriter_;
+  mutable LmdbCompression compression_{&options_, &backlog_, &rewriter_, &compresses_};
+  mutable LmdbWalMark wal_mark_{&backlog_, &committer_};
 };
 
 /// Makes the database in a directory of its own and moves it into place, so that a half-made one is never

@@ -73,7 +73,7 @@ class LmdbEnv {
             .compression = &compression_};
   }
   FileCompression& compression() { return compression_; }
-  /// See Backend::marks_compressed_wal. A commit of its own, if the mark changes. For whoever writes.
+  /// See CompressedWalMark. A commit of its own, if the mark changes. For whoever writes.
   absl::Status MarkCompressedWal(bool is_marked);
 
   /// REQUIRES: Open, and `txn` is a read transaction

@@ -41,6 +41,23 @@ struct Compression {
   Compressor compressor{&dictionaries, kFirstBytes};
 };
 
+struct MemoryCompression final : RecordCompression {
+  explicit MemoryCompression(const Compression* state) : shared(state) {}
+
+  bool is_enabled() const override { return enabled.load(); }
+  void SetEnabled(std::optional<bool> is_on) override { enabled.store(is_on == true); }
+  NewestDictionary newest_dictionary() const override {
+    return shared == nullptr ? NewestDictionary() : shared->dictionaries.newest();
+  }
+  void Offer(const Bytes& entry, const compression::SharedValues& values) override {
+    offered = {.entry = entry, .values = values};
+  }
+
+  const Compression* const shared;  // may be null
+  std::atomic<bool> enabled{false};
+  OfferedValues offered;  // the writer's
+};
+
 class MemoryView final : public ReadView {
  public:
   MemoryView(std::shared_ptr<const Tables> tables, std::shared_ptr<const Compression> compression)
@@ -137,7 +154,7 @@ class MemoryBackendImpl final : public MemoryBackend {
       KVORUM_CHECK(in_entry_, "the end of no entry");
       KVORUM_CHECK(position.index >= applied_.index, "applied {} after {}", position.index, applied_.index);
       in_entry_ = false;
-      offered_ = {};
+      control_.offered = {};
       applied_ = position;
       applied_more_ = true;
       undo_.clear();
@@ -146,14 +163,7 @@ class MemoryBackendImpl final : public MemoryBackend {
     for (Done& d : done) d(absl::OkStatus());
   }
 
-  void Offer(const Bytes& entry, const compression::SharedValues& values) override {
-    offered_ = {.entry = entry, .values = values};
-  }
-  bool compresses() const override { return is_set_to_compress_.load(); }
-  void SetCompression(std::optional<bool> is_on) override { is_set_to_compress_.store(is_on == true); }
-  NewestDictionary newest_dictionary() const override {
-    return compression_ == nullptr ? NewestDictionary() : compression_->dictionaries.newest();
-  }
+  RecordCompression& compression() const override { return control_; }
 
   void Put(Bucket bucket, std::string_view key, Bytes value) override {
     absl::MutexLock lock(&mutex_);
@@ -259,7 +269,7 @@ class MemoryBackendImpl final : public MemoryBackend {
  private:
   Bytes Stored(Bucket bucket, Bytes value) {
     if (compression_ == nullptr || bucket != Bucket::kKey) return value;
-    const auto offered = offered_.values == nullptr ? nullptr : offered_.Find(value.view());
+    const auto offered = control_.offered.values == nullptr ? nullptr : control_.offered.Find(value.view());
     const std::string_view stored = compression_->compressor.Compress(value.view(), offered.get());
     return stored.data() == value.data() ? std::move(value) : Bytes::Copy(stored);
   }
@@ -335,8 +345,7 @@ class MemoryBackendImpl final : public MemoryBackend {
   }
 
   const std::shared_ptr<Compression> compression_;  // may be null
-  std::atomic<bool> is_set_to_compress_{false};
-  OfferedValues offered_;  // the writer's
+  mutable MemoryCompression control_{compression_.get()};
   mutable absl::Mutex mutex_;
   Tables current_ ABSL_GUARDED_BY(mutex_);
   std::shared_ptr<const Tables> shown_ ABSL_GUARDED_BY(mutex_);  ///< current_, for views; null: none had it

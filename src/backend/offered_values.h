@@ -8,7 +8,7 @@
 
 namespace kvorum::backend {
 
-/// What Backend::Offer was given for the entry that is being applied.
+/// What RecordCompression::Offer was given for the entry that is being applied.
 struct OfferedValues {
   Bytes entry;
   compression::SharedValues values;

@@ -109,10 +109,10 @@ class Importer {
 
   absl::Status ChooseCompression(const Source& source, bool is_restore) {
     KVORUM_ASSIGN_OR_RETURN(backend::CompressionChoice choice, cluster::ReadCompressionChoice(*source.view));
-    choice.was_compressed = choice.was_compressed || backend_.compresses();
+    choice.was_compressed = choice.was_compressed || backend_.compression().is_enabled();
     if (is_restore)
       choice.source_bytes = PlainBytes(static_cast<int64_t>(files_.FileSize(source.path).value_or(0)));
-    backend_.SetCompression(backend::ShouldCompress(choice));
+    backend_.compression().SetEnabled(backend::ShouldCompress(choice));
     return absl::OkStatus();
   }
 

@@ -120,12 +120,12 @@ absl::StatusOr<Prepared> PrepareStopped(const MigrateOptions& options, Env& env,
 
 /// Afterwards, `prepared.start.log` can no longer read its entries.
 absl::Status RewriteWal(Prepared& prepared, backend::Backend& backend, Logger& logger) {
-  if (!backend.marks_compressed_wal() && !prepared.wal_is_compressed) return absl::OkStatus();
+  if (!backend.compressed_wal_mark().is_set() && !prepared.wal_is_compressed) return absl::OkStatus();
   KVORUM_ASSIGN_OR_RETURN(const raft::Snapshot snapshot, prepared.start.log->GetSnapshot());
   wal::SnapshotRecord start{.index = snapshot.metadata.index, .term = snapshot.metadata.term};
   if (!snapshot.empty()) start.conf_state = snapshot.metadata.conf_state;
   KVORUM_RETURN_IF_ERROR(prepared.wal->RewritePlain(start, *prepared.start.log));
-  KVORUM_RETURN_IF_ERROR(AwaitStatus([&](auto done) { backend.MarkCompressedWal(false, done); }));
+  KVORUM_RETURN_IF_ERROR(AwaitStatus([&](auto done) { backend.compressed_wal_mark().Set(false, done); }));
   KVORUM_LOG(logger, kInfo, "converted the WAL to etcd's format", {"wal-dir", prepared.layout.wal_dir});
   return absl::OkStatus();
 }

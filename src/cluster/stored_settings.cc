@@ -73,7 +73,7 @@ absl::StatusOr<backend::CompressionChoice> ReadCompressionChoice(backend::ReadVi
 absl::Status FollowStoredSettings(backend::Backend& backend) {
   KVORUM_ASSIGN_OR_RETURN(const backend::CompressionChoice stored,
                           ReadCompressionChoice(*backend.NewReadView()));
-  backend.SetCompression(stored.setting);
+  backend.compression().SetEnabled(stored.setting);
   backend.SetQuota(stored.quota);
   return absl::OkStatus();
 }

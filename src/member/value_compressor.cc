@@ -11,7 +11,7 @@ namespace kvorum::member {
 
 compression::SharedValues ValueCompressor::Compress(std::string_view entry) {
   if (entry.size() < compression::kLeastBytes || entry.size() > compression::kMaxEntryBytes ||
-      !backend_.compresses())
+      !backend_.compression().is_enabled())
     return nullptr;
   Frames frames;
   compression::CompressedValues values;
@@ -36,7 +36,7 @@ compression::SharedValues ValueCompressor::Compress(std::string_view entry) {
 
 ValueCompressor::Frames ValueCompressor::CurrentFrames() {
   const absl::MutexLock lock(&mutex_);
-  const backend::NewestDictionary before = std::exchange(stored_, backend_.newest_dictionary());
+  const backend::NewestDictionary before = std::exchange(stored_, backend_.compression().newest_dictionary());
   // A defragmentation has to rid the member of deleted values, and the samples may contain such values.
   if (frames_ == nullptr || stored_.file != before.file ||
       (stored_.dictionary != before.dictionary && stored_.dictionary != frames_->dictionary())) {

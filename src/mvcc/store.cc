@@ -409,7 +409,8 @@ bool StoreImpl::MayHoldRevision(size_t bytes) const {
   if (memory_ != nullptr && memory_->IsShort()) return false;
   // Plain records are bounded by the database that holds them.
   constexpr int64_t kLeastBytes = 256 << 20;
-  const bool is_compressed = backend_->compresses() || backend_->has_compressed_records();
+  const bool is_compressed =
+      backend_->compression().is_enabled() || backend_->compression().has_compressed_records();
   return !is_compressed ||
          static_cast<int64_t>(bytes) <= std::max(kLeastBytes, backend_->sizes().total_bytes);
 }

@@ -43,7 +43,7 @@ void PeerMemory::Update() {
   // A member that is replaying the Raft log sees old memberships.
   if (!member_.status().ready) return;
   Peers before = known_.peers.value_or(Peers());
-  Peers peers{.compresses = backend_.compresses(),
+  Peers peers{.compresses = backend_.compression().is_enabled(),
               .has_v2_keys = before.has_v2_keys || member_.v2_store().HasUserKeys()};
   for (const health::MemberHealth& member : health.members) {
     if (member.id == member_.id()) {

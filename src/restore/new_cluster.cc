@@ -86,11 +86,11 @@ absl::Status NewCluster::Compress(backend::Backend& database) const {
   KVORUM_ASSIGN_OR_RETURN(backend::CompressionChoice choice,
                           cluster::ReadCompressionChoice(*database.NewReadView()));
   choice.requested = options_.compression;
-  choice.was_compressed = database.compresses();
+  choice.was_compressed = database.compression().is_enabled();
   if (!choice.was_compressed) choice.source_bytes = PlainBytes(database.sizes().total_bytes);
   // Only after a replay are the setting and the whole data known, which the dictionaries are trained on.
   if (rebuilt_ && backend::ShouldCompress(choice)) {
-    database.SetCompression(true);
+    database.compression().SetEnabled(true);
     database.SetQuota(choice.quota);
     // Without room for the copy, the database is merely larger than necessary.
     const absl::Status copied = AwaitStatus([&database](auto done) { database.Defragment(done); });
@@ -101,7 +101,7 @@ absl::Status NewCluster::Compress(backend::Backend& database) const {
     KVORUM_LOG(logger_, kWarn,
                fmt::format("the restored database exceeds the quota, so writes will be refused; {}raise "
                            "--quota-backend-bytes",
-                           database.compresses() ? "" : "restore with --compression, or "),
+                           database.compression().is_enabled() ? "" : "restore with --compression, or "),
                {"database-bytes", bytes.value()}, {"quota-bytes", choice.quota.value()});
   }
   return absl::OkStatus();

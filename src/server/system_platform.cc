@@ -65,8 +65,9 @@ absl::StatusOr<backend::Backend*> SystemPlatform::OpenBackend(const bootstrap::P
   KVORUM_ASSIGN_OR_RETURN(backend_, backend::OpenLmdbBackend(std::move(options)));
   KVORUM_LOG(*parts_.logger, kInfo, "restore consistentIndex", {"index", backend_->applied().index});
   // A database that is rebuilt from the WAL, or restored from an older copy, lacks the mark.
-  if (prepared.wal_is_compressed && !backend_->marks_compressed_wal())
-    KVORUM_RETURN_IF_ERROR(AwaitStatus([this](auto done) { backend_->MarkCompressedWal(true, done); }));
+  if (prepared.wal_is_compressed && !backend_->compressed_wal_mark().is_set())
+    KVORUM_RETURN_IF_ERROR(
+        AwaitStatus([this](auto done) { backend_->compressed_wal_mark().Set(true, done); }));
   // A failed defragmentation leaves the database unchanged.
   if (const absl::Status defragmented = DefragmentAtStart(); !defragmented.ok()) {
     KVORUM_LOG(*parts_.logger, kWarn, "starting without the defragmentation, which failed",
@@ -119,9 +120,9 @@ Platform::Network SystemPlatform::OpenNetwork(const bootstrap::Prepared& prepare
   options.tls = parts_.peer_tls;
   options.snap_dir = prepared.layout.snap_dir;
   options.map_size_bytes = MapSize(config_);
-  options.stores_compressed = [backend = backend_.get()] { return backend->compresses(); };
+  options.stores_compressed = [backend = backend_.get()] { return backend->compression().is_enabled(); };
   options.min_dictionary_epoch = [backend = backend_.get()] {
-    return backend->newest_dictionary().min_epoch;
+    return backend->compression().newest_dictionary().min_epoch;
   };
   options.memory = BudgetOf(config_);
   options.env = &PosixEnv();

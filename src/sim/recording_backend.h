@@ -57,12 +57,7 @@ class RecordingBackend final : public backend::Backend {
   void Defragment(absl::AnyInvocable<void(absl::Status)> done) override {
     inner_.Defragment(std::move(done));
   }
-  void Offer(const Bytes& entry, const compression::SharedValues& values) override {
-    inner_.Offer(entry, values);
-  }
-  bool compresses() const override { return inner_.compresses(); }
-  void SetCompression(std::optional<bool> is_on) override { inner_.SetCompression(is_on); }
-  backend::NewestDictionary newest_dictionary() const override { return inner_.newest_dictionary(); }
+  backend::RecordCompression& compression() const override { return inner_.compression(); }
   absl::Status Close() override { return inner_.Close(); }
 
  private:

@@ -222,8 +222,8 @@ void Assembly::OpenRecorder(const bootstrap::Prepared& prepared, std::unique_ptr
       .keep_bytes = options_.archive_keep_bytes,
       .codec =
           [this, backend] {
-            return options_.archive_in_zstd || backend->compresses() ? archive::Codec::kZstd
-                                                                     : archive::Codec::kDeflate;
+            return options_.archive_in_zstd || backend->compression().is_enabled() ? archive::Codec::kZstd
+                                                                                   : archive::Codec::kDeflate;
           },
       .executor = executor,
       .clock = &executor->clock(),
