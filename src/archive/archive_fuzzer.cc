@@ -7,14 +7,14 @@
 #include "archive/reader/log_reader.h"
 #include "base/check.h"
 
-// What an archive gives back may have been changed by anybody.
+// Archive objects are untrusted input.
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using namespace kvorum::archive;  // NOLINT: a fuzzer's one function
   const std::string_view input(reinterpret_cast<const char*>(data), size);
   const auto part = DecodeLog(kvorum::ClusterId(1), input);
   if (part.ok()) KVORUM_CHECK(!part->entries.empty(), "a piece without entries");
-  // The sums keep most inputs away from what is behind them.
+  // The checksums keep most inputs from reaching the decoders, so also call those directly.
   const Codec codec = size % 2 == 0 ? Codec::kDeflate : Codec::kZstd;
   std::string body(size * 2, '\0');
   Decode(codec, input, &body);

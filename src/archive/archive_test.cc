@@ -48,7 +48,7 @@ TEST_P(EachCodec, GivesBackWhatWasPackedOrSaysThatItIsDamaged) {
   for (const size_t at :
        {size_t{3}, size_t{15}, size_t{20}, size_t{30}, object.size() / 2, object.size() - 1}) {
     std::string damaged = object;
-    damaged[at] ^= at == 15 ? 2 : 1;  // there, the other codec is named
+    damaged[at] ^= at == 15 ? 2 : 1;  // byte 15 then names the other codec
     EXPECT_TRUE(absl::IsDataLoss(Unpack(damaged).status())) << at;
     EXPECT_TRUE(absl::IsDataLoss(Unpack(object.substr(0, at)).status())) << at;
   }
@@ -101,7 +101,7 @@ class CatalogTest : public ::testing::Test {
   }
   void WriteLog(uint64_t first, uint64_t last) { Write(PieceOf(first, last)); }
   Catalog Listed() { return *ReadCatalog(*target_, kCluster, {}); }
-  /// How far a restore comes, or why it stops.
+  /// Returns the last index that a restore reaches, or the error.
   std::string ReadTo(uint64_t index) {
     LogReader reader(target_.get(), Listed(), {}, index);
     for (;;) {
@@ -140,7 +140,7 @@ TEST_F(CatalogTest, GoesOnThroughPiecesThatSeveralMembersWrote) {
   WriteLog(11, 13);
   WriteLog(15, 30);
   WriteLog(31, 31);
-  WriteLog(40, 45);  // behind a gap
+  WriteLog(40, 45);  // after a gap
   EXPECT_EQ(ReadCatalogs(*target_)->at(0).folder(), "cluster-0000000000000abc/");
   EXPECT_EQ(Listed().bases.size(), 1);
   EXPECT_EQ(Reached(10), (std::vector<uint64_t>{20, 30, 31}));

@@ -9,7 +9,7 @@
 namespace kvorum::backend {
 namespace {
 
-/// A buffer is rotated when it has this part of what may be buffered.
+/// A buffer is rotated at this fraction of the buffer limit.
 constexpr uint64_t kBuffersInLimit = 8;
 
 std::vector<Backlog::Done> TakeWaiters(const Backlog::Buffers& buffers) {
@@ -167,7 +167,7 @@ std::unique_ptr<ReadView> Backlog::NewReadView() {
 void Backlog::ViewClosed(const DatabaseState* state) {
   open_views_.Add(-1);
   if (state == current_state_.load(std::memory_order_acquire)) return;
-  // It may have been the last one with an old buffer or file.
+  // This view may have been the last user of an old buffer or file.
   absl::MutexLock lock(&mutex_);
   old_view_has_ended_ = true;
   wake_.SignalAll();
@@ -203,7 +203,7 @@ void Backlog::Commit(Done done) {
 
 bool Backlog::MayCommit() {
   if (sealed_.empty() || !failure_.ok()) return false;
-  waits_for_log_.store(true);  // before the look at the end: LogReaches does it the other way round
+  waits_for_log_.store(true);  // before reading `log_end_`; LogReaches uses the opposite order
   if (sealed_.front()->index() > log_end_.load()) return false;
   waits_for_log_.store(false);
   return true;
@@ -312,7 +312,7 @@ std::shared_ptr<LmdbEnv> Backlog::SwitchContent(std::shared_ptr<LmdbEnv> env, st
                "a write while the database is replaced");
   DatabaseState state = *state_;
   std::swap(state.env, env);
-  // Which keys are above all others is another question now.
+  // The new content has a different last key.
   auto active = std::make_shared<WriteBuffer>(std::move(last_key));
   active->waiters = std::move(state.buffers.back()->waiters);
   active_ = active.get();

@@ -16,27 +16,26 @@
 
 namespace kvorum::backend {
 
-/// The changes that LMDB does not have yet, and the place where three kinds of threads meet:
+/// The changes that are not yet committed to LMDB. Three kinds of threads share them:
 ///
 ///     writer:     puts into the active buffer, without a lock
 ///     readers:    share the buffers and a read transaction, under a short lock
 ///     committer:  waits for the interval, a full buffer or a Commit; then the active buffer is sealed, and a
 ///                 new one takes its place (a rotation)
 ///
-/// A view takes the buffers and its transaction in one turn of `mutex_`, so what LMDB has by then is in the
-/// buffers or older; a transaction taken after the lock could have changes that were made after the view.
+/// A view takes the buffers and a read transaction in one critical section of `mutex_`. A transaction that
+/// began after the unlock could contain changes that are newer than the view.
 ///
-/// Rotation happens between entries only: `gate_` is kEntry from BeginEntry to EndEntry, and the committer
-/// passes it with kRotating. Where it finds an entry it leaves `rotation_wanted_` behind and the writer
-/// rotates at the entry's end. Both sides first write their own word and then read the other's, so one of
-/// them sees it.
+/// Buffers rotate only between entries: `gate_` is kEntry from BeginEntry to EndEntry, and kRotating while
+/// the committer rotates. During an entry, the committer sets `rotation_wanted_`, and the writer rotates at
+/// the entry's end. Each side writes its own atomic before reading the other's, so no rotation is missed.
 class Backlog final : private ViewOwner {
  public:
   using Done = absl::AnyInvocable<void(absl::Status)>;
   using Call = absl::AnyInvocable<void()>;
   using Buffers = std::vector<std::shared_ptr<WriteBuffer>>;  // shared with views
 
-  /// Borrows `options`, which have a registry of metrics.
+  /// Borrows `options`. REQUIRES: `options->metrics` is not null
   Backlog(const LmdbOptions* options, std::shared_ptr<LmdbEnv> env, std::string last_key,
           AppliedPosition applied);
 
@@ -62,28 +61,28 @@ class Backlog final : private ViewOwner {
   uint64_t bytes() const { return buffered_bytes_.load(std::memory_order_relaxed); }
   std::shared_ptr<LmdbEnv> env() const ABSL_LOCKS_EXCLUDED(mutex_);
   absl::Status failure() const ABSL_LOCKS_EXCLUDED(mutex_);
-  /// Has the committer run `call` between two commits.
+  /// Runs `call` on the committer's thread, between two commits.
   void Post(Call call) ABSL_LOCKS_EXCLUDED(mutex_);
-  /// By the writer, which writes no more.
+  /// Called by the writer, after the last write.
   void Close() ABSL_LOCKS_EXCLUDED(mutex_);
 
-  // By the committer.
+  // Called by the committer.
 
-  /// Waits for a posted call, a buffer to commit, or the end of a view of an old state. Gives the calls, or
-  /// nothing once it is closed and all is done.
+  /// Waits for a posted call, a buffer to commit, or the end of a view of an old state. Returns the posted
+  /// calls, or nullopt once the backlog is closed and no work is left.
   std::optional<std::deque<Call>> WaitForWork() ABSL_LOCKS_EXCLUDED(mutex_);
-  /// The oldest sealed buffers, as far as the log has their entries.
+  /// The oldest sealed buffers whose entries are durable in the WAL.
   Buffers NextBatch(size_t most) ABSL_LOCKS_EXCLUDED(mutex_);
-  /// LMDB has it now. Answers those who wait for that.
+  /// Removes a committed batch, and notifies its waiters.
   void Drop(const Buffers& batch) ABSL_LOCKS_EXCLUDED(mutex_);
-  /// No commit follows. Answers all who wait.
+  /// Fails all waiters. No commit follows.
   void Fail(const absl::Status& status) ABSL_LOCKS_EXCLUDED(mutex_);
-  /// Goes on with a file of the same content. Gives the old one.
+  /// Switches to a file with the same content. Returns the old file.
   std::shared_ptr<LmdbEnv> SwitchFile(std::shared_ptr<LmdbEnv> env) ABSL_LOCKS_EXCLUDED(mutex_);
-  /// Goes on with other content. REQUIRES: all is committed, and nothing is being written
+  /// Switches to a file with other content. REQUIRES: all changes are committed, and no write is in progress
   std::shared_ptr<LmdbEnv> SwitchContent(std::shared_ptr<LmdbEnv> env, std::string last_key,
                                          AppliedPosition position) ABSL_LOCKS_EXCLUDED(mutex_);
-  /// Lets go of the file. REQUIRES: the committer has ended
+  /// Releases the file. REQUIRES: the committer has stopped
   std::shared_ptr<LmdbEnv> Release() ABSL_LOCKS_EXCLUDED(mutex_);
 
  private:
@@ -96,10 +95,10 @@ class Backlog final : private ViewOwner {
   void WaitForSpace() ABSL_LOCKS_EXCLUDED(mutex_);
   void SetApplied(AppliedPosition position);
   void Rotate() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  /// Where an interval is over, or a Commit or Close wants it. Where an entry is under way it is the writer
-  /// who rotates, a little later.
+  /// Rotates if the batch interval has passed, or for Commit or Close. During an entry, leaves the rotation
+  /// to the writer.
   void RotateIfDue() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  /// Whether a sealed buffer waits for nothing but the committer.
+  /// Whether a sealed buffer is ready to be committed.
   bool MayCommit() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void Publish(DatabaseState state) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void ViewClosed(const DatabaseState* state) override ABSL_LOCKS_EXCLUDED(mutex_);
@@ -107,7 +106,7 @@ class Backlog final : private ViewOwner {
   const LmdbOptions& options_;
   metrics::Gauge& open_views_;
 
-  // The writer's; the committer's while it holds `gate_` as kRotating.
+  // Owned by the writer, or by the committer while `gate_` is kRotating.
   WriteBuffer* active_ = nullptr;  ///< the last buffer of `state_`
   bool in_entry_ = false;
   OfferedValues offered_;
@@ -115,12 +114,12 @@ class Backlog final : private ViewOwner {
   uint64_t counted_bytes_ = 0;  ///< of the active buffer, in `buffered_bytes_`
   AppliedPosition last_position_;
 
-  // Written by one side while others look.
+  // Read by other threads without a lock.
   std::atomic<bool> compresses_{options_.compression == true};
   std::atomic<Gate> gate_{kIdle};
   std::atomic<bool> rotation_wanted_{false};
   std::atomic<uint64_t> log_end_{std::numeric_limits<uint64_t>::max()};
-  std::atomic<bool> waits_for_log_{false};  ///< the committer wants to hear of `log_end_`
+  std::atomic<bool> waits_for_log_{false};  ///< LogReaches must wake the committer
   std::atomic<uint64_t> sequence_{0};
   std::atomic<uint64_t> buffered_bytes_{0};
   std::atomic<uint64_t> position_version_{0};  ///< odd while the position is being written
@@ -129,8 +128,8 @@ class Backlog final : private ViewOwner {
   std::atomic<const DatabaseState*> current_state_{nullptr};  ///< `state_`, to compare with
 
   mutable absl::Mutex mutex_;
-  CondVar wake_;         ///< the committer
-  absl::CondVar space_;  ///< the writer, when the buffers are over their limit
+  CondVar wake_;         ///< wakes the committer
+  absl::CondVar space_;  ///< wakes a writer that waits for buffer space
   std::shared_ptr<const DatabaseState> state_ ABSL_GUARDED_BY(mutex_);
   std::deque<std::shared_ptr<WriteBuffer>> sealed_ ABSL_GUARDED_BY(mutex_);
   std::optional<MonotonicTime> deadline_ ABSL_GUARDED_BY(mutex_);  ///< of the active buffer

@@ -7,7 +7,7 @@ namespace kvorum::backend {
 namespace {
 
 constexpr uint64_t kPlaceBytes = 8 << 10;
-/// The low bits of a place count; the others are those of the period.
+/// The low bits of a slot count the misses; the high bits identify the period.
 constexpr unsigned kCountBits = 2;
 constexpr unsigned kCountMask = (1U << kCountBits) - 1;
 static_assert(CacheBypass::kMissesToEnter - 1 <= kCountMask);
@@ -19,7 +19,7 @@ std::unique_ptr<CacheBypass> CacheBypass::Open(const std::string& path, uint64_t
   const int fd = ::open(path.c_str(), O_RDONLY | O_DIRECT | O_CLOEXEC);
   if (fd < 0) return nullptr;
   std::unique_ptr<CacheBypass> bypass(new CacheBypass(fd, memory_bytes));
-  // Only calloc gives zeros without writing them.
+  // Only calloc returns zeroed memory without touching the pages.
   bypass->misses_.reset(static_cast<uint8_t*>(std::calloc(most_file_bytes / kPlaceBytes + 1, 1)));
   if (bypass->misses_ == nullptr) return nullptr;
   return bypass;
@@ -30,7 +30,7 @@ CacheBypass::~CacheBypass() { ::close(fd_); }
 bool CacheBypass::Miss(uint64_t offset, size_t bytes) {
   const uint64_t period = missed_bytes_.fetch_add(bytes, std::memory_order_relaxed) / (2 * memory_bytes_ + 1);
   const auto stamp = static_cast<uint8_t>(period << kCountBits);
-  // Two threads may count as one, which does no harm.
+  // A race may lose a count, which is harmless.
   const std::atomic_ref<uint8_t> place(misses_.get()[offset / kPlaceBytes]);
   const uint8_t before = place.load(std::memory_order_relaxed);
   const unsigned misses = (before & ~kCountMask) == stamp ? (before & kCountMask) + 1 : 1;

@@ -10,24 +10,24 @@
 
 namespace kvorum::backend {
 
-/// Decides which values of a database that is larger than memory are read past the page cache. To take a page
-/// into a full cache costs several times as much as to read it, and pushes out another. So a value gets there
-/// only when it is asked for again and again. Thread-safe.
+/// Decides which values bypass the page cache in a database that is larger than memory. Adding a page to a
+/// full cache costs several times as much as a direct read, and evicts another page, so only values that are
+/// read repeatedly are cached. Thread-safe.
 class CacheBypass {
  public:
-  /// The miss, within one period, at which a value goes into the cache. A period ends when twice the memory
-  /// was missed, so that what is read in a circle gets there if it takes less than two thirds of it.
+  /// A value is cached after this many misses in one period. A period ends when the missed bytes reach twice
+  /// the memory size, so data that is read cyclically is cached if smaller than two thirds of the memory.
   static constexpr unsigned kMissesToEnter = 4;
 
-  /// Null where the file system has no direct reads. The file never grows beyond `most_file_bytes`.
+  /// Returns null if the file system lacks direct reads. The file must not outgrow `most_file_bytes`.
   static std::unique_ptr<CacheBypass> Open(const std::string& path, uint64_t most_file_bytes,
                                            uint64_t memory_bytes);
   ~CacheBypass();
   CacheBypass(const CacheBypass&) = delete;
   CacheBypass& operator=(const CacheBypass&) = delete;
 
-  /// Notes that the value at `offset` is not in memory. True: it is to be read past the cache.
-  /// REQUIRES: it has more than one page of its own
+  /// Records a cache miss for the value at `offset`. Returns whether the read should bypass the cache.
+  /// REQUIRES: the value has more than one overflow page
   bool Miss(uint64_t offset, size_t bytes);
 
   int fd() const { return fd_; }  ///< opened with O_DIRECT
@@ -39,8 +39,8 @@ class CacheBypass {
   const int fd_;
   const uint64_t memory_bytes_;
   std::atomic<uint64_t> missed_bytes_{0};
-  /// For each place where a value may begin, the period of its last miss and its misses in that period. Takes
-  /// memory only where it is written: at most a byte for 8 KiB of the file.
+  /// One slot per 8 KiB of the file, with the period of the last miss and the number of misses in that
+  /// period. Only slots that were written use memory.
   std::unique_ptr<uint8_t, FreeWith<std::free>> misses_;
 };
 

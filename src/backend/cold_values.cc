@@ -13,11 +13,11 @@ namespace kvorum::backend {
 namespace {
 
 constexpr uint64_t kAlignment = DirectRead::kAlignment;
-/// Values share a read up to this size, where no more than a leaf of the tree or two lie between them.
+/// Values that are at most two leaf pages apart share one read, up to this size.
 constexpr uint64_t kSharedReadBytes = 256 << 10;
 constexpr uint64_t kGapBytes = 8 << 10;
 
-/// Buffers stay until a client has taken its answer, which a slow one may not do for long.
+/// A buffer lives until the client has received the response, which can take long.
 std::atomic<uint64_t> buffered_bytes{0};
 
 bool ReserveBuffer(uint64_t bytes, uint64_t memory_bytes) {
@@ -41,7 +41,7 @@ ColdValues::ColdValues(std::span<const std::string_view> values, CacheBypass* by
   for (size_t i = 0; i < values.size(); ++i) {
     const std::string_view value = values[i];
     if (value.size() < kOwnPagesBytes || IsInMemory(value)) continue;
-    // One that waits to be committed is not in the file, but may be swapped out.
+    // An uncommitted value is not in the file, but may be swapped out.
     const uint64_t offset =
         reinterpret_cast<uintptr_t>(value.data()) - reinterpret_cast<uintptr_t>(file.data());
     if (bypass != nullptr && offset < file.size() && bypass->Miss(offset, value.size())) {

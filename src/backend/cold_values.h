@@ -12,36 +12,36 @@ namespace kvorum::backend {
 
 class CacheBypass;
 
-/// Those of some values of a view that are not in memory, on their way there. Some come through the page
-/// cache, where they stay at their address. Others are read past it, into buffers of this: the user makes
-/// `reads()` and then calls `UseCopies`. Not thread-safe.
+/// Loads the values of a view that are not in memory. Values that use the page cache keep their address. The
+/// others are read directly into this object's buffers: the caller performs `reads()` and then calls
+/// `UseCopies`. Not thread-safe.
 class ColdValues {
  public:
-  /// Smaller values stand beside their keys, which were read to find them.
+  /// Smaller values share a page with their keys, so the search has already loaded them.
   static constexpr size_t kOwnPagesBytes = 4 << 10;
 
   ColdValues() = default;
-  /// Asks the system for those that come through the cache: all without `bypass`, else those that it lets in,
-  /// and those for which the process has no buffers left. `file` is the map of the bypass's file.
+  /// Prefetches the values that use the page cache: all without `bypass`, else those that `bypass` admits and
+  /// those for which no buffer is left. `file` is the memory map of the bypass's file.
   explicit ColdValues(std::span<const std::string_view> values, CacheBypass* bypass = nullptr,
                       std::string_view file = {});
 
-  /// What comes through the cache.
+  /// The values that are loaded through the page cache.
   std::span<const std::string_view> awaited() const { return awaited_; }
-  /// Values that lie close together share one.
+  /// Adjacent values share one read.
   std::span<DirectRead> reads() { return reads_; }
 
-  /// Points the values whose read succeeded to their copies, which live as long as this and can be checked
-  /// like the originals. False where one failed. REQUIRES: the same values as at first
+  /// Points each value whose read succeeded to its copy, which lives as long as this object and can be
+  /// checked like the original. Returns false if any read failed. REQUIRES: the constructor's `values`
   bool UseCopies(std::span<std::string_view> values) const;
 
  private:
   struct Copy {
-    size_t value;     // its number
+    size_t value;     // index in `values`
     uint64_t offset;  // in the file
-    size_t read;      // its number
+    size_t read;      // index in `reads_`
   };
-  /// Gives a buffer's bytes back to the limit, too.
+  /// Also releases the buffer's share of the memory limit.
   struct FreeBuffer {
     size_t bytes;
     void operator()(char* buffer) const;

@@ -19,7 +19,7 @@ namespace {
 constexpr size_t kPage = 4096;
 constexpr size_t kFileBytes = 4 << 20;
 
-/// A file, and in place of its map pages that were never used: on any file system these are not in memory.
+/// A file whose memory map is faked by untouched pages, which are non-resident on any file system.
 class ColdFile : public ::testing::Test {
  protected:
   void SetUp() override {
@@ -38,7 +38,7 @@ class ColdFile : public ::testing::Test {
   std::unique_ptr<CacheBypass> Bypass(uint64_t memory_bytes) const {
     return CacheBypass::Open(path(), kFileBytes, memory_bytes);
   }
-  /// Behind the head of its first page.
+  /// The value starts after the page header.
   std::string_view ValueAt(size_t page, size_t bytes = 15'000) const {
     return map_.substr(page * kPage + 16, bytes);
   }
@@ -96,7 +96,7 @@ TEST_F(ColdFile, NeighboursShareAReadAndAFailedOneLeavesItsValues) {
 }
 
 TEST_F(ColdFile, BuffersHaveALimitAndGiveItBack) {
-  const auto bypass = Bypass(kPage * 4 * 16);  // room for one
+  const auto bypass = Bypass(kPage * 4 * 16);  // enough for one buffer
   const auto reads = [&](size_t page) {
     return ColdValues(std::vector{ValueAt(page)}, bypass.get(), map_).reads().size();
   };

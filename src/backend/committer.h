@@ -13,16 +13,16 @@
 
 namespace kvorum::backend {
 
-/// The thread that moves the backlog into LMDB. Only it changes the file, or puts another in its place.
+/// The thread that commits the backlog to LMDB. No other thread changes or replaces the file.
 class Committer {
  public:
-  /// Takes a file that another has replaced, once no view reads it.
+  /// Receives a replaced file after its last view has closed.
   using Discard = std::function<void(std::shared_ptr<LmdbEnv>)>;
 
   /// Borrows `options` and `backlog`.
   Committer(const LmdbOptions* options, Backlog* backlog, const Sizes& sizes, Discard discard);
 
-  /// Commits the rest, and closes the file. Gives the failure, if there was one.
+  /// Commits the remaining changes, and closes the file. Returns the failure, if any.
   absl::Status Stop();
   bool is_running() const { return thread_.joinable(); }
 
@@ -37,9 +37,9 @@ class Committer {
 
   // These wait for the end of the current commit. The new file is in kNewDatabaseDirectory.
 
-  /// Has all further commits repeated in `copy`, or in none.
+  /// Repeats all further commits in `copy`. Null stops the mirroring.
   void MirrorTo(std::shared_ptr<OnlineCopy> copy);
-  /// Goes on with the copy. REQUIRES: it is complete
+  /// Switches to the copy. REQUIRES: the copy is complete
   absl::Status TakeCopy(absl::FunctionRef<absl::Status(LmdbEnv&)> approve);
   /// See Backlog::SwitchContent.
   absl::Status TakeReplacement(std::shared_ptr<LmdbEnv> env, AppliedPosition position);
@@ -78,7 +78,7 @@ class Committer {
   std::atomic<int64_t> in_use_bytes_{0};
   std::atomic<int64_t> uncounted_bytes_{0};
 
-  // The thread's.
+  // Owned by the committer's thread.
   bool lock_failed_ = false;
   std::shared_ptr<OnlineCopy> copy_;  // shared with the thread that copies
   Backlog::Buffers retired_buffers_;

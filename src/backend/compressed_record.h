@@ -11,11 +11,10 @@
 
 namespace kvorum::backend {
 
-/// A record of Bucket::kKey whose value is compressed (docs/formats.md, "Database directory"). Its other
-/// fields are not, so that a start need not decompress anything.
+/// A record of Bucket::kKey whose value is compressed (docs/formats.md, "Database directory"). The other
+/// fields stay plain, so that startup need not decompress anything.
 struct CompressedRecord {
-  /// A record is padded so that it shrinks no more than this. The quota thereby bounds what reads, hashes
-  /// and snapshots have to handle.
+  /// Padding limits the compression ratio, so that the quota bounds the work of reads, hashes and snapshots.
   static constexpr size_t kMaxRatio = 32;
 
   size_t plain_bytes = 0;
@@ -27,10 +26,9 @@ struct CompressedRecord {
 
   /// No field of a protobuf message has the tag 0.
   static bool Is(std::string_view stored) { return !stored.empty() && stored.front() == '\0'; }
-  /// Nothing if it is malformed.
+  /// Returns nullopt if `stored` is malformed.
   static std::optional<CompressedRecord> Parse(std::string_view stored);
-  /// The size of the record that `stored` stands for, compressed or not. Damage can make it wrong, but not
-  /// huge.
+  /// The uncompressed size of any stored record. Corruption can make the result wrong, but not huge.
   static size_t PlainSize(std::string_view stored) {
     return Is(stored) ? Parse(stored).value_or(CompressedRecord()).plain_bytes : stored.size();
   }

@@ -5,7 +5,7 @@
 #include "backend/compressor.h"
 #include "base/check.h"
 
-// As a stored record, any input is refused or has the size that it says. As a plain one, it comes back.
+// As a stored record, an input is rejected or has its declared size. As a plain record, it round-trips.
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using kvorum::backend::CompressedRecord;

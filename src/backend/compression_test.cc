@@ -35,7 +35,7 @@ class CompressedDatabase : public ::testing::Test {
 
   void SetUp() override { Reopen(true); }
 
-  /// As mvcc/ encodes it; the lease stands behind the value.
+  /// Encodes a record as mvcc/ does, with the lease after the value.
   static std::string RecordOf(const std::string& key, const std::string& value) {
     std::string record;
     wire::AppendBytes(record, 1, key);
@@ -43,7 +43,7 @@ class CompressedDatabase : public ::testing::Test {
     wire::AppendUint(record, 6, 99);
     return record;
   }
-  /// Of lines that differ within a value, and come again in others: only a dictionary helps much.
+  /// Lines differ within a value but recur in other values, so only a dictionary compresses them well.
   std::string Object(size_t bytes) {
     std::string text;
     for (uint64_t line = random_.Below(50); text.size() < bytes; ++line)
@@ -96,7 +96,7 @@ class CompressedDatabase : public ::testing::Test {
     ASSERT_TRUE(file->Seek(at).ok() && file->Append(flipped).ok());
   }
 
-  /// In each way that there is to read.
+  /// Checks every read method.
   void ExpectAllIn(ReadView& view) const {
     Records scanned;
     const auto keep = [&](std::string_view key, std::string_view value) {

@@ -15,7 +15,7 @@ std::string_view Compressor::Compress(std::string_view record, const compression
   if (compression::LooksRandom(field)) return record;
   if (frames_ == nullptr || known_dictionaries_ != dictionaries_.size())
     Use(dictionaries_.newest().dictionary);
-  // Less than a third would not be worth the time that each read takes for it.
+  // Saving less than a third is not worth decompressing on each read.
   const Bytes frame = frames_->Compress(field, field.size() - record.size() / 3);
   const std::string_view stored =
       frame.is_null() ? record : Combine(record, field, frame.view(), frames_->dictionary()).value_or(record);

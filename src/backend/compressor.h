@@ -27,9 +27,10 @@ class Compressor {
   explicit Compressor(Dictionaries* dictionaries, uint64_t first_bytes = compression::kUsualFirstBytes)
       : dictionaries_(*dictionaries), sampler_(first_bytes) {}
 
-  /// What is to be stored for `record`: itself, unless compressing pays. `offered`, if any, is its value.
+  /// Returns the bytes to store: `record` itself, unless compression pays. `offered` is null, or the record's
+  /// value in compressed form.
   std::string_view Compress(std::string_view record, const compression::CompressedValue* offered = nullptr);
-  /// What is to be stored for a record of another file. Nothing if this file refuses `dictionary`.
+  /// Returns the bytes to store for a record of another file; nullopt if this file refuses `dictionary`.
   std::optional<std::string_view> Adopt(CompressedRecord record,
                                         const compression::SharedDictionary& dictionary);
   /// Compresses with `dictionary`, without sampling, until Unpin.
@@ -45,7 +46,7 @@ class Compressor {
 
   Dictionaries& dictionaries_;
   compression::Sampler sampler_;
-  std::unique_ptr<const compression::FrameCompressor> frames_;  // made when it is first needed
+  std::unique_ptr<const compression::FrameCompressor> frames_;  // created on first use
   size_t known_dictionaries_ = 0;                               // when `frames_` was chosen
   bool is_pinned_ = false;
   std::string stored_;

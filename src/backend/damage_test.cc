@@ -78,7 +78,7 @@ class DamageTest : public ::testing::Test {
     ASSERT_EQ(::pwrite(fd, &byte, 1, static_cast<off_t>(offset)), 1);
     ::close(fd);
   }
-  /// Halves the count of records in the page that has `key`. REQUIRES: no other page has it
+  /// Halves the record count of the page that has `key`. REQUIRES: only one page has `key`
   void DropRecordsAround(const std::string& key) const {
     const std::string file = *PosixEnv().ReadFile(path_);
     const size_t page = file.find(key) / kPageBytes * kPageBytes;

@@ -12,7 +12,7 @@
 
 namespace kvorum::backend {
 
-/// Makes a database of records in key order, beside those that are in use. One thread at a time.
+/// Builds a new database from records in key order. Not thread-safe.
 class DatabaseBuilder {
  public:
   /// `directory` exists and is empty. `step_bytes` are written out at a time.
@@ -27,14 +27,13 @@ class DatabaseBuilder {
   /// REQUIRES: nothing was put yet
   void Follow(DictionaryPlan plan) { env_->compression().Follow(std::move(plan)); }
 
-  /// Records that tell the applied position are left out. REQUIRES: nothing of `bucket` at or above `key` was
-  /// put before
+  /// Ignores the records of the applied position. REQUIRES: keys ascend within `bucket`
   absl::Status Put(Bucket bucket, std::string_view key, std::string_view value);
   /// The same for a compressed record of Bucket::kKey, which keeps its frame.
   absl::Status PutCompressed(std::string_view key, const CompressedRecord& record,
                              const compression::SharedDictionary& dictionary);
 
-  /// Makes everything durable, with the position. Nothing may be put any more.
+  /// Writes the position and syncs the file. No Put may follow.
   absl::StatusOr<std::shared_ptr<LmdbEnv>> Finish(AppliedPosition position);
 
  private:
@@ -45,7 +44,7 @@ class DatabaseBuilder {
   /// Commits when a step is full.
   absl::Status Count(size_t bytes);
   absl::Status Commit();
-  /// They stand among other records.
+  /// The position's records sort among the other records, so they cannot be appended.
   absl::Status PutPosition(AppliedPosition position);
 
   std::shared_ptr<LmdbEnv> env_;

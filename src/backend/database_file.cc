@@ -64,7 +64,7 @@ absl::StatusOr<std::unique_ptr<ReadView>> OpenDatabaseFile(const std::string& pa
 
 absl::StatusOr<uint64_t> VerifyDatabaseFile(const std::string& path) {
   constexpr size_t kPieceBytes = 1 << 20;
-  // Not through the map at first, where a bad sector is a signal.
+  // Read without the memory map first, because a bad sector in a map raises a signal.
   KVORUM_ASSIGN_OR_RETURN(const uint64_t size, PosixEnv().FileSize(path));
   std::string piece;
   for (uint64_t at = 0; at < size; at += kPieceBytes) {

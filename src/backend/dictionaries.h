@@ -35,7 +35,7 @@ class Dictionaries {
             .next_epoch = next_epoch_};
   }
   std::span<const compression::SharedDictionary> all() const { return {all_.data(), size()}; }
-  /// Whether a dictionary was refused for lack of room, which only a defragmentation makes.
+  /// Whether a dictionary was refused because all slots are used. Only a defragmentation frees slots.
   bool has_overflowed() const { return has_overflowed_.load(std::memory_order_relaxed); }
 
   /// The file has none of the values that a compaction to `epoch` has removed, and must never get them back.
@@ -44,13 +44,13 @@ class Dictionaries {
   void OnRevision(uint64_t revision) {
     next_epoch_.store(std::max(revision, min_epoch_.load()), std::memory_order_relaxed);
   }
-  /// False if Zstandard does not take it. REQUIRES: size() < kMost
+  /// Returns false if Zstandard rejects `content`. REQUIRES: size() < kMost
   bool Add(std::string_view content);
-  /// The number of `dictionary`, which is added if it is new. Nothing if there is no room for that, or
-  /// the epoch is too low.
+  /// Returns the number of `dictionary`, which is added if new; nullopt if no slot is free or the epoch is
+  /// too low.
   std::optional<uint8_t> NumberFor(const compression::SharedDictionary& dictionary);
 
-  /// The record that `stored` stands for: itself if it is not compressed, else in `buffer`. Errors: DataLoss.
+  /// Returns the plain record: `stored` itself if uncompressed, else a copy in `buffer`. Errors: DataLoss.
   absl::StatusOr<std::string_view> Decompress(std::string_view stored, std::string& buffer) const;
 
  private:

@@ -95,7 +95,7 @@ class FileCheck {
                        (meta_.free_pages.flags & ~MDB_NOSUBDIR) == lmdb::kIntegerKeys &&
                        meta_.main.flags == 0;
     if (!sound) return Damaged("a meta page is corrupt");
-    // Each page that is not in the file takes eight bytes of it, in a list of free pages.
+    // A page beyond the file's end must be in a free list, and so still takes eight bytes of the file.
     if (meta_.last_page > size_) return CutOff();
     taken_.resize(meta_.last_page + 1);
     return Take(0, 2);
@@ -134,7 +134,7 @@ class FileCheck {
     return TakeValue(record);
   }
 
-  /// The value is a count, and so many numbers of pages.
+  /// The value is a count, followed by that many page numbers.
   absl::Status TakeFree(const Record& record) {
     KVORUM_RETURN_IF_ERROR(TakeValue(record));
     std::string buffer;
@@ -171,7 +171,7 @@ class FileCheck {
   TreeCheck trees_{std::bind_front(&FileCheck::TakePage, this), path_};
   lmdb::MetaPage meta_{};
   size_t page_bytes_ = 0;
-  std::vector<bool> taken_;  // by page: it is in a tree, in a value, or free
+  std::vector<bool> taken_;  // by page: whether a tree, a value or a free list has the page
   std::map<std::string, lmdb::Tree, std::less<>> tables_;
   std::string format_;
 };

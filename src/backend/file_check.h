@@ -7,11 +7,11 @@
 
 namespace kvorum::backend {
 
-/// Checks a database file that nobody writes, before LMDB sees it: the pages of all trees, and that no page
-/// has two uses. Reads no large value, and no checksum of a record. Returns the size that the file should
-/// have: LMDB does not write free pages at its end.
+/// Checks a database file that is not being written, before LMDB opens it: the pages of all trees, and that
+/// no page is used twice. Reads no large value and no record checksum. Returns the file's nominal size, which
+/// includes trailing free pages that LMDB never wrote.
 ///
-/// Errors: NotFound; DataLoss; FailedPrecondition if it is no database of ours, or of another version.
+/// Errors: NotFound; DataLoss; FailedPrecondition for another program's file or an unknown format version.
 absl::StatusOr<uint64_t> CheckFile(const std::string& path);
 
 }  // namespace kvorum::backend

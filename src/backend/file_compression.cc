@@ -14,8 +14,7 @@ namespace {
 std::string DictionaryKey(size_t number) { return fmt::format("{}{:02}", kDictionaryPrefix, number); }
 std::string ParityKey(size_t number) { return fmt::format("{}{:02}", kParityPrefix, number); }
 
-/// Whether the file is of the version with compression. `take` gets each dictionary, and says whether it is
-/// one.
+/// Returns whether the file's format allows compression. `take` returns whether a dictionary is valid.
 absl::StatusOr<bool> ReadDictionaries(const Table& keys, absl::FunctionRef<bool(std::string_view)> take) {
   const std::string_view format = MainRecord(keys.txn, kFormatKey);
   const bool is_used = format == kCompressedFormatValue || format == kCompressedWalFormatValue;
@@ -23,7 +22,7 @@ absl::StatusOr<bool> ReadDictionaries(const Table& keys, absl::FunctionRef<bool(
   const size_t count = counted.empty() ? 0 : static_cast<uint8_t>(counted.front());
   if (counted.size() != (is_used ? 1 : 0) || count > Dictionaries::kMost)
     return absl::DataLossError(fmt::format("{}: the format record is corrupt", keys.path));
-  // The count has no checksum, so the one behind the last has to be missing.
+  // The count has no checksum, so also check that no further dictionary exists.
   for (size_t number = 1; number <= count + 1; ++number) {
     const auto content = GetRecord(MainTableOf(keys), DictionaryKey(number));
     if (!content.ok() && !absl::IsDataLoss(content.status())) return content.status();

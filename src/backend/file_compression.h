@@ -13,8 +13,8 @@
 
 namespace kvorum::backend {
 
-/// What one database file knows of compression: its format's version, and its dictionaries. Both are written
-/// in the transaction of the first record that needs them. `keys` is always the table of Bucket::kKey.
+/// The compression state of one database file: the format version and the dictionaries. Both are written in
+/// the transaction of the first record that needs them. `keys` is always the table of Bucket::kKey.
 /// Thread-safe, but one thread at a time writes; a file whose write was aborted is not written again.
 class FileCompression {
  public:
@@ -33,33 +33,33 @@ class FileCompression {
   bool marks_wal() const { return marks_wal_.load(std::memory_order_acquire); }
   absl::Status MarkWal(const Table& keys, bool is_marked);
 
-  /// What is to be stored for `record`, as Compressor::Compress. Valid until the next call.
+  /// Returns the bytes to store, as Compressor::Compress does. Valid until the next call.
   absl::StatusOr<std::string_view> Compress(const Table& keys, std::string_view key, std::string_view record,
                                             const compression::CompressedValue* offered);
   /// The same for a record of another file, which stays compressed in any case.
   absl::StatusOr<std::string_view> Adopt(const Table& keys, std::string_view key,
                                          const CompressedRecord& record,
                                          const compression::SharedDictionary& dictionary);
-  /// As Dictionaries::Decompress. REQUIRES: the checksum of `stored` fits
+  /// As Dictionaries::Decompress. REQUIRES: the checksum of `stored` is valid
   absl::StatusOr<std::string_view> Decompress(const Table& keys, std::string_view key,
                                               std::string_view stored, std::string& buffer) const;
-  /// Reads use the copies in memory, so only this finds damage in the file's. Errors: DataLoss.
+  /// Reads use the dictionaries in memory, so only this check finds corruption on disk. Errors: DataLoss.
   absl::Status CheckDictionaries(const Table& keys) const;
 
  private:
   /// Writes the format version, and the dictionaries that the file lacks.
   absl::Status WriteFormat(const Table& keys);
-  /// Returns `stored`, after writing what the file needs for it.
+  /// Writes the format version and dictionaries that `stored` needs, and returns `stored`.
   absl::StatusOr<std::string_view> Prepare(const Table& keys, std::string_view stored);
 
   Dictionaries dictionaries_;
   std::atomic<bool> is_used_{false};
   std::atomic<bool> marks_wal_{false};
-  // Of the thread that writes.
+  // Owned by the writing thread.
   Compressor compressor_{&dictionaries_};
   size_t written_dictionaries_ = 0;
   size_t written_parities_ = 0;
-  DictionaryPlan plan_;  // what is not written yet
+  DictionaryPlan plan_;  // the part that is not written yet
   bool is_on_ = false;
   std::string plain_;
 };

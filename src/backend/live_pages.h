@@ -13,19 +13,19 @@
 
 namespace kvorum::backend {
 
-/// Checks the pages of an open database, as one read transaction sees them. A scan does so for the pages that
-/// it has passed. A commit does for those that it will change, because a page that LMDB has split or merged
-/// looks sound, whatever it has lost. Errors: DataLoss. Not thread-safe.
+/// Checks the pages of an open database, as one read transaction sees them. A scan checks the pages after
+/// reading them. A commit checks pages before changing them, because a page that LMDB has split or merged
+/// looks intact even if records were lost. Errors: DataLoss. Not thread-safe.
 class LivePages {
  public:
   /// Borrows everything. `file` is the used part of LMDB's map.
   LivePages(MDB_txn* txn, std::string_view file, size_t page_bytes, std::string_view path);
 
   struct alignas(uint64_t) Fingerprint {
-    uint32_t transaction = 0;  ///< its low bits
+    uint32_t transaction = 0;  ///< the low bits of the ID
     uint32_t checksum = 0;
   };
-  /// Of the meta page and the records of the tables. Means something for the last commit only.
+  /// Covers the meta page and the records of the tables. Valid only for the last commit.
   Fingerprint Roots() const;
 
   /// The pages of the keys from `first` to `last` (empty: to the end).
@@ -35,7 +35,7 @@ class LivePages {
 
   /// The pages that every commit changes.
   absl::Status CheckCommon();
-  /// Those that a change of this record does.
+  /// The pages that a write of this record changes.
   absl::Status CheckChange(Bucket bucket, std::string_view key);
 
  private:

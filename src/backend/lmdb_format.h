@@ -66,7 +66,7 @@ struct MetaPage {
   uint64_t transaction;
 };
 
-/// Nothing if it does not lie within `bytes`.
+/// Returns nullopt if the value does not lie within `bytes`.
 template <typename T>
 std::optional<T> Load(std::string_view bytes, size_t at = 0) {
   if (at + sizeof(T) > bytes.size()) return std::nullopt;

@@ -46,8 +46,7 @@ bool CorrectOneBit(std::string& key, std::string& stored) {
     Flip(stored[size + bit / 8], bit % 8);
     return true;
   }
-  // A CRC is linear: a flipped bit changes it by a value that depends only on the bit's distance from the
-  // end.
+  // A CRC is linear: the effect of a flipped bit depends only on the bit's distance from the end.
   constexpr uint32_t kPolynomial = 0x82F63B78;
   uint32_t change = 1;
   for (size_t bit = 8 * (key.size() + size); bit-- > 0;) {
@@ -90,7 +89,7 @@ void LooseTrees::ExcludeFreePages(const lmdb::Tree& free_pages) {
   uint64_t lists = 0;
   Walk(free_pages, [&](const Node* node) {
     if (node == nullptr) return;
-    // A count, and so many page numbers.
+    // A count, followed by that many page numbers.
     const std::string list = Read(node->value_offset, node->value_bytes).value_or("");
     const uint64_t count = Load<uint64_t>(list).value_or(0);
     for (uint64_t i = 1; i <= count && i < list.size() / sizeof(uint64_t); ++i)

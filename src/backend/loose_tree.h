@@ -24,7 +24,7 @@ class LooseTrees {
     std::string_view key;
     uint64_t value_offset = 0;  ///< in the file
     uint32_t value_bytes = 0;
-    /// The whole leaf is below the range that the branch pages give it, as after a lost write of a page.
+    /// The whole leaf is below the range that the branch pages assign, as after a lost write of a page.
     bool is_out_of_range = false;
   };
   /// Visits the nodes of the leaves in order, and null for each node or page that cannot be read.

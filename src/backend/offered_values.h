@@ -8,12 +8,12 @@
 
 namespace kvorum::backend {
 
-/// What RecordCompression::Offer was given for the entry that is being applied.
+/// The arguments of RecordCompression::Offer for the entry that is being applied.
 struct OfferedValues {
   Bytes entry;
   compression::SharedValues values;
 
-  /// The one whose plain bytes equal the value in `record`, or null. REQUIRES: `values` is not null
+  /// Returns the offered value that equals the value in `record`, or null. REQUIRES: `values` is not null
   std::shared_ptr<const compression::CompressedValue> Find(std::string_view record) const;
 };
 

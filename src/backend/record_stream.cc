@@ -13,12 +13,12 @@ namespace {
 
 constexpr size_t kNumberBytes = 4;
 constexpr size_t kHeadBytes = 2 * kNumberBytes;
-/// In the place of a bucket: the number of records follows.
+/// Replaces the bucket byte; the number of records follows.
 constexpr char kEnd = '\xff';
-/// In the same place: the number and the content of a dictionary follow.
+/// Replaces the bucket byte; the number and the content of a dictionary follow.
 constexpr char kDictionary = '\xfe';
 constexpr size_t kEndBytes = 1 + sizeof(uint64_t);
-/// Much more than a record may have.
+/// Far above the maximum size of a record.
 constexpr uint32_t kMaxBlockBytes = uint32_t{1} << 30;
 
 void AppendNumber(std::string& out, uint64_t number, size_t bytes) {
@@ -33,7 +33,7 @@ uint64_t NumberAt(std::string_view in, size_t at, size_t bytes) {
   return number;
 }
 
-/// REQUIRES: room for the head was left in `block`
+/// REQUIRES: `block` begins with space for the header
 void FillHead(std::string& block) {
   std::string head;
   const std::string_view content = std::string_view(block).substr(kHeadBytes);

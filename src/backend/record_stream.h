@@ -20,19 +20,19 @@ namespace kvorum::backend {
 // The records of a database on their way to another member, in key order (docs/formats.md, "Records between
 // members").
 
-/// Reads a view as a stream, without a look at the whole before.
+/// Encodes a view as a stream, in a single pass.
 class RecordEncoder {
  public:
   /// With `keeps_frames`, compressed records stay so, and the stream contains the dictionaries that they use.
   explicit RecordEncoder(std::unique_ptr<ReadView> view, bool keeps_frames = false)
       : view_(std::move(view)), keeps_frames_(keeps_frames) {}
 
-  /// The next bytes: some more than `usual_bytes`, or one record's; empty at the end. DataLoss where a record
-  /// is damaged.
+  /// Returns the next block, which may exceed `usual_bytes` by one record; empty at the end. Errors:
+  /// DataLoss.
   absl::StatusOr<Bytes> Next(size_t usual_bytes);
 
  private:
-  /// Adds the dictionary of `stored` to `dictionaries_`, unless the stream has it already.
+  /// Adds the dictionary of `stored` to `dictionaries_`, unless already sent.
   void NoteDictionary(std::string_view stored);
   Bytes Seal(std::string& block);
 
@@ -40,20 +40,18 @@ class RecordEncoder {
   const bool keeps_frames_;
   std::bitset<UINT8_MAX + 1> is_sent_;  ///< by the number of a dictionary
   std::string dictionaries_;            ///< blocks that go before the current one
-  size_t bucket_ = 0;                   ///< kBucketCount: the end comes next; behind it: nothing
+  size_t bucket_ = 0;                   ///< kBucketCount: the end marker is next; above: finished
   std::string next_key_;
   uint64_t records_ = 0;
 };
 
-/// Takes a stream apart.
 class RecordDecoder {
  public:
   using Take = absl::FunctionRef<absl::Status(Bucket bucket, std::string_view key, std::string_view value)>;
 
-  /// Calls `take` for each record that is whole. Errors: DataLoss for what no encoder makes, and what `take`
-  /// says; nothing may follow them.
+  /// Calls `take` for each complete record. Errors, which are final: DataLoss; any error of `take`.
   absl::Status Append(std::string_view data, Take take);
-  /// Whether the end has come.
+  /// Whether the end marker has arrived.
   bool ended() const { return ended_; }
   /// The dictionary of a compressed record that `take` was given. Errors: DataLoss.
   absl::StatusOr<compression::SharedDictionary> DictionaryOf(const CompressedRecord& record) const;
@@ -61,7 +59,7 @@ class RecordDecoder {
  private:
   absl::Status TakeBlock(std::string_view content, Take take);
 
-  std::string waiting_;  ///< of a block that is not whole
+  std::string waiting_;  ///< the start of an incomplete block
   std::array<compression::SharedDictionary, Dictionaries::kMost + 1> dictionaries_;  ///< by number
   bool ended_ = false;
   size_t bucket_ = 0;

@@ -1,5 +1,4 @@
-// What another member sends as the records of a database: whatever it is, it is refused or read; fed in two
-// pieces it says the same.
+// Any record stream is either rejected or decoded, with the same result if split into two pieces.
 
 #include <algorithm>
 #include <cstddef>
@@ -18,7 +17,7 @@ namespace {
 
 using Record = std::tuple<Bucket, std::string, std::string>;
 
-/// Puts checksums right, which no random change would hit.
+/// Repairs the checksums, which random mutations would never satisfy.
 std::string WithChecksums(std::string stream) {
   constexpr size_t kHeadBytes = 8;
   for (size_t at = 0; at + kHeadBytes <= stream.size();) {

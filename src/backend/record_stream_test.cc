@@ -70,7 +70,7 @@ std::string Joined(const std::vector<std::string>& blocks) {
   return stream;
 }
 
-/// The first error, or what is missing at the end.
+/// Returns the first error, or OutOfRange if the end marker is missing.
 absl::Status Decode(std::string_view stream, size_t piece_bytes, std::vector<Record>* records) {
   RecordDecoder decoder;
   for (size_t at = 0; at < stream.size(); at += piece_bytes) {
@@ -95,7 +95,7 @@ TEST(RecordStream, GivesTheSameRecordsHoweverItIsCut) {
       EXPECT_EQ(records, expected);
     }
   }
-  // A block ends behind the record that fills it, and with its table.
+  // A block ends after the record that reaches the size, or at the end of a table.
   for (const std::string& block : Encode(*backend, 1000)) EXPECT_LT(block.size(), 1000 + 100'100);
 }
 
@@ -166,7 +166,7 @@ class DatabaseFileTest : public ::testing::Test {
     EXPECT_EQ(stat(path.c_str(), &file), 0);
     return file.st_ino;
   }
-  /// The example's, and the position that a database adds.
+  /// Expects the example's records, and ignores the applied position.
   static void ExpectExample(ReadView& view) {
     std::vector<Record> found = ContentOf(view);
     std::erase_if(found, [](const Record& record) { return std::get<0>(record) == Bucket::kMeta; });

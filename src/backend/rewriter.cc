@@ -16,7 +16,7 @@
 namespace kvorum::backend {
 namespace {
 
-/// Whether `content` says that it is the database at this position.
+/// Whether the applied position of `content` is `position`.
 bool IsAt(ReadView& content, AppliedPosition position) {
   const auto says = [&](std::string_view key, uint64_t number) {
     const auto value = content.Get(Bucket::kMeta, key);
@@ -25,12 +25,12 @@ bool IsAt(ReadView& content, AppliedPosition position) {
   return says(kConsistentIndexKey, position.index) && says(kTermKey, position.term);
 }
 
-/// Puts the file that `content` is into `directory`, under a second name. False where it has to be copied.
+/// Hard-links the file of `content` into `directory`. Returns false if the content has to be copied.
 bool TakeFile(ReadView& content, AppliedPosition position, const std::string& directory) {
   if (content.file().empty() || !IsAt(content, position)) return false;
   std::error_code error;
   std::filesystem::create_hard_link(content.file(), fmt::format("{}/{}", directory, kDataFile), error);
-  return !error;  // it lies on another disk, or on one that knows no such names
+  return !error;  // fails across file systems, and on those without hard links
 }
 
 /// A defragmented member refuses the older dictionaries of a snapshot, so the received file may be many times
@@ -151,7 +151,7 @@ absl::StatusOr<uint64_t> Rewriter::CheckRoomForCopy() const {
   const std::shared_ptr<LmdbEnv> env = backlog_.env();
   for (const compression::SharedDictionary& dictionary : env->compression().dictionaries().all())
     live -= std::min<uint64_t>(live, dictionary->content().size());
-  // The rest is for what is written meanwhile; the copy of a small database is soon done.
+  // The margin is for concurrent writes, of which a small database's short copy sees few.
   const uint64_t needed = live + std::min(live / 8 + kLeastSpareBytes, options_.buffer_limit_bytes);
   if (error || space.available >= needed) return needed - live;
   return absl::ResourceExhaustedError(
@@ -216,7 +216,7 @@ absl::Status Rewriter::RunDefragment() {
 void Rewriter::Replace(std::unique_ptr<ReadView> content, AppliedPosition position, Done done) {
   absl::MutexLock lock(&mutex_);
   if (absl::Status status = MayRewrite(); !status.ok()) return Refuse(status, std::move(done));
-  if (copy_ != nullptr) copy_->Cancel();  // of what is about to go
+  if (copy_ != nullptr) copy_->Cancel();  // its source is about to be replaced
   Post([this, content = std::move(content), position, done = std::move(done)]() mutable {
     const MonotonicTime start = SystemClock().Now();
     const absl::Status status = RunReplace(*content, position);
@@ -234,8 +234,7 @@ void Rewriter::Replace(std::unique_ptr<ReadView> content, AppliedPosition positi
 }
 
 absl::Status Rewriter::RunReplace(ReadView& content, AppliedPosition position) {
-  // What still waits to be committed goes first: should the disk become full now, no commit fails, for there
-  // is none meanwhile.
+  // Commit the backlog first, so that no commit can fail if the copy fills the disk.
   absl::Status committed;
   absl::Notification done;
   backlog_.Commit([&](absl::Status status) {

@@ -11,8 +11,7 @@
 
 namespace kvorum::backend {
 
-/// Writes new database files, one at a time and on a thread of its own, and hands them to the committer.
-/// Thread-safe.
+/// Writes new database files for the committer, one at a time, on a dedicated thread. Thread-safe.
 class Rewriter {
  public:
   using Done = Backlog::Done;
@@ -26,18 +25,18 @@ class Rewriter {
   void Replace(std::unique_ptr<ReadView> content, AppliedPosition position, Done done)
       ABSL_LOCKS_EXCLUDED(mutex_);
 
-  /// Closes a file that another has replaced. REQUIRES: nobody else holds it
+  /// Closes a replaced file. REQUIRES: `env` has no other owner
   void Discard(std::shared_ptr<LmdbEnv> env) ABSL_LOCKS_EXCLUDED(mutex_);
-  /// Cancels what is under way, and waits for its end. REQUIRES: the committer runs
+  /// Cancels the running rewrite, and joins the thread. REQUIRES: the committer is running
   void Stop() ABSL_LOCKS_EXCLUDED(mutex_);
 
  private:
-  /// OK where a rewrite may begin or go on.
+  /// Returns OK if a rewrite may begin or continue.
   absl::Status MayRewrite() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   /// Calls `done` on the committer's thread.
   void Refuse(absl::Status status, Done done);
   void Post(absl::AnyInvocable<void()> rewrite) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  /// An empty one.
+  /// The directory is empty.
   absl::StatusOr<std::string> MakeDirectoryForNewDatabase() const;
   /// Returns how many bytes the copy must leave free on the disk.
   absl::StatusOr<uint64_t> CheckRoomForCopy() const;
@@ -61,7 +60,7 @@ class Rewriter {
   bool stopping_ ABSL_GUARDED_BY(mutex_) = false;
   bool defragmenting_ ABSL_GUARDED_BY(mutex_) = false;
   int rewrites_ ABSL_GUARDED_BY(mutex_) = 0;            ///< posted and not finished
-  OnlineCopy* copy_ ABSL_GUARDED_BY(mutex_) = nullptr;  ///< the one under way
+  OnlineCopy* copy_ ABSL_GUARDED_BY(mutex_) = nullptr;  ///< the running copy
   std::unique_ptr<ThreadExecutor> thread_ ABSL_GUARDED_BY(mutex_);
 };
 

@@ -35,7 +35,7 @@ struct Location {
   bool in_bag = false;
 };
 
-/// The records of a bag (backend_format.h); empty if it is malformed.
+/// The records of a bag (backend_format.h); empty if the bag is malformed.
 std::map<std::string, std::string> Unbag(std::string_view bag) {
   std::vector<std::string> pieces;
   while (const std::optional<uint32_t> size = Load<uint32_t>(bag)) {
@@ -64,7 +64,7 @@ class SalvagedView final : public ReadView {
 
   /// Finds the records, and fills all fields of `file` but the view.
   absl::Status Open(uint64_t file_bytes, SalvagedFile& file) {
-    // If the last commit is lost, the one before it is whole too, and the WAL has the difference.
+    // If the last commit is lost, the previous commit is complete too, and the WAL has the difference.
     const std::vector<lmdb::MetaPage> metas = ReadMetaPages(file_bytes);
     for (const bool needs_position : {true, false}) {
       for (const lmdb::MetaPage& meta : metas) {
@@ -241,7 +241,7 @@ class SalvagedView final : public ReadView {
     file.holes.insert(file.holes.end(), holes.begin(), holes.end());
   }
 
-  /// Adds the node's record to its table, or describes what is left of it in `hole` and returns false.
+  /// Adds the node's record to its table, or describes the remains in `hole` and returns false.
   bool Take(const Node& node, Hole& hole, SalvagedFile& file) {
     const Bucket bucket = hole.bucket;
     std::string key(node.key);

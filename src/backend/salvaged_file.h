@@ -31,12 +31,12 @@ struct SalvagedFile {
   std::vector<Hole> holes;  ///< in the order of the file's trees
   /// The records in which the checksum has located one flipped bit.
   std::vector<std::pair<Bucket, std::string>> corrected;
-  bool has_lost_dictionary = false;  ///< the records that were compressed with it are among the holes
+  bool has_lost_dictionary = false;  ///< the records that need that dictionary are among the holes
 };
 
-/// Reads what is intact of a corrupt database file that nobody writes. Does not use LMDB, trusts no byte, and
-/// never changes the file. Errors: NotFound; FailedPrecondition if the list of tables is lost, and for a
-/// newer format.
+/// Reads the intact records of a corrupt database file that is not being written. Does not use LMDB, and
+/// never changes the file. Errors: NotFound; FailedPrecondition if the list of tables is lost, or for a newer
+/// format.
 absl::StatusOr<SalvagedFile> SalvageFile(const std::string& path);
 
 }  // namespace kvorum::backend

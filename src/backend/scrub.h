@@ -10,8 +10,7 @@
 
 namespace kvorum::backend {
 
-/// Reads a whole database in steps, each with a view of its own, so that it keeps no old pages in use. Not
-/// thread-safe.
+/// Reads a whole database in steps. Each step has a new view, so no old pages stay in use. Not thread-safe.
 class Scrub {
  public:
   /// Borrows the backend.

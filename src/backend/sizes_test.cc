@@ -65,7 +65,7 @@ void ExpectSame(const Sizes& a, const Sizes& b) {
   EXPECT_EQ(a.uncounted_bytes, b.uncounted_bytes);
 }
 
-// The record's pages, its place in a page of the tree, and some pages more.
+// The size includes the overflow pages, the nodes in the leaves, and a few other pages.
 TEST(BackendSizes, CountTheLastPageOfALargeValueByHalves) {
   TempDirectory directory;
   auto backend = Open(directory);
@@ -78,7 +78,7 @@ TEST(BackendSizes, CountTheLastPageOfALargeValueByHalves) {
   EXPECT_GE(filled.total_bytes + filled.uncounted_bytes,
             static_cast<int64_t>(PosixEnv().FileSize(directory.path() + "/data.mdb").value()));
 
-  // The pages are free now, but the file does not shrink; nor does it seem to grow.
+  // The pages are free now, but the reported file size stays about the same.
   DeleteRecords(*backend);
   const Sizes emptied = backend->sizes();
   EXPECT_LT(emptied.in_use_bytes, empty + 16 * kKiB);
@@ -96,7 +96,7 @@ TEST(BackendSizes, AreTheSameOfAFileThatAnEarlierReleaseWrote) {
   TempDirectory directory;
   auto backend = Open(directory);
   PutRecords(*backend, 4 * kKiB + 50);
-  PutRecords(*backend, 3 * kKiB);  // in their place: a page each, more than half full
+  PutRecords(*backend, 3 * kKiB);  // overwrites them: one page each, more than half full
   EXPECT_GE(backend->sizes().in_use_bytes, kRecords * 4 * kKiB);
   PutRecords(*backend, 9 * kKiB);
   const Sizes sizes = backend->sizes();
@@ -120,7 +120,7 @@ TEST(BackendSizes, AreTheSameOfAFileThatAnEarlierReleaseWrote) {
   EXPECT_EQ(backend->sizes().uncounted_bytes, kRecords * 2 * kKiB);
 }
 
-// EndsInHalfPage has LMDB's own rule of when a value gets pages of its own.
+// EndsInHalfPage repeats LMDB's rule for when a value gets overflow pages.
 TEST(BackendSizes, KnowWhatLmdbGivesPagesOfItsOwn) {
   TempDirectory directory;
   ASSERT_TRUE(LmdbEnv::Create(directory.path()).ok());
@@ -142,7 +142,7 @@ TEST(BackendSizes, KnowWhatLmdbGivesPagesOfItsOwn) {
   }
 }
 
-// It is written through a map: a hole that the disk has no room for would be a bus error.
+// The table is written through a memory map, so a sparse file on a full disk would cause a bus error.
 TEST(BackendSizes, TheTableOfReadersHasItsSpaceOnTheDisk) {
   TempDirectory directory;
   const auto backend = Open(directory);

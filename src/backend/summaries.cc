@@ -12,7 +12,7 @@
 namespace kvorum::backend {
 namespace {
 
-/// Larger ones, of very long keys, would save little. These never have pages of their own.
+/// Larger summaries, of very long keys, would save little. Summaries never need overflow pages.
 constexpr size_t kMaxSummaryBytes = 512;
 
 std::string SummaryKey(std::string_view key) { return std::string(1, kSummaryPrefix).append(key); }
@@ -53,7 +53,7 @@ int64_t SummaryPages(MDB_txn* txn) {
   MDB_stat stat{};
   if (CallLmdb(mdb_stat, txn, kMainTable, &stat) != 0) return 0;
   return static_cast<int64_t>(stat.ms_branch_pages + stat.ms_leaf_pages) -
-         1;  // one has the names of the tables
+         1;  // minus the page of table names
 }
 
 ReadAround::ReadAround(const Table& keys) : map_(MapOf(keys)) {
@@ -64,7 +64,7 @@ ReadAround::ReadAround(const Table& keys) : map_(MapOf(keys)) {
 
 void ReadAround::Count(size_t read_bytes, size_t record_bytes) {
   constexpr size_t kStretchBytes = size_t{1} << 20;
-  // Reading pages one by one takes about so many times as long as reading them in order.
+  // Random page reads take about this many times as long as sequential reads.
   constexpr size_t kCostOfSinglePages = 16;
   read_bytes_ += read_bytes;
   passed_bytes_ += record_bytes;

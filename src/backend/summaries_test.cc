@@ -23,7 +23,7 @@ class Summaries : public ::testing::Test {
 
   void SetUp() override { Reopen(); }
 
-  /// As mvcc/ encodes it; the lease stands behind the value.
+  /// Encodes a record as mvcc/ does, with the lease after the value.
   static std::string KeyValue(const std::string& key, const std::string& value = "") {
     std::string record;
     wire::AppendBytes(record, 1, key);
@@ -41,7 +41,7 @@ class Summaries : public ::testing::Test {
     backend_.reset();
     backend_ = OpenLmdbBackend({.directory = directory_.path(), .map_size_bytes = 256 << 20}).value();
   }
-  /// Changes a byte wherever `text` stands in the file.
+  /// Changes a byte in each occurrence of `text` in the file.
   void Damage(const std::string& text) {
     backend_.reset();
     const std::string path = directory_.path() + "/data.mdb";
@@ -71,7 +71,7 @@ TEST_F(Summaries, FollowPutsDeletionsAndDefragmentation) {
   for (int step = 1; step <= 2000; ++step) {
     const std::string key = std::to_string(random.Below(500));
     const std::string name = std::to_string(step);
-    // Each with what a scan should give. The first and the last have the same size.
+    // Pairs of a record and the expected scan result. The first and the last record have the same size.
     const std::string large = KeyValue(name, std::string(20'000, 'v'));
     const std::string small = KeyValue(name, "v");
     const std::string long_name = KeyValue(std::string(3000, 'n'), "v");

@@ -94,7 +94,7 @@ absl::Status TreeCheck::Walk(const Place& place, Visit visit) {
 absl::Status TreeCheck::Around(const lmdb::Tree& tree, std::string_view first, std::string_view last) {
   KVORUM_ASSIGN_OR_RETURN(const Place root, RootOf(tree));
   if (root.levels == 0) return absl::OkStatus();
-  // A root has no bounds to show that it is the wrong page.
+  // A root has no key range that would reveal a wrong page, so check the record count.
   if (root.levels == 1 && checked_.insert(root.reference).second) {
     return All(tree, [](const Record&) { return absl::OkStatus(); });
   }

@@ -13,13 +13,13 @@
 
 namespace kvorum::backend {
 
-/// Checks the pages of LMDB's trees, which have no checksums. A record's checksum shows that it is right;
-/// this shows that none is missing. It uses what a page says twice: its own number, nodes that fill it
-/// without gaps, and keys that rise within the bounds that its parent gives. Trusts no byte. Errors:
-/// DataLoss. Not thread-safe; the pages must not change while it lives.
+/// Checks the pages of LMDB's trees, which have no checksums, to detect missing records. Relies on
+/// redundancy: a page stores its own number, the nodes leave no gaps, and the keys ascend within the range
+/// from the parent. Safe on any bytes. Errors: DataLoss. Not thread-safe; the pages must not change during
+/// this object's life.
 class TreeCheck {
  public:
-  /// Gives a page, which it may put into `buffer`.
+  /// Returns a page, which may be stored in `buffer`.
   using Pages = std::function<absl::StatusOr<std::string_view>(uint64_t number, std::string& buffer)>;
   using Record = lmdb::Page::Node;
   using Visit = absl::FunctionRef<absl::Status(const Record&)>;
@@ -27,22 +27,22 @@ class TreeCheck {
   /// `path` is for messages.
   TreeCheck(Pages pages, std::string_view path) : pages_(std::move(pages)), path_(path) {}
 
-  /// All pages, and the number of records.
+  /// Checks all pages, and the number of records.
   absl::Status All(const lmdb::Tree& tree, Visit visit);
-  /// The pages of the keys from `first` to `last` (empty: to the end), and the leaf on either side: a wrong
-  /// key in a branch shows there, and LMDB merges with it. Pages that were checked before are not again.
+  /// Checks the pages of the keys from `first` to `last` (empty: to the end). Includes the adjacent leaves,
+  /// which reveal a wrong key in a branch, and which LMDB may merge. Skips pages that were checked before.
   absl::Status Around(const lmdb::Tree& tree, std::string_view first, std::string_view last);
 
   absl::Status Damaged(uint64_t page, std::string_view what) const;
 
  private:
-  /// Where a page is expected, as its parent says.
+  /// A page as its parent describes it.
   struct Place {
     uint64_t number = 0;
     int levels = 0;         ///< 1 for a leaf
-    bool has_order = true;  ///< false: its keys are numbers
+    bool has_order = true;  ///< false if the keys are integers
     lmdb::KeyRange range;
-    uint64_t reference = 0;  ///< tells the node that points here from all others
+    uint64_t reference = 0;  ///< identifies the node that points here
 
     bool is_leaf() const { return levels == 1; }
     Place Child(const lmdb::Page& page, size_t i) const;

@@ -6,18 +6,18 @@
 
 namespace kvorum::backend {
 
-// Where the pages of a table lie in LMDB's map of the file, which its interface does not tell. This only
-// serves to advise the system: no record is ever read by it. All of it REQUIRES a read transaction.
+// Locates a table's pages in LMDB's memory map, which LMDB's API does not expose. Used only for advice to the
+// kernel, never to read records. All functions require a read transaction.
 
-/// Null where it is not known.
+/// The start of the memory map; null if unknown.
 char* MapOf(const Table& table);
 
-/// The page where a search for `key` ends, without touching it. Empty where the table is, or is damaged.
+/// The leaf where a search for `key` ends, which is not touched. Empty for an empty table. For a corrupt
+/// table, the result is empty or some page of the file.
 std::string_view LeafFor(const Table& table, std::string_view key);
 
-/// To call before a search. Where the system has dropped the leaf from memory, has it read just that: at a
-/// page fault it would read a hundred others around it. This costs a system call, so a thread that misses
-/// nothing only takes samples.
+/// Call before a search. Loads an evicted leaf alone, whereas a page fault would also read a hundred adjacent
+/// pages. That costs a system call, so a thread without recent misses checks only a sample of searches.
 void AskForLeaf(const Table& table, std::string_view key);
 
 }  // namespace kvorum::backend

@@ -38,7 +38,7 @@ class TreePages : public ::testing::Test {
     Open();
   }
 
-  /// What a lack of memory does.
+  /// Simulates memory pressure.
   void DropFromMemory() {
     Close();
     const int fd = open(path().c_str(), O_RDONLY | O_CLOEXEC);
@@ -47,7 +47,7 @@ class TreePages : public ::testing::Test {
     Open();
   }
 
-  /// What this thread has asked the disk for.
+  /// The bytes that this thread has read from disk.
   static int64_t BytesRead() {
     rusage usage{};
     getrusage(RUSAGE_THREAD, &usage);
@@ -100,7 +100,7 @@ TEST_F(TreePages, SearchesDoNotReadTheValuesAroundThem) {
     ASSERT_TRUE(LocateRecord(table(), Key(i)).value().has_value());
     if (BytesRead() - before > 4 * static_cast<int64_t>(table().page_bytes)) ++wasteful;
   }
-  // A leaf that came with a branch may make the system read on.
+  // A leaf that was loaded with a branch may trigger read-ahead.
   EXPECT_LT(wasteful, kSearches / 4);
 }
 

@@ -32,7 +32,7 @@ struct CompressedValue {
   }
 };
 
-/// Those of one entry, in order. There is at least one, and all have the same dictionary.
+/// The values of one entry, in order. There is at least one, and all have the same dictionary.
 using CompressedValues = std::vector<CompressedValue>;
 /// Travels beside the entry's plain bytes. Null if no value is compressed.
 using SharedValues = std::shared_ptr<const CompressedValues>;

@@ -28,7 +28,7 @@ class Dictionary {
   /// A dictionary contains verbatim values. A compaction up to this revision removes none of those values
   /// from the store. 0 for the dictionaries of releases up to 0.4.
   uint64_t epoch() const;
-  /// What to append to a dictionary's content to give it an epoch.
+  /// The suffix that records an epoch in a dictionary's content.
   static std::string EpochTrailer(uint64_t epoch);
 
  private:

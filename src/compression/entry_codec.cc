@@ -37,7 +37,7 @@ bool TakePiece(std::string_view* in, std::string_view* piece) {
 
 struct Head {
   uint64_t slot = 0;                ///< from 1; 0: no dictionary
-  std::string_view new_dictionary;  ///< if not empty, it takes the slot
+  std::string_view new_dictionary;  ///< if not empty, replaces the slot's dictionary
   uint64_t plain_bytes = 0;
   std::string_view body;
 };

@@ -38,11 +38,11 @@ struct EncodedEntry {
   /// For an entry that a decoder has seen before, and that needs `dictionary`. Errors: DataLoss.
   static absl::StatusOr<EncodedEntry> Reopen(std::string_view data, SharedDictionary dictionary);
 
-  /// Gives the plain bytes, whose checksum is verified, and the frames for the next medium. Errors: DataLoss.
+  /// Outputs the verified plain bytes, and the frames for reuse. Errors: DataLoss.
   absl::Status Decompress(Bytes* plain, SharedValues* values) const;
 };
 
-/// Reads what one EntryEncoder has written, in the same order. Not thread-safe.
+/// Reads the output of one EntryEncoder, in the same order. Not thread-safe.
 class EntryDecoder {
  public:
   /// Decompresses nothing. Errors: DataLoss.

@@ -24,8 +24,8 @@ class FrameCompressor {
   explicit FrameCompressor(SharedDictionary dictionary);
 
   const SharedDictionary& dictionary() const { return dictionary_; }
-  /// A Zstandard frame, which has been decompressed again and compared with `plain`, because a wrong frame
-  /// would reach every replica. Null if it takes more than `max_bytes`, or probably would.
+  /// Returns a Zstandard frame, verified by decompression because a wrong frame would reach every replica.
+  /// Returns null if the frame exceeds `max_bytes`, or probably would.
   Bytes Compress(std::string_view plain, size_t max_bytes) const;
 
  private:

@@ -8,9 +8,9 @@ namespace {
 
 constexpr uint64_t kBytesPerSampledByte = 8;
 constexpr size_t kMaxDoublings = 8;
-/// After so many doublings, an interval gives enough samples for the largest dictionary.
+/// After this many doublings, an interval gives enough samples for the largest dictionary.
 constexpr size_t kDoublingsToFullSize = 3;
-/// A dictionary must pay for itself within so many intervals.
+/// A dictionary must pay for itself within this many intervals.
 constexpr int64_t kIntervalsToPay = 8;
 constexpr double kFallenRatio = 1.5;
 

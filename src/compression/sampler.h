@@ -28,7 +28,7 @@ class Sampler {
   void Restart();
 
  private:
-  /// Judges blocks of `first_bytes_`.
+  /// Measures the ratio in blocks of `first_bytes_`.
   bool HasRatioFallen(size_t plain_bytes, size_t stored_bytes);
 
   struct Interval {

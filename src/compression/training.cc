@@ -12,7 +12,7 @@ namespace {
 
 constexpr size_t kMinTrainedBytes = 16 << 10;
 constexpr size_t kMaxTrialBytes = 256 << 10;
-/// What a database needs beside the content: the parity, and the rest of the last page.
+/// A stored dictionary also needs a parity page, and the rest of the last page.
 constexpr size_t kOverheadBytes = 12 << 10;
 constexpr double kWorthChanging = 0.9;
 

@@ -10,9 +10,9 @@
 
 namespace kvorum::mvcc {
 
-/// Counts keys for clients that read an old revision page by page. Each page tells how many keys are left,
-/// and if they have changed since, the index has to look at every one: that would be quadratic. So the count
-/// of the page before is kept, and only the keys in between are taken off. Thread-safe.
+/// Counts keys for clients that page through an old revision. Each page reports the number of remaining keys.
+/// If keys have changed since, the index must visit them all, which makes paging quadratic. The cache keeps
+/// the previous page's count, and subtracts the keys in between. Thread-safe.
 class CountCache {
  public:
   /// As KeyIndex::Count. `generation` changes when the index is replaced. REQUIRES: the revision `at` is

@@ -18,7 +18,7 @@ namespace kvorum::mvcc {
 /// compaction moves the records that the range needs here. Those are only the ones that were replaced or
 /// deleted since the revision. Guarded by the lock of the index.
 struct HeldRange {
-  /// Finds the first `limit` keys of `range` in the index and here. Returns where to go on.
+  /// Finds the first `limit` keys of `range` in the index and here. Returns the key at which to continue.
   std::string Find(const KeyIndex& index, const KeyRange& range, size_t limit,
                    std::vector<Revision>* revisions) const;
   /// Reads fail from now on, because the revision is compacted.
@@ -42,7 +42,7 @@ class HeldRanges {
   explicit HeldRanges(const MemoryGauge* memory) : memory_(memory) {}
 
   std::shared_ptr<HeldRange> Add(const KeyRange& range, int64_t revision);
-  /// Those that a compaction to `revision` affects.
+  /// The ranges that a compaction to `revision` affects.
   List Before(int64_t revision);
   /// Whether the ranges may hold `bytes` together.
   bool MayHold(size_t bytes) const;
@@ -53,7 +53,7 @@ class HeldRanges {
   std::vector<std::weak_ptr<HeldRange>> ranges_ ABSL_GUARDED_BY(mutex_);
 };
 
-/// Moves what one step of a compaction drops into the held ranges. Writer only.
+/// Moves the records that one compaction step drops into the held ranges. Writer only.
 class RangeRescue {
  public:
   RangeRescue(HeldRanges* all, int64_t revision) : all_(*all), ranges_(all->Before(revision)) {}

@@ -8,7 +8,7 @@
 
 namespace kvorum::mvcc {
 
-/// The 8 bytes of `key` behind `prefix`, as a number that orders as they do; zeros where it ends.
+/// The 8 bytes of `key` after `prefix`, padded with zeros, as a number with the same sort order.
 inline uint64_t KeyHead(std::string_view key, size_t prefix) {
   uint64_t head = 0;
   if (key.size() >= prefix + 8) {

@@ -35,14 +35,14 @@ struct Selection {
   bool operator==(const Selection&) const = default;
 };
 
-/// Filters, sorts and limits keys by what the index knows, without reading a record. With a limit, its memory
-/// does not grow with the range.
+/// Filters, sorts and limits keys using only the index. With a limit, memory use does not grow with the
+/// range.
 class Selector {
  public:
-  /// The most memory that selecting takes for each key that it keeps.
+  /// The maximum memory for each selected key.
   static constexpr int64_t kBytesPerKey = 64;
 
-  /// Takes up to `keys`. A `limit` of 0 is none. An order by value, and its limit, are left to SortByValue.
+  /// Accepts up to `keys` keys. A `limit` of 0 means none. SortByValue sorts and limits an order by value.
   Selector(const Selection& selection, size_t keys, size_t limit);
 
   /// REQUIRES: keys ascend; `revision` is the key's at the revision that is read

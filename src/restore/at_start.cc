@@ -19,7 +19,7 @@ constexpr archive::FlagNames kFlags{.cluster = "--restore-cluster",
                                     .index = "--restore-to-index"};
 
 /// Derives a revision from the time. The value grows faster than any cluster's revision, so a second restore
-/// of one backup starts above all revisions that followed the first restore. It stays below 10^14 for
+/// of one backup starts above all revisions that followed the first restore. The value stays below 10^14 for
 /// decades; from there on, Lua prints numbers with an exponent.
 int64_t RevisionOfNow(const Clock& clock) {
   constexpr std::chrono::sys_days kEpoch = std::chrono::year(2026) / 1 / 1;

@@ -88,7 +88,7 @@ absl::Status NewCluster::Compress(backend::Backend& database) const {
   choice.requested = options_.compression;
   choice.was_compressed = database.compression().is_enabled();
   if (!choice.was_compressed) choice.source_bytes = PlainBytes(database.sizes().total_bytes);
-  // Only after a replay are the setting and the whole data known, which the dictionaries are trained on.
+  // The setting, and the data for training dictionaries, are known only after the replay.
   if (rebuilt_ && backend::ShouldCompress(choice)) {
     database.compression().SetEnabled(true);
     database.SetQuota(choice.quota);
@@ -121,7 +121,7 @@ absl::Status NewCluster::Adapt(backend::Backend& database) {
   return reset.ok() ? Compress(database) : reset;
 }
 
-/// Computes the origin, which identifies the restored point. It ignores older history, so that members whose
+/// Computes the origin, which identifies the restored point. Ignores older history, so that members whose
 /// databases were compacted differently can still be restored together.
 absl::Status NewCluster::NameOrigin(backend::ReadView& view, int64_t revision) {
   uint32_t sum = 0;
@@ -158,7 +158,7 @@ absl::Status NewCluster::Reset(backend::Backend& database, backend::ReadView& vi
     members.SetHistory(
         identity::HistoryAtStart({.replicated = *parent, .origin = origin_, .is_unused = true}));
   database.Put(Bucket::kMeta, "confState", Bytes::Copy(cluster::ToJson(conf_state_)));
-  // What the old cluster contained after this revision is unknown.
+  // The old cluster's history after this revision is unknown.
   apply::RevisionTimes times(&database);
   KVORUM_RETURN_IF_ERROR(times.Load(revision, nullptr));
   times.Interrupt(revision);

@@ -16,8 +16,8 @@ namespace kvorum::restore {
 /// writes the corresponding files.
 class NewCluster {
  public:
-  /// Borrows `options` and `ports`. With `rebuilt`, the Raft log continues from that point. Without it, the
-  /// log starts with entries that add the members, as after etcd's restore.
+  /// Borrows `options` and `ports`. With `rebuilt`, the Raft log continues from that point. Otherwise the log
+  /// starts with entries that add the members, as after etcd's restore.
   NewCluster(const RestoreOptions* options, const Ports* ports, std::optional<Reached> rebuilt);
 
   backend::AppliedPosition position() const { return position_; }

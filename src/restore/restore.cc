@@ -117,7 +117,7 @@ class Restorer {
   }
 
   absl::Status RemoveData() {
-    // Nothing that is about to be removed may be the backup.
+    // Refuse to delete the backup itself.
     const std::filesystem::path source = Resolved(options_.source.place);
     for (const std::string& directory : {layout_.data_dir, layout_.backend_dir, layout_.snap_dir}) {
       if (Resolved(directory) == (directory == layout_.data_dir ? source : source.parent_path()))

@@ -19,7 +19,7 @@ namespace kvorum::restore {
 /// What to do with a key whose newest intact value may have been overwritten by a lost record.
 enum class Uncertain : uint8_t { kLeaveOut, kKeep };
 
-/// What a salvage could not copy.
+/// The data that a salvage could not copy.
 struct Losses {
   std::set<std::string> lost_keys;       ///< their current values are corrupt
   std::set<std::string> uncertain_keys;  ///< see Uncertain
@@ -59,10 +59,10 @@ class Salvage {
   absl::Status AssessKeys(backend::ReadView& view);
   void TakeRecord(std::string_view key, Newest record);
   void TakeHole(const backend::Hole& hole);
-  /// Whether the remains of `hole` tell which key the lost record had. Takes the record if so.
+  /// If the remains of `hole` identify the lost record's key, adds the record and returns true.
   bool Identify(const backend::Hole& hole);
   void AssessEntry(const raft::Entry& entry);
-  /// Marks all that the request may write as uncertain.
+  /// Marks all keys that the request may write as uncertain.
   void Taint(const etcdserverpb::TxnRequest& request);
   std::vector<std::string> KeysIn(const etcdserverpb::DeleteRangeRequest& range) const;
   /// Keeps authentication on if it may have been on, with a root user who can administer the cluster.

@@ -16,13 +16,13 @@
 namespace kvorum::s3 {
 namespace {
 
-/// With pauses that double, they take between three and six seconds.
+/// With exponential back-off, the attempts take three to six seconds.
 constexpr int kAttempts = 7;
 constexpr uint64_t kFirstPauseMilliseconds = 50;
-/// No attempt begins later. A server that is silent is asked at least twice.
+/// No attempt begins after this time. An unreachable server gets at least two attempts.
 constexpr auto kPatience = 5 * kLongestSilence / 2;
 
-/// Empty where OpenSSL is not allowed to use the method.
+/// Returns "" if OpenSSL is not allowed to use the method.
 std::string Digest(std::string_view data, const EVP_MD* method) {
   std::string digest(EVP_MAX_MD_SIZE, '\0');
   unsigned size = 0;
@@ -66,7 +66,7 @@ absl::StatusOr<std::string> Bucket::Get(const std::string& key) {
 
 absl::Status Bucket::Put(const std::string& key, std::string_view content) {
   Request request{.method = "PUT", .url = PathOf(key), .body = content};
-  // Object Lock needs a checksum, and this is the one that all servers know.
+  // Object Lock needs a checksum, and all servers support MD5.
   const std::string md5 = Digest(content, EVP_md5());
   if (!md5.empty()) request.headers.push_back("Content-MD5: " + absl::Base64Escape(md5));
   return Repeat([&] { return Ask(request).status(); });
@@ -90,7 +90,7 @@ absl::Status Bucket::Repeat(absl::FunctionRef<absl::Status()> attempt) {
 }
 
 absl::StatusOr<Page> Bucket::ListPage(const std::string& prefix, const std::string& token) {
-  // libcurl signs the parameters as they stand, so they are sorted here.
+  // libcurl signs the parameters in the given order, so they are sorted here.
   const std::string query = fmt::format(
       "?{}encoding-type=url&list-type=2&prefix={}",
       token.empty() ? "" : fmt::format("continuation-token={}&", Escaped(token)), Escaped(prefix));
@@ -101,8 +101,8 @@ absl::StatusOr<Page> Bucket::ListPage(const std::string& prefix, const std::stri
       fmt::format("GET {}{}: {}", url_, query, std::string(page.status().message())));
 }
 
-/// Some servers say of a missing object that it is forbidden, or do not say what is not found. A listing
-/// tells.
+/// Some servers report a missing object with 403, or with an unspecific 404. A listing resolves the
+/// ambiguity.
 absl::StatusOr<std::string> Bucket::AskAbout(const std::string& key, const char* method) {
   absl::StatusOr<std::string> answer = Ask({.method = method, .url = PathOf(key)});
   if (answer.ok() || absl::IsNotFound(answer.status()) || (last_status_ != 403 && last_status_ != 404))

@@ -15,8 +15,8 @@
 
 namespace kvorum::s3 {
 
-/// The objects of one bucket. Calls block, and repeat what fails on the way for some seconds. Nothing is
-/// looked up before the first one. Only GiveUpAfter is thread-safe. Errors: those of Https::Send and Judge.
+/// The objects of one bucket. Calls block, and retry transient failures for some seconds. The endpoint and
+/// credentials are resolved on first use. Only GiveUpAfter is thread-safe. Errors: see Https::Send and Judge.
 class Bucket {
  public:
   Bucket(std::string name, Settings settings);
@@ -25,14 +25,14 @@ class Bucket {
   absl::StatusOr<std::vector<Object>> List(const std::string& prefix);
   absl::StatusOr<std::string> Get(const std::string& key);
   absl::Status Put(const std::string& key, std::string_view content);
-  /// Also OK if there is none.
+  /// A missing object is not an error.
   absl::Status Delete(const std::string& key);
 
-  /// From then on every call fails; one that is running does so within a few seconds.
+  /// After `time`, new calls fail, and a running call fails within a few seconds.
   void GiveUpAfter(std::chrono::nanoseconds time) { https_.GiveUpAt(SystemClock().Now() + time); }
 
  private:
-  /// The one policy for failures: what is repeated, how often, and after which pauses.
+  /// The retry policy for all requests.
   absl::Status Repeat(absl::FunctionRef<absl::Status()> attempt);
   // One attempt each.
   absl::StatusOr<Page> ListPage(const std::string& prefix, const std::string& token);
@@ -42,9 +42,9 @@ class Bucket {
 
   const std::string name_;
   const Settings settings_;
-  std::string region_;    ///< as it is set, or as the server has said
-  std::string url_;       ///< empty: to be made
-  long last_status_ = 0;  ///< of the answer to the last Ask, if there was one
+  std::string region_;    ///< from the settings, or from the server's redirect
+  std::string url_;       ///< empty until resolved
+  long last_status_ = 0;  ///< of the last response; 0 if the request got none
   Https https_;
   Credentials credentials_;
   Random jitter_{SystemEntropy()};

@@ -19,7 +19,7 @@ namespace {
 constexpr size_t kMostBytes = size_t{1} << 20;
 constexpr int kPollMilliseconds = 20;
 
-/// In a process group of its own, with none of our descriptors and blocked signals. 0: it did not start.
+/// Starts `command` in a new process group, without our descriptors and signal mask. Returns 0 on failure.
 pid_t Spawn(std::string command, int output) {
   posix_spawn_file_actions_t files;
   posix_spawn_file_actions_init(&files);

@@ -7,8 +7,8 @@
 
 namespace kvorum::s3 {
 
-/// What a shell command prints. It is killed after a minute, or when `give_up` says so. Errors:
-/// FailedPrecondition; they never have its output, which may be a secret.
+/// Returns the output of a shell command. Kills the command after a minute, or when `give_up` returns true.
+/// Errors: FailedPrecondition, without the output, which may be secret.
 absl::StatusOr<std::string> RunCredentialProcess(std::string command, absl::FunctionRef<bool()> give_up);
 
 }  // namespace kvorum::s3

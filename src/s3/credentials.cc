@@ -17,10 +17,10 @@ namespace {
 
 using std::chrono::nanoseconds;
 
-/// A source is not asked more often, whatever goes wrong.
+/// The minimum interval between fetches from a source, even after errors.
 constexpr nanoseconds kLeastPause = std::chrono::seconds(1);
 constexpr nanoseconds kPauseAfterRefusal = std::chrono::seconds(5);
-/// Keys without an end may be replaced in their file.
+/// Keys that never expire may be replaced in their file.
 constexpr nanoseconds kLongestUse = std::chrono::minutes(30);
 constexpr int kMostRolesInChain = 5;
 
@@ -39,7 +39,7 @@ absl::StatusOr<Keys> KeysOf(const std::function<std::string(const char*)>& field
   return keys;
 }
 
-/// Half of them are an error: going on to the next source would be another identity.
+/// An ID without a secret is an error, because falling back to the next source would change the identity.
 absl::StatusOr<Keys> Whole(Keys keys, std::string_view id, std::string_view secret) {
   if (!keys.secret.empty()) return keys;
   return absl::FailedPreconditionError(fmt::format("{} is set, but {} is not", id, secret));
@@ -152,7 +152,7 @@ std::optional<Credentials::Source> Credentials::FindSource() {
 std::optional<Credentials::Source> Credentials::SourceInProfile(const std::string& name, int depth) {
   Profile profile = settings_.ReadProfile(name);
   Source source{.name = "profile " + name, .fetch = nullptr};
-  // Keys end a chain of roles, and at its beginning the role counts.
+  // Static keys end a chain of roles, but in the first profile the role takes precedence.
   const bool has_role =
       !profile["role_arn"].empty() &&
       !(profile["source_profile"] + profile["credential_source"] + profile["web_identity_token_file"])
@@ -254,7 +254,7 @@ absl::StatusOr<Keys> Credentials::FromInstance() {
                                                  .url = service + "latest/api/token",
                                                  .headers = {"X-aws-ec2-metadata-token-ttl-seconds: 60"},
                                                  .is_local = true});
-  // Version 1 has no tokens. From a container, the answer with one may not get through.
+  // IMDSv1 has no tokens. In a container, the response with the token may never arrive.
   if (settings_.IsOn("AWS_EC2_METADATA_V1_DISABLED", "ec2_metadata_v1_disabled"))
     KVORUM_RETURN_IF_ERROR(token.status());
   Request request{.url = service + "latest/meta-data/iam/security-credentials/", .is_local = true};

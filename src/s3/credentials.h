@@ -11,8 +11,8 @@
 
 namespace kvorum::s3 {
 
-/// What agents and programs answer, and what STS does. Errors: FailedPrecondition, Unavailable; they never
-/// have a secret.
+/// Parse the JSON of agents and programs, and the XML of STS. Errors, which contain no secret:
+/// FailedPrecondition, Unavailable.
 absl::StatusOr<Keys> KeysFromJson(std::string_view text);
 absl::StatusOr<Keys> KeysFromXml(std::string_view text);
 
@@ -23,9 +23,9 @@ class Credentials {
   /// Both are borrowed.
   Credentials(const Settings* settings, Https* https) : settings_(*settings), https_(*https) {}
 
-  /// They are renewed when half of their time is over. If that fails, the old ones serve to their end.
+  /// Renews the keys after half of their lifetime. If that fails, returns the old keys until they expire.
   absl::StatusOr<Keys> Get();
-  /// The server has refused them. Returns whether the next Get may give others.
+  /// Notes that the server has refused the keys. Returns whether the next Get may return other keys.
   bool OnRefused();
 
  private:

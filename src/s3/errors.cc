@@ -28,7 +28,7 @@ constexpr std::array<std::pair<std::string_view, StatusCode>, 14> kCodes = {{
     {"ExpiredToken", StatusCode::kPermissionDenied},
     {"InvalidToken", StatusCode::kPermissionDenied},
     {"TokenRefreshRequired", StatusCode::kPermissionDenied},
-    {"InvalidObjectState", StatusCode::kFailedPrecondition},  // its storage class has to be thawed first
+    {"InvalidObjectState", StatusCode::kFailedPrecondition},  // the object is in cold storage
     {"NoSuchBucket", StatusCode::kFailedPrecondition},
     {"NotImplemented", StatusCode::kFailedPrecondition},
     {"RequestTimeTooSkewed", StatusCode::kFailedPrecondition},
@@ -37,13 +37,13 @@ constexpr std::array<std::pair<std::string_view, StatusCode>, 14> kCodes = {{
 StatusCode CodeOf(const Request& request, long status, const std::string& code) {
   const auto* const known = std::ranges::find(kCodes, code, &decltype(kCodes)::value_type::first);
   if (known != kCodes.end()) return known->second;
-  // The service itself always has a code, so this is a gateway that has lost it.
+  // The service always sends a code, so this response is from a gateway that cannot reach the service.
   const bool is_lost = status == 404 && code.empty() && !request.is_local;
   if (status >= 500 || status == 429 || status == 408 || is_lost) return StatusCode::kUnavailable;
   return status == 401 || status == 403 ? StatusCode::kPermissionDenied : StatusCode::kFailedPrecondition;
 }
 
-/// As a gateway shows during maintenance. An object may have any content, but keeps its type.
+/// Detects a gateway's maintenance page. An object may contain HTML too, but has another content type.
 bool IsWebPage(const Request& request, const Response& response) {
   const std::string head = absl::AsciiStrToLower(response.body.substr(0, kShownBytes));
   const bool is_html = absl::StrContains(head, "<html") || absl::StrContains(head, "<!doctype html");
@@ -71,7 +71,7 @@ std::string RegionIn(const Response& response) {
   const std::string region = response.region.empty()
                                  ? ParseXml(response.body).value_or(XmlElement()).TextOf("Region")
                                  : response.region;
-  // It becomes part of a host name.
+  // The region becomes part of a host name.
   const auto is_plain = [](char c) { return absl::ascii_isalnum(static_cast<unsigned char>(c)) || c == '-'; };
   return std::ranges::all_of(region, is_plain) ? region : "";
 }

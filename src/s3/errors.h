@@ -7,12 +7,12 @@
 
 namespace kvorum::s3 {
 
-/// What an answer means, by the service's own code, and by its status only where that has none. Errors:
-/// NotFound for an object alone, Unavailable where another try may help, PermissionDenied where other keys
-/// may, and else FailedPrecondition.
+/// Classifies a response by the service's error code, or else by the HTTP status. Errors: NotFound only for
+/// an object, Unavailable if a retry may help, PermissionDenied if other keys may help, else
+/// FailedPrecondition.
 absl::Status Judge(const Request& request, const Response& response);
 
-/// The region in which the server says that the bucket is; empty if it names none.
+/// The bucket's region according to the response; empty if not given.
 std::string RegionIn(const Response& response);
 
 }  // namespace kvorum::s3

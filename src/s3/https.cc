@@ -38,7 +38,7 @@ size_t NoteRegion(char* data, size_t /*one*/, size_t count, void* region) {
   return count;
 }
 
-/// libcurl calls it at least once a second.
+/// Called by libcurl at least once a second.
 int ShouldAbort(void* https, curl_off_t, curl_off_t, curl_off_t, curl_off_t) {
   return static_cast<const Https*>(https)->HasGivenUp() ? 1 : 0;
 }
@@ -53,8 +53,8 @@ absl::StatusCode CodeOf(CURLcode code) {
 
 }  // namespace
 
-/// libcurl is loaded when the first bucket is used: it brings some thirty libraries, which would triple the
-/// start of every program of ours.
+/// libcurl is loaded on first use, because its thirty or so libraries would triple every program's startup
+/// time.
 struct Https::Library {
   decltype(&curl_easy_init) init = nullptr;
   decltype(&curl_easy_cleanup) cleanup = nullptr;
@@ -111,7 +111,7 @@ void Https::Set(Option option, Value value) {
 
 void Https::SetLimits(bool is_local) {
   Set(CURLOPT_NOSIGNAL, 1L);
-  Set(CURLOPT_EXPECT_100_TIMEOUT_MS, 1L);  // a header that forbids it would be signed, and not sent
+  Set(CURLOPT_EXPECT_100_TIMEOUT_MS, 1L);  // an empty Expect header would be signed, but not sent
   Set(CURLOPT_CONNECTTIMEOUT, long{kLongestSilence.count()});
   Set(CURLOPT_LOW_SPEED_LIMIT, 1024L);
   Set(CURLOPT_LOW_SPEED_TIME, long{kLongestSilence.count()});
@@ -135,7 +135,7 @@ absl::StatusOr<Response> Https::Send(const Request& request) {
   curl_->reset(handle_);
   SetLimits(request.is_local);
   if (const Keys* keys = request.keys) {
-    Set(CURLOPT_AWS_SIGV4, ("aws:amz:" + request.scope).c_str());  // libcurl copies texts
+    Set(CURLOPT_AWS_SIGV4, ("aws:amz:" + request.scope).c_str());  // libcurl copies strings
     Set(CURLOPT_USERNAME, keys->id.c_str());
     Set(CURLOPT_PASSWORD, keys->secret.c_str());
     if (!keys->token.empty()) lines.push_back("x-amz-security-token: " + keys->token);

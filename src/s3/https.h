@@ -24,19 +24,19 @@ struct Request {
   std::string url;
   std::vector<std::string> headers{};
   std::string_view body{};
-  const Keys* keys = nullptr;  ///< that sign it; null: none
+  const Keys* keys = nullptr;  ///< null for an unsigned request
   std::string scope{};         ///< of the signature: "REGION:SERVICE"
-  bool is_local = false;       ///< to an agent of this machine: no proxy, and little patience
+  bool is_local = false;       ///< to an agent on this machine: no proxy, and a short timeout
 };
 
 struct Response {
   long status = 0;
   std::string body{};
   std::string content_type{};
-  std::string region{};  ///< of the bucket, if the server names it
+  std::string region{};  ///< the bucket's, if reported
 };
 
-/// A request to a server that does not answer fails after so long.
+/// The timeout for connecting, and for a stalled transfer.
 inline constexpr std::chrono::seconds kLongestSilence(10);
 
 /// All but letters, digits and "-._~" as %XX.
@@ -45,14 +45,14 @@ std::string Escaped(std::string_view text);
 /// A client of HTTP and HTTPS that keeps its connections. Blocks; only GiveUpAt is thread-safe.
 class Https {
  public:
-  /// `authorities`: a file, or empty.
+  /// `ca_file` may be empty.
   explicit Https(std::string authorities) : authorities_(std::move(authorities)) {}
   ~Https();
   Https(const Https&) = delete;
   Https& operator=(const Https&) = delete;
 
-  /// Whatever the server answers. Errors: Unavailable where another try may help, FailedPrecondition (also
-  /// where there is no libcurl), and Cancelled.
+  /// Returns the response, whatever its status. Errors: Unavailable if a retry may help; FailedPrecondition,
+  /// also if libcurl is missing; Cancelled.
   absl::StatusOr<Response> Send(const Request& request);
 
   void GiveUpAt(MonotonicTime time) { give_up_at_.store(time); }

@@ -20,8 +20,8 @@ struct Page {
   std::string next;  ///< the token for the next page; empty on the last one
 };
 
-/// An answer to ListObjectsV2 for `prefix`. Errors: Unavailable for whatever might hide an object, since a
-/// restore would take an old state for the newest.
+/// Parses a ListObjectsV2 response for `prefix`. Errors: Unavailable for any defect that might hide an
+/// object, because a restore would then mistake an old state for the newest.
 absl::StatusOr<Page> ParseListing(std::string_view xml, std::string_view prefix);
 
 }  // namespace kvorum::s3

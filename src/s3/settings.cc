@@ -56,9 +56,9 @@ bool ReadSection(absl::string_view content, const std::string& section, Profile&
 
 /// A part of AWS, with the domains of its endpoints.
 struct Partition {
-  std::string_view regions;  ///< how their names begin
+  std::string_view regions;  ///< the prefix of the region names
   std::string_view domain;
-  std::string_view dual_stack_domain;  ///< S3 has none of its own
+  std::string_view dual_stack_domain;  ///< not used by S3
 };
 
 Partition PartitionOf(const std::string& region) {
@@ -130,7 +130,7 @@ absl::Status Settings::CheckProfile() const {
   bool is_there = name == "default";
   for (const auto& [file, section] :
        {std::pair(ConfigFile(), "profile " + name), std::pair(CredentialsFile(), name)}) {
-    // A service may be kept out of its home altogether.
+    // A service may have no access to its home directory.
     if (!env_->Exists(file).value_or(false)) continue;
     const absl::StatusOr<std::string> content = env_->ReadFile(file);
     if (!content.ok()) return absl::FailedPreconditionError(content.status().message());
@@ -171,7 +171,7 @@ absl::StatusOr<std::string> Settings::Endpoint(const std::string& service, const
     return absl::FailedPreconditionError(
         fmt::format("{} has no section [services {}]", ConfigFile(), services));
   const bool is_dual = UsesDualStack(service);
-  // There, the usual endpoint of STS is the one for FIPS.
+  // In GovCloud, the default STS endpoint is the FIPS endpoint.
   const bool is_fips = IsOn("AWS_USE_FIPS_ENDPOINT", "use_fips_endpoint") &&
                        (service == "s3" || is_dual || !region.starts_with("us-gov-"));
   const Partition partition = PartitionOf(region);
@@ -202,7 +202,7 @@ std::string Settings::Authorities() const {
   std::string chosen =
       Expanded(FirstOf({Get("AWS_CA_BUNDLE", "ca_bundle"), Variable({"SSL_CERT_FILE", "CURL_CA_BUNDLE"})}));
   if (!chosen.empty()) return chosen;
-  // The tarball's libcurl knows only Debian's place.
+  // The tarball's libcurl knows only Debian's path.
   for (const char* path : {"/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.crt",
                            "/etc/ssl/certs/ca-bundle.crt", "/etc/ssl/ca-bundle.pem", "/etc/ssl/cert.pem"}) {
     if (env_->Exists(path).value_or(false)) return path;

@@ -9,38 +9,37 @@
 
 namespace kvorum::s3 {
 
-/// The settings of a profile. Those below `s3 =` are named like "s3.addressing_style"; one that is not there
-/// reads as empty.
+/// The settings of a profile. Nested settings have names like "s3.addressing_style". Missing ones are empty.
 using Profile = std::map<std::string, std::string>;
 
-/// What AWS's tools read: variables, and the profiles in ~/.aws. Files are read at each call, because tools
-/// put new keys there.
+/// The configuration of AWS's tools: environment variables, and the profiles in ~/.aws. Files are read at
+/// each call, because tools put new keys there.
 class Settings {
  public:
-  /// `variable` gives a variable of the environment, or "". `env` is borrowed.
+  /// `variable` returns an environment variable, or "". Borrows `env`.
   Settings(std::function<std::string(const char*)> variable, Env* env)
       : variable_(std::move(variable)), env_(env) {}
 
-  /// The first of them that is set, or "".
+  /// The value of the first variable that is set, or "".
   std::string Variable(std::initializer_list<const char*> names) const;
   /// That variable, or else that setting of the profile, or "".
   std::string Get(const char* variable, const std::string& setting) const;
   bool IsOn(const char* variable, const std::string& setting) const;
   std::string ProfileName() const;
-  /// Empty where there is none. With what its section of services says.
+  /// Includes the profile's services section. Empty if the profile does not exist.
   Profile ReadProfile(const std::string& name) const;
-  /// Errors: FailedPrecondition where a profile is asked for that is not there, or a file cannot be read.
+  /// Errors: FailedPrecondition if the selected profile does not exist, or a file cannot be read.
   absl::Status CheckProfile() const;
   Env& env() const { return *env_; }
 
   std::string Region() const;
-  /// Of "s3" or "sts", without a slash at the end. Errors: FailedPrecondition.
+  /// `service` is "s3" or "sts". The result has no trailing slash. Errors: FailedPrecondition.
   absl::StatusOr<std::string> Endpoint(const std::string& service, const std::string& region) const;
-  /// What the keys of objects are appended to. Errors: FailedPrecondition.
+  /// The URL to which object keys are appended. Errors: FailedPrecondition.
   absl::StatusOr<std::string> UrlOfBucket(const std::string& bucket, const std::string& region) const;
-  /// The file of trusted authorities; empty: libcurl's own.
+  /// The file of trusted CAs; empty for libcurl's default.
   std::string Authorities() const;
-  /// With the home directory for "~".
+  /// Replaces a leading "~" with the home directory.
   std::string Expanded(const std::string& path) const;
 
  private:

@@ -16,7 +16,7 @@ constexpr size_t kMostDepth = 32;
 
 struct Builder {
   XML_Parser parser;
-  std::vector<XmlElement> open{1};  ///< the first one gets the root
+  std::vector<XmlElement> open{1};  ///< the first element is the root's parent
 };
 
 void OnStart(void* data, const char* name, const char** /*attributes*/) {

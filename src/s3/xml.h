@@ -15,11 +15,11 @@ struct XmlElement {
 
   /// The first element of that name, at any depth below this one; null if there is none.
   const XmlElement* Find(std::string_view wanted) const;
-  /// Its text; empty if there is none.
+  /// The text of that element; empty if there is none.
   std::string TextOf(std::string_view wanted) const;
 };
 
-/// The root. Errors: Unavailable, because what is malformed has mostly been cut off on its way.
+/// Returns the root. Errors: Unavailable, because a malformed response is usually a truncated one.
 absl::StatusOr<XmlElement> ParseXml(std::string_view document);
 
 }  // namespace kvorum::s3

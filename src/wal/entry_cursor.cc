@@ -38,7 +38,7 @@ absl::StatusOr<std::optional<raft::Entry>> EntryCursor::Take(std::string_view re
 absl::StatusOr<std::vector<raft::Entry>> EntryCursor::Read(raft::Index last, uint64_t max_bytes,
                                                            TermOf term_of) {
   std::vector<raft::Entry> entries;
-  std::optional<SegmentWindow> window;  // one from an earlier call would lack the newest records
+  std::optional<SegmentWindow> window;  // a window from an earlier call would lack the newest records
   if (segment_.name.empty()) KVORUM_RETURN_IF_ERROR(NextSegment());
   for (uint64_t bytes = 0; next_ <= last && bytes < max_bytes;) {
     if (!window) {

@@ -30,7 +30,7 @@ class EntryCursor {
 
  private:
   absl::Status NextSegment();
-  /// The entry of a record, if it is the next one.
+  /// Returns the record's entry, or nullopt if another entry is expected next.
   absl::StatusOr<std::optional<raft::Entry>> Take(std::string_view record, TermOf term_of);
 
   Env& env_;

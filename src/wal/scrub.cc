@@ -13,7 +13,7 @@
 namespace kvorum::wal {
 namespace {
 
-/// Of an entry or a snapshot; else 0.
+/// The index of an entry or a snapshot; 0 for other records.
 raft::Index IndexOf(const Record& record) {
   const auto type = static_cast<RecordType>(record.type);
   if (type != RecordType::kEntry && type != RecordType::kSnapshot) return raft::Index(0);
@@ -54,7 +54,7 @@ absl::StatusOr<bool> Scrub::Continue(size_t bytes) {
   const bool is_last = segment + 1 == segments.end();
   absl::StatusOr<bool> more = ReadOn(path, is_last, bytes);
   if (absl::IsDataLoss(more.status())) {
-    // A write that is under way can look like damage, but not in two steps in the same place.
+    // A write in progress can look like corruption, but not at the same position in two steps.
     const std::pair place(round.sequence, round.offset);
     if (std::exchange(round.suspect, place) != place) return true;
     return absl::DataLossError(fmt::format("{}: the record at position {} is corrupt", path, round.offset));
@@ -71,7 +71,7 @@ absl::StatusOr<bool> Scrub::Continue(size_t bytes) {
 
 absl::StatusOr<bool> Scrub::ReadOn(const std::string& path, bool is_last, size_t bytes) {
   Round& round = *round_;
-  // The reader counts sectors from the start of what it is given.
+  // The reader counts sectors from the start of its input.
   const uint64_t base = round.offset - round.offset % kSectorSizeBytes;
   KVORUM_ASSIGN_OR_RETURN(const uint64_t size, env_.FileSize(path));
   std::string window;

@@ -18,7 +18,7 @@ class Scrub {
  public:
   struct Needed {
     raft::Index snapshot{};  ///< the newest
-    raft::Index synced{};    ///< a log that ends before it has a hole, or has lost its end
+    raft::Index synced{};    ///< a WAL that ends before this index has a hole or is truncated
   };
   /// Borrows `env`. `needed` is called when a round begins, and its error ends the round.
   Scrub(Env* env, std::string directory, std::function<absl::StatusOr<Needed>()> needed)

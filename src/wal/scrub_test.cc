@@ -47,7 +47,7 @@ TEST(Scrub, FindsWhatAStartWouldRefuseAndNothingElse) {
     refused += ReadOnly("/d/wal", {}, options).ok() ? 0 : 1;
     env.Flip(path, offset, mask);
   }
-  // It does not look at the types of records, which have no checksum.
+  // The scrub ignores the types of records, which have no checksum.
   EXPECT_GE(found, refused - kFlips / 50);
   EXPECT_GT(found, kFlips * 9 / 10);
 }

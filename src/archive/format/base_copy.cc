@@ -51,7 +51,7 @@ absl::StatusOr<BaseCopy> WriteBase(Target& target, const Catalog& timeline, memb
 }
 
 absl::Status RemoveBase(Target& target, const std::string& folder) {
-  // Remove "info" first, because it marks the backup as complete.
+  // Remove "info" first, because that object marks the backup as complete.
   KVORUM_RETURN_IF_ERROR(target.Remove(folder + "info"));
   KVORUM_ASSIGN_OR_RETURN(const std::vector<Target::Object> parts, target.List(folder));
   for (const Target::Object& part : parts) {

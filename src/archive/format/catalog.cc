@@ -52,7 +52,7 @@ struct Name {
   Kind kind = Kind::kHead;
   std::pair<ClusterId, TimelineId> timeline;
   uint64_t first = 0;  ///< of a piece
-  Position at;         ///< its end, or that of a base copy
+  Position at;         ///< the end of a piece, or the position of a base backup
 };
 
 /// Consumes the part of the name that follows the timeline's folder.

@@ -11,20 +11,20 @@
 namespace kvorum::archive {
 namespace {
 
-// magic | head: size 4, sum 4, bytes | body: size unpacked 4, size 4, sum 4, bytes. Numbers little-endian;
-// the sums are CRC-32C, that of the body over its compressed bytes.
+// magic | head: size 4, checksum 4, bytes | body: uncompressed size 4, size 4, checksum 4, bytes. Numbers are
+// little-endian. The checksums are CRC-32C; the body's covers the compressed bytes.
 constexpr std::string_view kDeflateMagic = "kvorum archive 1\n";
 constexpr std::string_view kZstdMagic = "kvorum archive 3\n";
 static_assert(kDeflateMagic.size() == kZstdMagic.size());
 constexpr size_t kNumberBytes = 4;
-/// Room for the numbers, and for what compressing adds where nothing shrinks.
+/// Space for the numbers, and for the codec's overhead on incompressible data.
 constexpr size_t kSlack = 1024;
 
 void AppendNumber(std::string& out, size_t number) {
   for (size_t i = 0; i < kNumberBytes; ++i) out.push_back(static_cast<char>(number >> (8 * i)));
 }
 
-/// Takes a number off the front of `*rest`. REQUIRES: it has one
+/// Consumes a number from the front of `*rest`. REQUIRES: `*rest` is long enough
 uint32_t TakeNumber(std::string_view* rest) {
   uint32_t number = 0;
   for (size_t i = 0; i < kNumberBytes; ++i) {

@@ -9,7 +9,7 @@
 
 namespace kvorum::archive {
 
-/// Gives `bytes` to the frame that `context` is writing, and appends what comes out.
+/// Adds `bytes` to the frame that `context` is writing, and appends the output to `out`.
 inline void AppendCompressed(ZSTD_CCtx& context, std::string_view bytes, ZSTD_EndDirective directive,
                              std::string& out) {
   char buffer[16 << 10];

@@ -116,7 +116,7 @@ class Verifier {
   Catalog& catalog_;
   const uint64_t last_;
   std::vector<BaseInfo> bases_;     ///< the readable base backups
-  std::set<uint64_t> wanted_;       ///< where a piece or a base copy ends
+  std::set<uint64_t> wanted_;       ///< the indexes at which a piece or a base backup ends
   std::map<uint64_t, Link> links_;  ///< the links of the log that was read, at the indexes in wanted_
   std::set<uint64_t> ends_;         ///< last indexes of the pieces that were read
   std::map<uint64_t, bool> lacks_v2_index_{{0, false}};  ///< by the index of each readable base backup

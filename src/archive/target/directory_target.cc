@@ -105,7 +105,7 @@ class DirectoryTarget final : public Target {
   const std::string directory_;
   Env& env_;
   const uint64_t writer_;
-  std::set<std::string> heads_;  ///< that were read or written
+  std::set<std::string> heads_;  ///< the head objects that were read or written
 };
 
 }  // namespace

@@ -186,7 +186,7 @@ absl::StatusOr<Archiver::Phase> Archiver::Follow() {
 absl::StatusOr<Archiver::Phase> Archiver::List() {
   const MonotonicTime now = options_.clock->Now();
   const bool is_expected =
-      options_.expects_archive();  // before the listing, which must show what it refers to
+      options_.expects_archive();  // before listing, so that the listing includes that archive
   KVORUM_ASSIGN_OR_RETURN(
       Survey survey,
       Survey::Begin(target_.get(), &log_,

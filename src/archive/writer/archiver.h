@@ -46,8 +46,7 @@ class Archiver {
   struct Lost {
     MonotonicTime until{};  ///< deadline for the next listing
   };
-  /// Has a listing, and waits for the cluster's commit index, or for the local log to catch up, to interpret
-  /// it.
+  /// Has a listing, and waits for the cluster's commit index or for the local log to catch up.
   struct Surveying {
     Survey survey;
     uint64_t rounds = 0;                   ///< Confirmer::rounds() at the time of the listing

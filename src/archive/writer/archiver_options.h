@@ -52,9 +52,9 @@ struct ArchiverOptions {
   std::function<uint64_t()> free_bytes;  ///< what the WAL may use of its disk; null means unlimited
   std::function<bool()> is_leader;
   std::function<bool()> is_alone;
-  /// Whether the cluster has recorded that it has an archive at this location.
+  /// Whether the cluster has recorded an archive at this location.
   std::function<bool()> expects_archive;
-  /// Has the cluster record that, unless it already has. Returns at once.
+  /// Records the archive in the cluster, unless already recorded. Does not block.
   std::function<void()> remember_archive;
   /// Reports, on any thread, an index that covers every write acknowledged before the call, or 0 on failure.
   std::function<void(absl::AnyInvocable<void(uint64_t)>)> confirm;

@@ -19,7 +19,7 @@ raft::Entry EntryOf(uint64_t index) {
           .data = Bytes::Copy(std::string(index * 7919 % (kPackedTogether / 3), 'x'))};
 }
 
-/// The entries of the chunks, as an archive gives them back.
+/// The entries of the chunks, after encoding and decoding.
 std::vector<raft::Entry> EntriesOf(const std::vector<std::shared_ptr<const RecentLog::Chunk>>& chunks) {
   if (chunks.empty()) return {};
   const Position mark = {.index = chunks.back()->last, .revision = 1, .unix_ms = 1};

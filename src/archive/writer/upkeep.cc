@@ -170,8 +170,8 @@ class Pruner {
     return absl::OkStatus();
   }
 
-  /// Prunes an earlier timeline. It may hold the last copy of data that was wiped by mistake, so it is
-  /// removed entirely only once `own` has existed for long enough.
+  /// Prunes an earlier timeline, which may hold the last copy of data that was wiped by mistake. The timeline
+  /// is therefore removed entirely only once `own` has existed for long enough.
   absl::Status PruneEarlier(Catalog* listed, Timeline* own) {
     const std::vector<BaseCopy> bases = own->catalog.bases;
     absl::StatusOr<Timeline> timeline = ReadTimeline(target_, *listed);

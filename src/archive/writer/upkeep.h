@@ -33,7 +33,7 @@ absl::Status Prune(Target& target, Timeline* own, const Retention& retention, Lo
 /// restore the newest state.
 class Scrub {
  public:
-  /// Reads the next object, and discards it if it is corrupt or missing. Returns the object's size.
+  /// Reads the next object, and returns its size. Discards a corrupt or missing object.
   absl::StatusOr<uint64_t> Step(Target& target, Timeline* timeline, Logger& logger);
 
  private:
