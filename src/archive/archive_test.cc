@@ -47,9 +47,9 @@ TEST_P(EachCodec, GivesBackWhatWasPackedOrSaysThatItIsDamaged) {
   EXPECT_EQ(Unpack(Pack("", "", GetParam()))->body, "");
   for (const size_t at :
        {size_t{3}, size_t{15}, size_t{20}, size_t{30}, object.size() / 2, object.size() - 1}) {
-    std::string damaged = object;
-    damaged[at] ^= at == 15 ? 2 : 1;  // byte 15 then names the other codec
-    EXPECT_TRUE(absl::IsDataLoss(Unpack(damaged).status())) << at;
+    std::string corrupt = object;
+    corrupt[at] ^= at == 15 ? 2 : 1;  // byte 15 then names the other codec
+    EXPECT_TRUE(absl::IsDataLoss(Unpack(corrupt).status())) << at;
     EXPECT_TRUE(absl::IsDataLoss(Unpack(object.substr(0, at)).status())) << at;
   }
 }
@@ -198,10 +198,10 @@ TEST(Link, TellsHistoriesApartBehindTheirLastRequest) {
     chain.Add(Entries(4, 4, "", 9));
     return chain.link();
   };
-  EXPECT_EQ(Compare(end_of("a", 4), end_of("a", 4)), Kinship::kSame);
-  EXPECT_EQ(Compare(end_of("a", 4), end_of("b", 4)), Kinship::kOther);
-  EXPECT_EQ(Compare(end_of("a", 4), end_of("a", 5)), Kinship::kOther);
-  EXPECT_EQ(Compare(end_of("", 4), end_of("", 4)), Kinship::kUnknown);
+  EXPECT_EQ(Compare(end_of("a", 4), end_of("a", 4)), HistoryMatch::kSame);
+  EXPECT_EQ(Compare(end_of("a", 4), end_of("b", 4)), HistoryMatch::kDifferent);
+  EXPECT_EQ(Compare(end_of("a", 4), end_of("a", 5)), HistoryMatch::kDifferent);
+  EXPECT_EQ(Compare(end_of("", 4), end_of("", 4)), HistoryMatch::kUnknown);
 }
 
 }  // namespace

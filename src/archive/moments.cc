@@ -81,7 +81,7 @@ void Moments::Add(uint64_t index, int64_t revision, int64_t unix_seconds, std::s
   }
   notes_.push_back({.index = index, .revision = revision, .unix_ms = unix_ms, .user = std::string(user)});
   AppendNote(unsaved_, notes_.back());
-  if (notes_.size() > kMostNotes) Thin();
+  if (notes_.size() > kMaxNotes) Thin();
 }
 
 void Moments::Thin() {

@@ -16,7 +16,7 @@ namespace kvorum::archive {
 
 /// Records which user made each revision while authentication is enabled, and when. The times serve revisions
 /// whose times the database has dropped in a compaction. The file may lag by a second and is not synced,
-/// because losing its end loses no key-value data. Beyond kMostNotes, older notes are merged. Thread-safe.
+/// because losing its end loses no key-value data. Beyond kMaxNotes, older notes are merged. Thread-safe.
 class Moments {
  public:
   struct Note {
@@ -27,7 +27,7 @@ class Moments {
 
     bool operator==(const Note&) const = default;
   };
-  static constexpr size_t kMostNotes = 200'000;
+  static constexpr size_t kMaxNotes = 200'000;
 
   /// Loads the file, and drops a corrupt tail. Borrows `env` and `logger`.
   Moments(Env* env, std::string path, Logger* logger);

@@ -49,10 +49,10 @@ TEST_F(MomentsTest, IsThereAfterARestartButForADamagedEnd) {
 
 TEST_F(MomentsTest, TakesNoMoreThanItsRoom) {
   Moments moments(&env_, "moments", &NullLogger());
-  const int64_t many = 3 * static_cast<int64_t>(Moments::kMostNotes);
+  const int64_t many = 3 * static_cast<int64_t>(Moments::kMaxNotes);
   for (int64_t i = 1; i <= many; ++i) moments.Add(static_cast<uint64_t>(i), i, i);
   moments.Save();
-  EXPECT_LT(env_.ReadFile("moments")->size(), Moments::kMostNotes * 32);
+  EXPECT_LT(env_.ReadFile("moments")->size(), Moments::kMaxNotes * 32);
   EXPECT_EQ(moments.OfRevision(many)->unix_ms, many * 1000);
   const int64_t old = moments.OfRevision(many / 4)->unix_ms / 1000;
   EXPECT_LE(old, many / 4);

@@ -17,7 +17,7 @@ kvorum_library(backend
     lmdb_backend.cc
     lmdb_env.cc
     lmdb_view.cc
-    loose_tree.cc
+    salvage_walker.cc
     memory_backend.cc
     offered_values.cc
     online_copy.cc
@@ -38,7 +38,7 @@ kvorum_library(backend
     backend_property_test.cc
     cold_values_test.cc
     compression_test.cc
-    damage_test.cc
+    corruption_test.cc
     lmdb_backend_test.cc
     lmdb_env_test.cc
     lmdb_view_test.cc

@@ -222,8 +222,8 @@ void Backlog::RotateIfDue() {
   gate_.store(kIdle);
 }
 
-void Backlog::ReportDamage(const absl::Status& damage) {
-  if (options_.on_damage) options_.on_damage(damage);
+void Backlog::ReportDamage(const absl::Status& corruption) {
+  if (options_.on_damage) options_.on_damage(corruption);
 }
 
 std::shared_ptr<LmdbEnv> Backlog::env() const {
@@ -264,13 +264,13 @@ std::optional<std::deque<Backlog::Call>> Backlog::WaitForWork() {
   }
 }
 
-Backlog::Buffers Backlog::NextBatch(size_t most) {
+Backlog::Buffers Backlog::NextBatch(size_t max_buffers) {
   const absl::MutexLock lock(&mutex_);
   Buffers batch;
   if (!MayCommit()) return batch;
   const uint64_t log_end = log_end_.load();
   for (const std::shared_ptr<WriteBuffer>& buffer : sealed_) {
-    if (batch.size() == most || buffer->index() > log_end) break;
+    if (batch.size() == max_buffers || buffer->index() > log_end) break;
     batch.push_back(buffer);
   }
   return batch;

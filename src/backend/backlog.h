@@ -52,7 +52,7 @@ class Backlog final : private ViewOwner {
   void LogReaches(uint64_t index) ABSL_LOCKS_EXCLUDED(mutex_);
   AppliedPosition applied() const;
   void Commit(Done done) ABSL_LOCKS_EXCLUDED(mutex_);
-  void ReportDamage(const absl::Status& damage) override;
+  void ReportDamage(const absl::Status& corruption) override;
 
   // Thread-safe.
 
@@ -72,7 +72,7 @@ class Backlog final : private ViewOwner {
   /// calls, or nullopt once the backlog is closed and no work is left.
   std::optional<std::deque<Call>> WaitForWork() ABSL_LOCKS_EXCLUDED(mutex_);
   /// The oldest sealed buffers whose entries are durable in the WAL.
-  Buffers NextBatch(size_t most) ABSL_LOCKS_EXCLUDED(mutex_);
+  Buffers NextBatch(size_t max_buffers) ABSL_LOCKS_EXCLUDED(mutex_);
   /// Removes a committed batch, and notifies its waiters.
   void Drop(const Buffers& batch) ABSL_LOCKS_EXCLUDED(mutex_);
   /// Fails all waiters. No commit follows.

@@ -19,8 +19,8 @@ class CacheBypass {
   /// the memory size, so data that is read cyclically is cached if smaller than two thirds of the memory.
   static constexpr unsigned kMissesToEnter = 4;
 
-  /// Returns null if the file system lacks direct reads. The file must not outgrow `most_file_bytes`.
-  static std::unique_ptr<CacheBypass> Open(const std::string& path, uint64_t most_file_bytes,
+  /// Returns null if the file system lacks direct reads. The file must not outgrow `max_file_bytes`.
+  static std::unique_ptr<CacheBypass> Open(const std::string& path, uint64_t max_file_bytes,
                                            uint64_t memory_bytes);
   ~CacheBypass();
   CacheBypass(const CacheBypass&) = delete;

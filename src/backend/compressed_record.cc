@@ -29,11 +29,11 @@ std::optional<CompressedRecord> CompressedRecord::Parse(std::string_view stored)
   uint64_t plain_bytes = 0;
   uint64_t value_at = 0;
   uint64_t summary_bytes = 0;
-  const bool is_sound = wire::TakeVarint(&rest, &plain_bytes) && wire::TakeVarint(&rest, &value_at) &&
+  const bool is_valid = wire::TakeVarint(&rest, &plain_bytes) && wire::TakeVarint(&rest, &value_at) &&
                         wire::TakeVarint(&rest, &summary_bytes) && summary_bytes < rest.size() &&
                         value_at <= summary_bytes && summary_bytes < plain_bytes &&
                         plain_bytes / kMaxRatio <= stored.size();
-  if (!is_sound) return std::nullopt;
+  if (!is_valid) return std::nullopt;
   std::string_view frame = rest.substr(summary_bytes + 1);
   const std::optional<uint32_t> plain_crc = TakeCrc(&frame);
   return CompressedRecord{.plain_bytes = plain_bytes,

@@ -18,8 +18,9 @@ struct CompressionChoice {
 
 /// Whether the database compresses new records.
 constexpr bool ShouldCompress(const CompressionChoice& choice) {
-  const bool needs_it = choice.quota > StoredBytes(0) && IfUncompressed(choice.source_bytes) >= choice.quota;
-  return choice.requested.value_or(choice.setting.value_or(choice.was_compressed || needs_it));
+  const bool exceeds_quota =
+      choice.quota > StoredBytes(0) && IfUncompressed(choice.source_bytes) >= choice.quota;
+  return choice.requested.value_or(choice.setting.value_or(choice.was_compressed || exceeds_quota));
 }
 
 }  // namespace kvorum::backend

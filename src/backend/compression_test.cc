@@ -154,13 +154,13 @@ TEST_F(CompressedDatabase, ShrinksMoreOnceItHasADictionary) {
 
 TEST_F(CompressedDatabase, KeepsOfferedFramesWhileItHasRoomForTheirDictionaries) {
   std::vector<std::string> frames;
-  for (uint64_t i = 0; i < Dictionaries::kMost + 3; ++i) frames.push_back(PutOffered(i));
+  for (uint64_t i = 0; i < Dictionaries::kMaxCount + 3; ++i) frames.push_back(PutOffered(i));
   Reopen(true);
   EXPECT_EQ(backend_->compression().newest_dictionary().dictionary,
-            compression::testing::DictionaryOf(Dictionaries::kMost - 1));
+            compression::testing::DictionaryOf(Dictionaries::kMaxCount - 1));
   const std::unique_ptr<ReadView> view = backend_->NewReadView();
   ExpectAllIn(*view);
-  for (size_t i = 0; i < Dictionaries::kMost; ++i) {
+  for (size_t i = 0; i < Dictionaries::kMaxCount; ++i) {
     const Located stored = view->Locate(Bucket::kKey, fmt::format("{:08}", i)).value().value_or(Located());
     const CompressedRecord record = CompressedRecord::Parse(stored.value).value_or(CompressedRecord());
     EXPECT_TRUE(record.frame == frames[i] && record.dictionary == i + 1) << i;
@@ -168,7 +168,7 @@ TEST_F(CompressedDatabase, KeepsOfferedFramesWhileItHasRoomForTheirDictionaries)
 }
 
 TEST_F(CompressedDatabase, MakesRoomWhenItIsFullOfDictionaries) {
-  for (uint64_t i = 0; i <= Dictionaries::kMost; ++i) PutOffered(i);
+  for (uint64_t i = 0; i <= Dictionaries::kMaxCount; ++i) PutOffered(i);
   const uint64_t file = backend_->compression().newest_dictionary().file;
   for (uint64_t index = written_.size(); backend_->compression().newest_dictionary().file == file;
        std::this_thread::yield()) {

@@ -24,7 +24,7 @@ std::optional<uint8_t> Dictionaries::NumberFor(const compression::SharedDictiona
     if (all_[number - 1] == dictionary) return number;
   }
   if (dictionary->epoch() < min_epoch_) return std::nullopt;
-  if (size() == kMost) {
+  if (size() == kMaxCount) {
     has_overflowed_ = true;
     return std::nullopt;
   }

@@ -19,7 +19,7 @@ namespace kvorum::backend {
 /// no lock. Thread-safe, but one thread at a time adds.
 class Dictionaries {
  public:
-  static constexpr size_t kMost = compression::kMaxDictionaries;
+  static constexpr size_t kMaxCount = compression::kMaxDictionaries;
 
   size_t size() const { return size_.load(std::memory_order_acquire); }
   /// Null for 0, and for a number that is not taken.
@@ -44,7 +44,7 @@ class Dictionaries {
   void OnRevision(uint64_t revision) {
     next_epoch_.store(std::max(revision, min_epoch_.load()), std::memory_order_relaxed);
   }
-  /// Returns false if Zstandard rejects `content`. REQUIRES: size() < kMost
+  /// Returns false if Zstandard rejects `content`. REQUIRES: size() < kMaxCount
   bool Add(std::string_view content);
   /// Returns the number of `dictionary`, which is added if new; nullopt if no slot is free or the epoch is
   /// too low.
@@ -59,7 +59,7 @@ class Dictionaries {
   static inline std::atomic<uint64_t> files_{0};
 
   const uint64_t file_ = ++files_;
-  std::array<compression::SharedDictionary, kMost> all_;
+  std::array<compression::SharedDictionary, kMaxCount> all_;
   std::atomic<size_t> size_{0};
   std::atomic<uint64_t> min_epoch_{0};
   std::atomic<uint64_t> next_epoch_{0};

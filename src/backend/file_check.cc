@@ -31,38 +31,39 @@ class FileCheck {
 
   absl::StatusOr<uint64_t> Run() {
     KVORUM_RETURN_IF_ERROR(ReadMeta());
-    KVORUM_RETURN_IF_ERROR(trees_.All(meta_.main, [this](const Record& record) { return TakeMain(record); }));
+    KVORUM_RETURN_IF_ERROR(
+        trees_.CheckAll(meta_.main, [this](const Record& record) { return VisitMainRecord(record); }));
     KVORUM_RETURN_IF_ERROR(CheckFormat());
     for (size_t i = 0; i < kBucketCount; ++i) {
       const auto table = tables_.find(BucketName(static_cast<Bucket>(i)));
-      if (table == tables_.end() || table->second.flags != 0) return Damaged("a table is missing");
+      if (table == tables_.end() || table->second.flags != 0) return CorruptionError("a table is missing");
       KVORUM_RETURN_IF_ERROR(
-          trees_.All(table->second, [this](const Record& record) { return TakeValue(record); }));
+          trees_.CheckAll(table->second, [this](const Record& record) { return ClaimValue(record); }));
     }
     KVORUM_RETURN_IF_ERROR(
-        trees_.All(meta_.free_pages, [this](const Record& record) { return TakeFree(record); }));
-    for (uint64_t page = size_ / page_bytes_; page < taken_.size(); ++page) {
-      if (!taken_[page]) return CutOff();
+        trees_.CheckAll(meta_.free_pages, [this](const Record& record) { return ClaimFreePages(record); }));
+    for (uint64_t page = size_ / page_bytes_; page < claimed_.size(); ++page) {
+      if (!claimed_[page]) return TruncationError();
     }
     return needed_bytes();
   }
 
  private:
   uint64_t needed_bytes() const { return (meta_.last_page + 1) * page_bytes_; }
-  absl::Status Damaged(std::string_view what) const {
-    return absl::DataLossError(fmt::format("{}: {}", path_, what));
+  absl::Status CorruptionError(std::string_view reason) const {
+    return absl::DataLossError(fmt::format("{}: {}", path_, reason));
   }
-  absl::Status CutOff() const {
-    return Damaged(fmt::format("truncated to {} bytes of {}", size_, needed_bytes()));
+  absl::Status TruncationError() const {
+    return CorruptionError(fmt::format("truncated to {} bytes of {}", size_, needed_bytes()));
   }
 
   absl::StatusOr<std::string_view> Read(uint64_t offset, size_t bytes, std::string& buffer) const {
-    if (offset + bytes > size_) return CutOff();
+    if (offset + bytes > size_) return TruncationError();
     buffer.resize(bytes);
     for (size_t done = 0; done < bytes;) {
       const ssize_t read =
           ::pread(fd_, buffer.data() + done, bytes - done, static_cast<off_t>(offset + done));
-      if (read == 0) return CutOff();
+      if (read == 0) return TruncationError();
       if (const int error = errno; read < 0 && error != EINTR)
         return OfFailedRead(error, LmdbError(error, "read", path_));
       done += static_cast<size_t>(std::max<ssize_t>(read, 0));
@@ -80,7 +81,7 @@ class FileCheck {
     };
     const lmdb::MetaPage first = meta_at(0);
     if (first.magic != lmdb::kMagic)
-      return Damaged("the file header is corrupt, or this is not an LMDB file");
+      return CorruptionError("the file header is corrupt, or this is not an LMDB file");
 
     page_bytes_ = first.free_pages.page_bytes;
     const lmdb::MetaPage second = meta_at(page_bytes_);
@@ -90,29 +91,29 @@ class FileCheck {
     };
     meta_ = first.transaction > second.transaction ? first : second;
     const uint64_t older = std::min(first.transaction, second.transaction);
-    const bool sound = is_meta(first) && is_meta(second) && std::has_single_bit(page_bytes_) &&
-                       page_bytes_ <= lmdb::kMaxPageBytes && meta_.transaction - older <= 1 &&
-                       (meta_.free_pages.flags & ~MDB_NOSUBDIR) == lmdb::kIntegerKeys &&
-                       meta_.main.flags == 0;
-    if (!sound) return Damaged("a meta page is corrupt");
+    const bool is_valid = is_meta(first) && is_meta(second) && std::has_single_bit(page_bytes_) &&
+                          page_bytes_ <= lmdb::kMaxPageBytes && meta_.transaction - older <= 1 &&
+                          (meta_.free_pages.flags & ~MDB_NOSUBDIR) == lmdb::kIntegerKeys &&
+                          meta_.main.flags == 0;
+    if (!is_valid) return CorruptionError("a meta page is corrupt");
     // A page beyond the file's end must be in a free list, and so still takes eight bytes of the file.
-    if (meta_.last_page > size_) return CutOff();
-    taken_.resize(meta_.last_page + 1);
-    return Take(0, 2);
+    if (meta_.last_page > size_) return TruncationError();
+    claimed_.resize(meta_.last_page + 1);
+    return ClaimPages(0, 2);
   }
 
-  absl::Status Take(uint64_t first, uint64_t count) {
-    if (first >= taken_.size() || count > taken_.size() - first)
-      return trees_.Damaged(first, "is beyond the last page");
+  absl::Status ClaimPages(uint64_t first, uint64_t count) {
+    if (first >= claimed_.size() || count > claimed_.size() - first)
+      return trees_.CorruptionError(first, "is beyond the last page");
     for (uint64_t page = first; page < first + count; ++page) {
-      if (taken_[page]) return trees_.Damaged(page, "is referenced twice");
-      taken_[page] = true;
+      if (claimed_[page]) return trees_.CorruptionError(page, "is referenced twice");
+      claimed_[page] = true;
     }
     return absl::OkStatus();
   }
 
-  absl::StatusOr<std::string_view> TakePage(uint64_t number, std::string& buffer) {
-    KVORUM_RETURN_IF_ERROR(Take(number, 1));
+  absl::StatusOr<std::string_view> ClaimAndReadPage(uint64_t number, std::string& buffer) {
+    KVORUM_RETURN_IF_ERROR(ClaimPages(number, 1));
     return Read(number * page_bytes_, page_bytes_, buffer);
   }
 
@@ -120,23 +121,23 @@ class FileCheck {
     return Load<uint64_t>(record.value).value_or(lmdb::kNoPage);
   }
 
-  absl::Status TakeValue(const Record& record) {
+  absl::Status ClaimValue(const Record& record) {
     if (record.head.flags != lmdb::kOverflowNode) return absl::OkStatus();
     const uint64_t pages = lmdb::OverflowPages(record.head.low, page_bytes_);
-    KVORUM_RETURN_IF_ERROR(Take(FirstPageOf(record), pages));
-    return (FirstPageOf(record) + pages) * page_bytes_ <= size_ ? absl::OkStatus() : CutOff();
+    KVORUM_RETURN_IF_ERROR(ClaimPages(FirstPageOf(record), pages));
+    return (FirstPageOf(record) + pages) * page_bytes_ <= size_ ? absl::OkStatus() : TruncationError();
   }
 
-  absl::Status TakeMain(const Record& record) {
+  absl::Status VisitMainRecord(const Record& record) {
     if (record.key == kFormatKey) format_ = record.value;
     const std::optional<lmdb::Tree> tree = Load<lmdb::Tree>(record.value);
     if (record.head.flags == lmdb::kTableNode && tree) tables_.emplace(record.key, *tree);
-    return TakeValue(record);
+    return ClaimValue(record);
   }
 
   /// The value is a count, followed by that many page numbers.
-  absl::Status TakeFree(const Record& record) {
-    KVORUM_RETURN_IF_ERROR(TakeValue(record));
+  absl::Status ClaimFreePages(const Record& record) {
+    KVORUM_RETURN_IF_ERROR(ClaimValue(record));
     std::string buffer;
     std::string_view list = record.value;
     if (record.head.flags == lmdb::kOverflowNode) {
@@ -144,9 +145,10 @@ class FileCheck {
           list, Read(FirstPageOf(record) * page_bytes_ + sizeof(lmdb::PageHead), record.head.low, buffer));
     }
     const uint64_t count = Load<uint64_t>(list).value_or(UINT64_MAX);
-    if (count >= list.size() / sizeof(uint64_t)) return Damaged("a list of free pages is corrupt");
+    if (count >= list.size() / sizeof(uint64_t)) return CorruptionError("a list of free pages is corrupt");
     for (uint64_t i = 1; i <= count; ++i) {
-      KVORUM_RETURN_IF_ERROR(Take(Load<uint64_t>(list, i * sizeof(uint64_t)).value_or(lmdb::kNoPage), 1));
+      KVORUM_RETURN_IF_ERROR(
+          ClaimPages(Load<uint64_t>(list, i * sizeof(uint64_t)).value_or(lmdb::kNoPage), 1));
     }
     return absl::OkStatus();
   }
@@ -161,17 +163,18 @@ class FileCheck {
       return absl::FailedPreconditionError(fmt::format("{}: database format \"{}\", expected \"{}\" or older",
                                                        path_, format_, kCompressedWalFormatValue));
     }
-    if (tables_.contains(BucketName(Bucket::kMembersRemoved))) return Damaged("the format record is corrupt");
+    if (tables_.contains(BucketName(Bucket::kMembersRemoved)))
+      return CorruptionError("the format record is corrupt");
     return absl::FailedPreconditionError(fmt::format("{}: an LMDB file of another program", path_));
   }
 
   const std::string& path_;
   const int fd_;
   const uint64_t size_;
-  TreeCheck trees_{std::bind_front(&FileCheck::TakePage, this), path_};
+  TreeCheck trees_{std::bind_front(&FileCheck::ClaimAndReadPage, this), path_};
   lmdb::MetaPage meta_{};
   size_t page_bytes_ = 0;
-  std::vector<bool> taken_;  // by page: whether a tree, a value or a free list has the page
+  std::vector<bool> claimed_;  // by page: whether a tree, a value or a free list has the page
   std::map<std::string, lmdb::Tree, std::less<>> tables_;
   std::string format_;
 };

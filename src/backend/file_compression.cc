@@ -20,7 +20,7 @@ absl::StatusOr<bool> ReadDictionaries(const Table& keys, absl::FunctionRef<bool(
   const bool is_used = format == kCompressedFormatValue || format == kCompressedWalFormatValue;
   const std::string_view counted = MainRecord(keys.txn, kDictionaryCountKey);
   const size_t count = counted.empty() ? 0 : static_cast<uint8_t>(counted.front());
-  if (counted.size() != (is_used ? 1 : 0) || count > Dictionaries::kMost)
+  if (counted.size() != (is_used ? 1 : 0) || count > Dictionaries::kMaxCount)
     return absl::DataLossError(fmt::format("{}: the format record is corrupt", keys.path));
   // The count has no checksum, so also check that no further dictionary exists.
   for (size_t number = 1; number <= count + 1; ++number) {

@@ -37,12 +37,12 @@ absl::Status LivePages::CheckRange(Bucket bucket, std::string_view first, std::s
   std::optional<lmdb::Tree>& tree = tables_[static_cast<size_t>(bucket)];
   // The check refuses a record of zeros.
   if (!tree) tree = lmdb::Load<lmdb::Tree>(MainRecord(txn_, BucketName(bucket))).value_or(lmdb::Tree{});
-  return trees_.Around(*tree, first.substr(0, kMaxPlainKeyBytes), last.substr(0, kMaxPlainKeyBytes));
+  return trees_.CheckAround(*tree, first.substr(0, kMaxPlainKeyBytes), last.substr(0, kMaxPlainKeyBytes));
 }
 
 absl::Status LivePages::CheckCommon() {
-  KVORUM_RETURN_IF_ERROR(trees_.Around(Meta().main, "", std::string_view(&kSummaryPrefix, 1)));
-  return trees_.Around(Meta().free_pages, "", "");
+  KVORUM_RETURN_IF_ERROR(trees_.CheckAround(Meta().main, "", std::string_view(&kSummaryPrefix, 1)));
+  return trees_.CheckAround(Meta().free_pages, "", "");
 }
 
 absl::Status LivePages::CheckChange(Bucket bucket, std::string_view key) {
@@ -50,7 +50,7 @@ absl::Status LivePages::CheckChange(Bucket bucket, std::string_view key) {
   const lmdb::Tree main = Meta().main;
   if (bucket != Bucket::kKey || main.depth <= 1) return absl::OkStatus();
   const std::string summary = std::string(1, kSummaryPrefix).append(key);
-  return trees_.Around(main, summary, summary);
+  return trees_.CheckAround(main, summary, summary);
 }
 
 }  // namespace kvorum::backend

@@ -4,7 +4,7 @@
 
 #include "backend/backend.h"
 #include "backend/lmdb_format.h"
-#include "backend/loose_tree.h"
+#include "backend/salvage_walker.h"
 #include "base/crc32c.h"
 
 namespace kvorum::backend {

@@ -42,8 +42,8 @@ void FillHead(std::string& block) {
   std::memcpy(block.data(), head.data(), kHeadBytes);
 }
 
-absl::Status Malformed(std::string_view what) {
-  return absl::DataLossError(fmt::format("malformed records of a database: {}", what));
+absl::Status Malformed(std::string_view reason) {
+  return absl::DataLossError(fmt::format("malformed records of a database: {}", reason));
 }
 
 }  // namespace
@@ -108,9 +108,9 @@ absl::StatusOr<Bytes> RecordEncoder::Next(size_t usual_bytes) {
 }
 
 absl::Status RecordDecoder::Append(std::string_view data, Take take) {
-  const bool alone = waiting_.empty();
-  if (!alone) waiting_.append(data);
-  std::string_view rest = alone ? data : waiting_;
+  const bool is_unbuffered = waiting_.empty();
+  if (!is_unbuffered) waiting_.append(data);
+  std::string_view rest = is_unbuffered ? data : waiting_;
   while (rest.size() >= kHeadBytes) {
     if (ended_) return Malformed("data after the end marker");
     const uint64_t size = NumberAt(rest, 0, kNumberBytes);
@@ -118,11 +118,11 @@ absl::Status RecordDecoder::Append(std::string_view data, Take take) {
     if (rest.size() - kHeadBytes < size) break;
     const std::string_view content = rest.substr(kHeadBytes, size);
     if (NumberAt(rest, kNumberBytes, kNumberBytes) != Crc32c(0, content)) return Malformed("wrong checksum");
-    KVORUM_RETURN_IF_ERROR(TakeBlock(content, take));
+    KVORUM_RETURN_IF_ERROR(DecodeBlock(content, take));
     rest.remove_prefix(kHeadBytes + size);
   }
   if (ended_ && !rest.empty()) return Malformed("data after the end marker");
-  if (alone) {
+  if (is_unbuffered) {
     waiting_ = rest;
   } else {
     waiting_.erase(0, waiting_.size() - rest.size());
@@ -138,7 +138,7 @@ absl::StatusOr<compression::SharedDictionary> RecordDecoder::DictionaryOf(
   return dictionaries_[record.dictionary];
 }
 
-absl::Status RecordDecoder::TakeBlock(std::string_view content, Take take) {
+absl::Status RecordDecoder::DecodeBlock(std::string_view content, Take take) {
   if (content.empty()) return Malformed("an empty block");
   if (content[0] == kEnd) {
     if (content.size() != kEndBytes) return Malformed("an invalid end marker");

@@ -57,10 +57,10 @@ class RecordDecoder {
   absl::StatusOr<compression::SharedDictionary> DictionaryOf(const CompressedRecord& record) const;
 
  private:
-  absl::Status TakeBlock(std::string_view content, Take take);
+  absl::Status DecodeBlock(std::string_view content, Take take);
 
   std::string waiting_;  ///< the start of an incomplete block
-  std::array<compression::SharedDictionary, Dictionaries::kMost + 1> dictionaries_;  ///< by number
+  std::array<compression::SharedDictionary, Dictionaries::kMaxCount + 1> dictionaries_;  ///< by number
   bool ended_ = false;
   size_t bucket_ = 0;
   std::string last_key_;

@@ -18,15 +18,15 @@ namespace {
 
 /// Whether the applied position of `content` is `position`.
 bool IsAt(ReadView& content, AppliedPosition position) {
-  const auto says = [&](std::string_view key, uint64_t number) {
+  const auto has_number = [&](std::string_view key, uint64_t number) {
     const auto value = content.Get(Bucket::kMeta, key);
     return value.ok() && *value && **value == BigEndian64(number).view();
   };
-  return says(kConsistentIndexKey, position.index) && says(kTermKey, position.term);
+  return has_number(kConsistentIndexKey, position.index) && has_number(kTermKey, position.term);
 }
 
 /// Hard-links the file of `content` into `directory`. Returns false if the content has to be copied.
-bool TakeFile(ReadView& content, AppliedPosition position, const std::string& directory) {
+bool LinkFile(ReadView& content, AppliedPosition position, const std::string& directory) {
   if (content.file().empty() || !IsAt(content, position)) return false;
   std::error_code error;
   std::filesystem::create_hard_link(content.file(), fmt::format("{}/{}", directory, kDataFile), error);
@@ -138,8 +138,8 @@ void Rewriter::Defragment(Done done) {
   });
 }
 
-absl::StatusOr<uint64_t> Rewriter::CheckRoomForCopy() const {
-  constexpr uint64_t kLeastSpareBytes = 2 << 20;
+absl::StatusOr<uint64_t> Rewriter::CheckSpaceForCopy() const {
+  constexpr uint64_t kMinSpareBytes = 2 << 20;
   // A copy that fills the disk would make the next commit fail, which is final.
   std::error_code error;
   const std::filesystem::space_info space = std::filesystem::space(options_.directory, error);
@@ -152,7 +152,7 @@ absl::StatusOr<uint64_t> Rewriter::CheckRoomForCopy() const {
   for (const compression::SharedDictionary& dictionary : env->compression().dictionaries().all())
     live -= std::min<uint64_t>(live, dictionary->content().size());
   // The margin is for concurrent writes, of which a small database's short copy sees few.
-  const uint64_t needed = live + std::min(live / 8 + kLeastSpareBytes, options_.buffer_limit_bytes);
+  const uint64_t needed = live + std::min(live / 8 + kMinSpareBytes, options_.buffer_limit_bytes);
   if (error || space.available >= needed) return needed - live;
   return absl::ResourceExhaustedError(
       fmt::format("defragment {}: {} bytes are free on the disk, {} are needed", options_.directory,
@@ -188,7 +188,7 @@ absl::StatusOr<DictionaryPlan> Rewriter::PlanDictionaries(ReadView* content) {
 }
 
 absl::Status Rewriter::RunDefragment() {
-  KVORUM_ASSIGN_OR_RETURN(const uint64_t spare_bytes, CheckRoomForCopy());
+  KVORUM_ASSIGN_OR_RETURN(const uint64_t spare_bytes, CheckSpaceForCopy());
   KVORUM_ASSIGN_OR_RETURN(DictionaryPlan plan, PlanDictionaries(nullptr));
   KVORUM_ASSIGN_OR_RETURN(const std::string directory, MakeDirectoryForNewDatabase());
   const absl::Cleanup remove = [&] { PosixEnv().RemoveTree(directory).IgnoreError(); };
@@ -251,7 +251,7 @@ absl::Status Rewriter::RunReplace(ReadView& content, AppliedPosition position) {
       backlog_.compresses() &&
       IsWorthRecompressing(content, backlog_.env()->compression().dictionaries().newest(),
                            committer_.sizes());
-  if (options_.takes_files && !recompresses && TakeFile(content, position, directory)) {
+  if (options_.takes_files && !recompresses && LinkFile(content, position, directory)) {
     KVORUM_ASSIGN_OR_RETURN(env, LmdbEnv::Open(directory, options_.map_size_bytes, Durability::kOnSync));
   } else {
     KVORUM_ASSIGN_OR_RETURN(env, Copy(content, position, directory));
@@ -266,19 +266,19 @@ absl::StatusOr<std::shared_ptr<LmdbEnv>> Rewriter::Copy(ReadView& content, Appli
                                                   options_.replace_step_bytes, backlog_.compresses()));
   KVORUM_ASSIGN_OR_RETURN(DictionaryPlan plan, PlanDictionaries(&content));
   builder->Follow(std::move(plan));
-  const auto may_go_on = [this] {
+  const auto may_continue = [this] {
     absl::MutexLock lock(&mutex_);
     return MayRewrite();
   };
   for (size_t i = 0; i < kBucketCount; ++i) {
     const auto bucket = static_cast<Bucket>(i);
-    absl::Status status = may_go_on();
+    absl::Status status = may_continue();
     KVORUM_RETURN_IF_ERROR(status);
     uint64_t records = 0;
     const absl::Status scanned =
         content.Scan(bucket, "", "", [&](std::string_view key, std::string_view value) {
           status = builder->Put(bucket, key, value);
-          if (status.ok() && ++records % 1024 == 0) status = may_go_on();
+          if (status.ok() && ++records % 1024 == 0) status = may_continue();
           return status.ok();
         });
     KVORUM_RETURN_IF_ERROR(status);

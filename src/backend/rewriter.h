@@ -39,7 +39,7 @@ class Rewriter {
   /// The directory is empty.
   absl::StatusOr<std::string> MakeDirectoryForNewDatabase() const;
   /// Returns how many bytes the copy must leave free on the disk.
-  absl::StatusOr<uint64_t> CheckRoomForCopy() const;
+  absl::StatusOr<uint64_t> CheckSpaceForCopy() const;
   absl::Status CheckQuota(LmdbEnv& copy) const;
   /// For a copy of `content`; null stands for the database itself.
   absl::StatusOr<DictionaryPlan> PlanDictionaries(ReadView* content) ABSL_LOCKS_EXCLUDED(mutex_);

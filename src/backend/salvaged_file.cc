@@ -13,9 +13,9 @@
 #include "backend/backend_format.h"
 #include "backend/compressed_record.h"
 #include "backend/dictionaries.h"
-#include "backend/loose_tree.h"
 #include "backend/page_parity.h"
 #include "backend/records.h"
+#include "backend/salvage_walker.h"
 #include "base/env.h"
 #include "base/status.h"
 #include "base/wire.h"
@@ -25,7 +25,7 @@ namespace kvorum::backend {
 namespace {
 
 using lmdb::Load;
-using Node = LooseTrees::Node;
+using Node = SalvageWalker::Node;
 
 /// Where a stored record lies in the file.
 struct Location {
@@ -36,7 +36,7 @@ struct Location {
 };
 
 /// The records of a bag (backend_format.h); empty if the bag is malformed.
-std::map<std::string, std::string> Unbag(std::string_view bag) {
+std::map<std::string, std::string> ParseBag(std::string_view bag) {
   std::vector<std::string> pieces;
   while (const std::optional<uint32_t> size = Load<uint32_t>(bag)) {
     bag.remove_prefix(sizeof(*size));
@@ -70,7 +70,7 @@ class SalvagedView final : public ReadView {
       for (const lmdb::MetaPage& meta : metas) {
         file = {};
         tables_ = {};
-        trees_ = std::make_unique<LooseTrees>(descriptor_, file_bytes, meta.free_pages.page_bytes);
+        trees_ = std::make_unique<SalvageWalker>(descriptor_, file_bytes, meta.free_pages.page_bytes);
         last_page_ = meta.last_page;
         trees_->ExcludeFreePages(meta.free_pages);
         if (!ReadMainTable(meta.main)) continue;
@@ -121,7 +121,7 @@ class SalvagedView final : public ReadView {
 
   /// The newer one first.
   std::vector<lmdb::MetaPage> ReadMetaPages(uint64_t file_bytes) const {
-    const LooseTrees file(descriptor_, file_bytes, kPageBytes);
+    const SalvageWalker file(descriptor_, file_bytes, kPageBytes);
     std::vector<lmdb::MetaPage> metas;
     // Early releases took the system's page size.
     for (size_t page_bytes = kPageBytes; page_bytes <= lmdb::kMaxPageBytes; page_bytes *= 2) {
@@ -179,7 +179,7 @@ class SalvagedView final : public ReadView {
     if (format.starts_with(name) && format > kCompressedWalFormatValue && absl::ascii_isdigit(format.back()))
       return absl::FailedPreconditionError(
           fmt::format("{}: the database format \"{}\" is too new", path_, format));
-    for (size_t number = 1; number <= Dictionaries::kMost; ++number) {
+    for (size_t number = 1; number <= Dictionaries::kMaxCount; ++number) {
       const std::string record = fmt::format("{}{:02}", kDictionaryPrefix, number);
       std::optional<std::string> content =
           ReadWithParity(record, fmt::format("{}{:02}", kParityPrefix, number));
@@ -199,7 +199,7 @@ class SalvagedView final : public ReadView {
     uint64_t intact = 0;
     trees_->Walk(tree, [&](const Node* node) {
       Hole hole{.bucket = bucket, .after = table.empty() ? "" : table.back().key};
-      if (node == nullptr || !Take(*node, hole, file)) {
+      if (node == nullptr || !AddRecord(*node, hole, file)) {
         const bool repeats = open_holes > 0 && holes.back().remains == Hole::Remains::kNone &&
                              hole.remains == Hole::Remains::kNone;
         if (repeats) return;
@@ -216,7 +216,7 @@ class SalvagedView final : public ReadView {
     const bool has_orphans = bucket == Bucket::kKey && intact < tree.entries;
     if (has_orphans) {
       trees_->WalkOrphans(last_page_, [&](const Node* node) {
-        if (Hole unused{.bucket = bucket}; node != nullptr && Take(*node, unused, file)) ++intact;
+        if (Hole unused{.bucket = bucket}; node != nullptr && AddRecord(*node, unused, file)) ++intact;
       });
     }
     if (!is_ordered || has_orphans) {
@@ -242,7 +242,7 @@ class SalvagedView final : public ReadView {
   }
 
   /// Adds the node's record to its table, or describes the remains in `hole` and returns false.
-  bool Take(const Node& node, Hole& hole, SalvagedFile& file) {
+  bool AddRecord(const Node& node, Hole& hole, SalvagedFile& file) {
     const Bucket bucket = hole.bucket;
     std::string key(node.key);
     std::string stored = trees_->Read(node.value_offset, node.value_bytes).value_or("");
@@ -256,14 +256,14 @@ class SalvagedView final : public ReadView {
     const auto compressed = bucket == Bucket::kKey ? CompressedRecord::Parse(stored) : std::nullopt;
     const bool lacks_dictionary =
         compressed && compressed->dictionary != 0 &&
-        (compressed->dictionary > Dictionaries::kMost || !has_dictionary_.at(compressed->dictionary));
+        (compressed->dictionary > Dictionaries::kMaxCount || !has_dictionary_.at(compressed->dictionary));
     if (is_usable && !lacks_dictionary) {
       if (!is_intact) file.corrected.emplace_back(bucket, key);
       const Location location{.key = key, .offset = node.value_offset, .bytes = node.value_bytes};
       if (!is_intact) corrections_[location.offset] = stored;
       if (key.size() <= kMaxPlainKeyBytes) TableOf(bucket).push_back(location);
       for (const auto& [name, value] :
-           key.size() > kMaxPlainKeyBytes ? Unbag(stored) : std::map<std::string, std::string>())
+           key.size() > kMaxPlainKeyBytes ? ParseBag(stored) : std::map<std::string, std::string>())
         TableOf(bucket).push_back(
             {.key = name, .offset = location.offset, .bytes = location.bytes, .in_bag = true});
       return !TableOf(bucket).empty();
@@ -293,7 +293,7 @@ class SalvagedView final : public ReadView {
       return absl::DataLossError(
           fmt::format("{} reads differently each time; salvage a copy of the file", path_));
     }
-    if (location.in_bag) return Unbag(*value)[location.key];
+    if (location.in_bag) return ParseBag(*value)[location.key];
     if (bucket != Bucket::kKey || !CompressedRecord::Is(*value)) return *std::move(value);
     std::string buffer;
     KVORUM_ASSIGN_OR_RETURN(const std::string_view record, dictionaries_.Decompress(*value, buffer));
@@ -302,13 +302,13 @@ class SalvagedView final : public ReadView {
 
   const std::string path_;
   const int descriptor_;
-  std::unique_ptr<LooseTrees> trees_;
+  std::unique_ptr<SalvageWalker> trees_;
   uint64_t last_page_ = 0;
   std::map<std::string, Location, std::less<>> main_;
   std::array<std::vector<Location>, kBucketCount> tables_;  ///< each sorted by key
   std::map<uint64_t, std::string> corrections_;             ///< values, by their offset in the file
   Dictionaries dictionaries_;
-  std::array<bool, Dictionaries::kMost + 1> has_dictionary_{};
+  std::array<bool, Dictionaries::kMaxCount + 1> has_dictionary_{};
 };
 
 }  // namespace

@@ -63,17 +63,17 @@ ReadAround::ReadAround(const Table& keys) : map_(MapOf(keys)) {
 }
 
 void ReadAround::Count(size_t read_bytes, size_t record_bytes) {
-  constexpr size_t kStretchBytes = size_t{1} << 20;
+  constexpr size_t kSampleWindowBytes = size_t{1} << 20;
   // Random page reads take about this many times as long as sequential reads.
   constexpr size_t kCostOfSinglePages = 16;
   read_bytes_ += read_bytes;
   passed_bytes_ += record_bytes;
-  if (passed_bytes_ < kStretchBytes) return;
-  Turn(read_bytes_ * kCostOfSinglePages > passed_bytes_);
+  if (passed_bytes_ < kSampleWindowBytes) return;
+  SetEnabled(read_bytes_ * kCostOfSinglePages > passed_bytes_);
   read_bytes_ = passed_bytes_ = 0;
 }
 
-void ReadAround::Turn(bool on) {
+void ReadAround::SetEnabled(bool on) {
   if (on == on_ || map_ == nullptr) return;
   on_ = on;
   ::madvise(map_, map_bytes_, on ? MADV_NORMAL : MADV_RANDOM);

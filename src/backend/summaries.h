@@ -30,7 +30,7 @@ class ReadAround {
  public:
   /// REQUIRES: a read transaction
   explicit ReadAround(const Table& keys);
-  ~ReadAround() { Turn(true); }
+  ~ReadAround() { SetEnabled(true); }
   ReadAround(const ReadAround&) = delete;
   ReadAround& operator=(const ReadAround&) = delete;
 
@@ -38,7 +38,7 @@ class ReadAround {
   void Count(size_t read_bytes, size_t record_bytes);
 
  private:
-  void Turn(bool on);
+  void SetEnabled(bool on);
 
   char* const map_;  // null if unknown
   size_t map_bytes_ = 0;

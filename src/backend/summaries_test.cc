@@ -42,7 +42,7 @@ class Summaries : public ::testing::Test {
     backend_ = OpenLmdbBackend({.directory = directory_.path(), .map_size_bytes = 256 << 20}).value();
   }
   /// Changes a byte in each occurrence of `text` in the file.
-  void Damage(const std::string& text) {
+  void Corrupt(const std::string& text) {
     backend_.reset();
     const std::string path = directory_.path() + "/data.mdb";
     std::string file = PosixEnv().ReadFile(path).value();
@@ -120,7 +120,7 @@ TEST_F(Summaries, IncludeWhatIsNotCommitted) {
 
 TEST_F(Summaries, LeaveTheValueToWhoeverUsesIt) {
   Put("a", KeyValue("name", std::string(9000, 'v') + "its end"));
-  Damage("its end");
+  Corrupt("its end");
   EXPECT_EQ(Scanned(), (Records{{"a", KeyValue("name")}}));
   const auto view = backend().NewReadView();
   const Located located = view->Locate(Bucket::kKey, "a").value().value();
@@ -132,7 +132,7 @@ TEST_F(Summaries, LeaveTheValueToWhoeverUsesIt) {
 TEST_F(Summaries, GiveWayToTheRecordWhereTheyAreDamaged) {
   const std::string record = KeyValue("name", std::string(9000, 'v'));
   Put("a", record);
-  Damage(KeyValue("name"));
+  Corrupt(KeyValue("name"));
   EXPECT_EQ(Scanned(), (Records{{"a", record}}));
 }
 

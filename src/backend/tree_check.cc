@@ -21,7 +21,7 @@ bool AreKeysInOrder(const lmdb::Page& page, size_t first, const lmdb::KeyRange& 
 
 }  // namespace
 
-TreeCheck::Place TreeCheck::Place::Child(const lmdb::Page& page, size_t i) const {
+TreeCheck::PageRef TreeCheck::PageRef::Child(const lmdb::Page& page, size_t i) const {
   constexpr int kIndexBits = 16;
   return {.number = page.child(i),
           .levels = levels - 1,
@@ -30,11 +30,11 @@ TreeCheck::Place TreeCheck::Place::Child(const lmdb::Page& page, size_t i) const
           .reference = number << kIndexBits | i};
 }
 
-absl::Status TreeCheck::CheckPage(const lmdb::Page& page, const Place& place) const {
-  const auto error = [&](std::string_view reason) { return Damaged(place.number, reason); };
+absl::Status TreeCheck::CheckPage(const lmdb::Page& page, const PageRef& ref) const {
+  const auto error = [&](std::string_view reason) { return CorruptionError(ref.number, reason); };
   const lmdb::PageHead& head = page.head();
-  const bool is_leaf = place.is_leaf();
-  if (head.number != place.number) return error("has the wrong page number");
+  const bool is_leaf = ref.is_leaf();
+  if (head.number != ref.number) return error("has the wrong page number");
   if (head.flags != (is_leaf ? lmdb::kLeafPage : lmdb::kBranchPage)) return error("is of the wrong kind");
   if (page.node_count() == 0 || head.offsets_end % 2 != 0 || head.offsets_end > head.nodes_begin)
     return error("has a bad header");
@@ -47,28 +47,28 @@ absl::Status TreeCheck::CheckPage(const lmdb::Page& page, const Place& place) co
     filled += end + end % 2 - node.offset;
   }
   if (filled != page.size_bytes()) return error("has a record count that does not match its content");
-  if (place.has_order && !AreKeysInOrder(page, is_leaf ? 0 : 1, place.range))
+  if (ref.has_order && !AreKeysInOrder(page, is_leaf ? 0 : 1, ref.range))
     return error("has keys out of order");
   return absl::OkStatus();
 }
 
-absl::Status TreeCheck::Damaged(uint64_t page, std::string_view what) const {
-  return absl::DataLossError(fmt::format("{}: page {} {}", path_, page, what));
+absl::Status TreeCheck::CorruptionError(uint64_t page, std::string_view reason) const {
+  return absl::DataLossError(fmt::format("{}: page {} {}", path_, page, reason));
 }
 
-absl::StatusOr<TreeCheck::Place> TreeCheck::RootOf(const lmdb::Tree& tree) const {
+absl::StatusOr<TreeCheck::PageRef> TreeCheck::RootOf(const lmdb::Tree& tree) const {
   const bool is_empty = tree.root == lmdb::kNoPage;
   if (is_empty != (tree.depth == 0) || is_empty != (tree.entries == 0) || tree.depth > lmdb::kMaxDepth) {
     return absl::DataLossError(fmt::format("{}: the record of a table is inconsistent", path_));
   }
-  return Place{.number = tree.root,
-               .levels = tree.depth,
-               .has_order = (tree.flags & lmdb::kIntegerKeys) == 0,
-               .reference = ~tree.root};
+  return PageRef{.number = tree.root,
+                 .levels = tree.depth,
+                 .has_order = (tree.flags & lmdb::kIntegerKeys) == 0,
+                 .reference = ~tree.root};
 }
 
-absl::Status TreeCheck::All(const lmdb::Tree& tree, Visit visit) {
-  KVORUM_ASSIGN_OR_RETURN(const Place root, RootOf(tree));
+absl::Status TreeCheck::CheckAll(const lmdb::Tree& tree, Visit visit) {
+  KVORUM_ASSIGN_OR_RETURN(const PageRef root, RootOf(tree));
   if (root.levels == 0) return absl::OkStatus();
   uint64_t entries = 0;
   KVORUM_RETURN_IF_ERROR(Walk(root, [&](const Record& record) {
@@ -76,40 +76,40 @@ absl::Status TreeCheck::All(const lmdb::Tree& tree, Visit visit) {
     return visit(record);
   }));
   if (entries == tree.entries) return absl::OkStatus();
-  return Damaged(tree.root, fmt::format("leads to {} records, not {}", entries, tree.entries));
+  return CorruptionError(tree.root, fmt::format("leads to {} records, not {}", entries, tree.entries));
 }
 
-absl::Status TreeCheck::Walk(const Place& place, Visit visit) {
+absl::Status TreeCheck::Walk(const PageRef& ref, Visit visit) {
   std::string buffer;
-  KVORUM_ASSIGN_OR_RETURN(const std::string_view bytes, pages_(place.number, buffer));
+  KVORUM_ASSIGN_OR_RETURN(const std::string_view bytes, pages_(ref.number, buffer));
   const lmdb::Page page(bytes);
-  KVORUM_RETURN_IF_ERROR(CheckPage(page, place));
+  KVORUM_RETURN_IF_ERROR(CheckPage(page, ref));
   for (size_t i = 0; i < page.node_count(); ++i) {
-    KVORUM_RETURN_IF_ERROR(place.is_leaf() ? visit(page.node(i).value_or(Record{}))
-                                           : Walk(place.Child(page, i), visit));
+    KVORUM_RETURN_IF_ERROR(ref.is_leaf() ? visit(page.node(i).value_or(Record{}))
+                                         : Walk(ref.Child(page, i), visit));
   }
   return absl::OkStatus();
 }
 
-absl::Status TreeCheck::Around(const lmdb::Tree& tree, std::string_view first, std::string_view last) {
-  KVORUM_ASSIGN_OR_RETURN(const Place root, RootOf(tree));
+absl::Status TreeCheck::CheckAround(const lmdb::Tree& tree, std::string_view first, std::string_view last) {
+  KVORUM_ASSIGN_OR_RETURN(const PageRef root, RootOf(tree));
   if (root.levels == 0) return absl::OkStatus();
   // A root has no key range that would reveal a wrong page, so check the record count.
   if (root.levels == 1 && checked_.insert(root.reference).second) {
-    return All(tree, [](const Record&) { return absl::OkStatus(); });
+    return CheckAll(tree, [](const Record&) { return absl::OkStatus(); });
   }
   return WalkAround(root, first, last);
 }
 
-absl::Status TreeCheck::WalkAround(const Place& place, std::string_view first, std::string_view last) {
+absl::Status TreeCheck::WalkAround(const PageRef& ref, std::string_view first, std::string_view last) {
   std::string buffer;
-  KVORUM_ASSIGN_OR_RETURN(const std::string_view bytes, pages_(place.number, buffer));
+  KVORUM_ASSIGN_OR_RETURN(const std::string_view bytes, pages_(ref.number, buffer));
   const lmdb::Page page(bytes);
-  if (checked_.insert(place.reference).second) KVORUM_RETURN_IF_ERROR(CheckPage(page, place));
-  if (place.is_leaf()) return absl::OkStatus();
+  if (checked_.insert(ref.reference).second) KVORUM_RETURN_IF_ERROR(CheckPage(page, ref));
+  if (ref.is_leaf()) return absl::OkStatus();
   const size_t begin = std::max<size_t>(page.FindChild(first), 1) - 1;
   const size_t end = last.empty() ? page.node_count() : std::min(page.FindChild(last) + 2, page.node_count());
-  for (size_t i = begin; i < end; ++i) KVORUM_RETURN_IF_ERROR(WalkAround(place.Child(page, i), first, last));
+  for (size_t i = begin; i < end; ++i) KVORUM_RETURN_IF_ERROR(WalkAround(ref.Child(page, i), first, last));
   return absl::OkStatus();
 }
 

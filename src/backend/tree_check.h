@@ -28,16 +28,16 @@ class TreeCheck {
   TreeCheck(Pages pages, std::string_view path) : pages_(std::move(pages)), path_(path) {}
 
   /// Checks all pages, and the number of records.
-  absl::Status All(const lmdb::Tree& tree, Visit visit);
+  absl::Status CheckAll(const lmdb::Tree& tree, Visit visit);
   /// Checks the pages of the keys from `first` to `last` (empty: to the end). Includes the adjacent leaves,
   /// which reveal a wrong key in a branch, and which LMDB may merge. Skips pages that were checked before.
-  absl::Status Around(const lmdb::Tree& tree, std::string_view first, std::string_view last);
+  absl::Status CheckAround(const lmdb::Tree& tree, std::string_view first, std::string_view last);
 
-  absl::Status Damaged(uint64_t page, std::string_view what) const;
+  absl::Status CorruptionError(uint64_t page, std::string_view reason) const;
 
  private:
   /// A page as its parent describes it.
-  struct Place {
+  struct PageRef {
     uint64_t number = 0;
     int levels = 0;         ///< 1 for a leaf
     bool has_order = true;  ///< false if the keys are integers
@@ -45,13 +45,13 @@ class TreeCheck {
     uint64_t reference = 0;  ///< identifies the node that points here
 
     bool is_leaf() const { return levels == 1; }
-    Place Child(const lmdb::Page& page, size_t i) const;
+    PageRef Child(const lmdb::Page& page, size_t i) const;
   };
 
-  absl::StatusOr<Place> RootOf(const lmdb::Tree& tree) const;
-  absl::Status CheckPage(const lmdb::Page& page, const Place& place) const;
-  absl::Status Walk(const Place& place, Visit visit);
-  absl::Status WalkAround(const Place& place, std::string_view first, std::string_view last);
+  absl::StatusOr<PageRef> RootOf(const lmdb::Tree& tree) const;
+  absl::Status CheckPage(const lmdb::Page& page, const PageRef& ref) const;
+  absl::Status Walk(const PageRef& ref, Visit visit);
+  absl::Status WalkAround(const PageRef& ref, std::string_view first, std::string_view last);
 
   const Pages pages_;
   const std::string_view path_;

@@ -17,8 +17,8 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
     return number < input.size() / kPageBytes ? input.substr(number * kPageBytes, kPageBytes) : "";
   };
   TreeCheck(pages, "file")
-      .All(*tree, [](const TreeCheck::Record&) { return absl::OkStatus(); })
+      .CheckAll(*tree, [](const TreeCheck::Record&) { return absl::OkStatus(); })
       .IgnoreError();
-  TreeCheck(pages, "file").Around(*tree, "a", "b").IgnoreError();
+  TreeCheck(pages, "file").CheckAround(*tree, "a", "b").IgnoreError();
   return 0;
 }

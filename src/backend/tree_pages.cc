@@ -37,13 +37,13 @@ void AskForLeaf(const Table& table, std::string_view key) {
   constexpr unsigned kSearchesPerSample = 256;
   constexpr unsigned kSearchesAfterMiss = 8192;
   thread_local unsigned searches = 0;
-  thread_local unsigned wary_for = 0;
-  if (wary_for > 0) {
-    --wary_for;
+  thread_local unsigned checks_left = 0;
+  if (checks_left > 0) {
+    --checks_left;
   } else if (searches++ % kSearchesPerSample != 0) {
     return;
   }
-  if (!BringIntoMemory(LeafFor(table, key))) wary_for = kSearchesAfterMiss;
+  if (!BringIntoMemory(LeafFor(table, key))) checks_left = kSearchesAfterMiss;
 }
 
 }  // namespace kvorum::backend

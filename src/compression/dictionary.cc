@@ -31,9 +31,9 @@ SharedDictionary Dictionary::Of(std::string_view content) {
   ABSL_CONST_INIT static absl::Mutex mutex(absl::kConstInit);
   static auto& known = *new std::vector<std::weak_ptr<const Dictionary>>();
   const absl::MutexLock lock(&mutex);
-  std::erase_if(known, [](const auto& one) { return one.expired(); });
-  for (const auto& one : known) {
-    if (SharedDictionary found = one.lock(); found != nullptr && found->content() == content) return found;
+  std::erase_if(known, [](const auto& weak) { return weak.expired(); });
+  for (const auto& weak : known) {
+    if (SharedDictionary found = weak.lock(); found != nullptr && found->content() == content) return found;
   }
   SharedDictionary made(new Dictionary(content));
   if (made->prepared_ == nullptr) return nullptr;

@@ -54,10 +54,10 @@ TEST(EntryCodec, NoFlippedBitGivesOtherBytes) {
   const std::string encoded(EntryEncoder().Encode(entry.plain.view(), *entry.values).view());
   size_t refused = 0;
   for (size_t at = 0; at < encoded.size(); ++at) {
-    std::string damaged = encoded;
-    damaged[at] = static_cast<char>(damaged[at] ^ (1 << at % 8));
+    std::string corrupt = encoded;
+    corrupt[at] = static_cast<char>(corrupt[at] ^ (1 << at % 8));
     EntryDecoder decoder;
-    const absl::StatusOr<TestEntry> read = Decode(decoder, damaged);
+    const absl::StatusOr<TestEntry> read = Decode(decoder, corrupt);
     ASSERT_TRUE(read.ok() ? read->plain == entry.plain : absl::IsDataLoss(read.status())) << at;
     refused += read.ok() ? 0 : 1;
   }

@@ -36,8 +36,8 @@ bool Sampler::HasRatioFallen(size_t plain_bytes, size_t stored_bytes) {
 }
 
 std::optional<Samples> Sampler::Add(std::string_view value, size_t frame_bytes, uint64_t epoch) {
-  const size_t least_bytes = value.size() / kMaxUsefulRatio;
-  if (HasRatioFallen(value.size(), frame_bytes == 0 ? value.size() : std::max(frame_bytes, least_bytes))) {
+  const size_t min_bytes = value.size() / kMaxUsefulRatio;
+  if (HasRatioFallen(value.size(), frame_bytes == 0 ? value.size() : std::max(frame_bytes, min_bytes))) {
     doublings_ = 0;
     interval_ = {};
   }

@@ -49,7 +49,7 @@ bool IsUnrelatedBase64(std::string_view trial, std::string_view content) {
   const std::vector<std::string_view> offered = Fingerprints(content);
   const absl::flat_hash_set<std::string_view> known(offered.begin(), offered.end());
   const std::vector<std::string_view> wanted = Fingerprints(trial);
-  return std::ranges::count_if(wanted, [&](auto one) { return known.contains(one); }) <
+  return std::ranges::count_if(wanted, [&](auto fingerprint) { return known.contains(fingerprint); }) <
          std::ssize(wanted) / 50;
 }
 
@@ -81,7 +81,7 @@ SharedDictionary ChooseDictionary(const Samples& samples, const SharedDictionary
   while (left > 0 && content.size() < kMaxTrainedBytes) content += samples.values[--left];
 
   const auto expected_bytes = static_cast<double>(samples.expected_bytes.value());
-  const double least_cost = expected_bytes / kMaxUsefulRatio;
+  const double min_cost = expected_bytes / kMaxUsefulRatio;
   SharedDictionary best = current;
   double best_cost = kWorthChanging * expected_bytes * trial.Ratio(current);
   const auto consider = [&](const SharedDictionary& dictionary, double own_cost, double advantage) {
@@ -94,12 +94,12 @@ SharedDictionary ChooseDictionary(const Samples& samples, const SharedDictionary
   };
   for (const SharedDictionary& dictionary : stored) {
     // A database has room for only a few dictionaries, so a new one must beat these by a tenth, too.
-    if (dictionary != current && least_cost < best_cost) consider(dictionary, 0, kWorthChanging);
+    if (dictionary != current && min_cost < best_cost) consider(dictionary, 0, kWorthChanging);
   }
   if (IsUnrelatedBase64(trial.bytes, content)) return best;
   for (size_t bytes = content.size(); bytes >= std::min(content.size(), kMinTrainedBytes); bytes /= 2) {
     const auto own_cost = static_cast<double>(bytes + kOverheadBytes);
-    if (own_cost + least_cost >= best_cost) continue;
+    if (own_cost + min_cost >= best_cost) continue;
     const double cost =
         consider(Train(std::string_view(content).substr(0, bytes), trial, samples.epoch), own_cost, 1);
     // Smaller dictionaries compress no better.

@@ -7,7 +7,7 @@
 namespace kvorum::mvcc {
 namespace {
 
-constexpr size_t kMostCounts = 32;
+constexpr size_t kMaxCounts = 32;
 constexpr size_t kMaxCachedKeyBytes = 4096;
 
 }  // namespace
@@ -28,10 +28,10 @@ int64_t CountCache::Count(const KeyIndex& index, uint64_t generation, const KeyR
   }
   const int64_t count =
       before ? before->count - index.Count({before->key, range.key}, at) : index.Count(range, at);
-  if (count < kLeastKeys || range.key.size() + range.end.size() > kMaxCachedKeyBytes) return count;
+  if (count < kMinKeys || range.key.size() + range.end.size() > kMaxCachedKeyBytes) return count;
   const absl::MutexLock lock(&mutex_);
   entries_.push_front({generation, at, std::string(range.key), std::string(range.end), count});
-  if (entries_.size() > kMostCounts) entries_.pop_back();
+  if (entries_.size() > kMaxCounts) entries_.pop_back();
   return count;
 }
 

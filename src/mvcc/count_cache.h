@@ -20,7 +20,7 @@ class CountCache {
   int64_t Count(const KeyIndex& index, uint64_t generation, const KeyRange& range, int64_t at);
 
   /// Fewer keys are counted quickly enough.
-  static constexpr int64_t kLeastKeys = 64;
+  static constexpr int64_t kMinKeys = 64;
 
  private:
   struct Entry {

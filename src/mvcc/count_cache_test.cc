@@ -11,7 +11,7 @@ namespace {
 std::string NumberedKey(int number) { return std::to_string(1000 + number); }
 
 RC_GTEST_PROP(CountCache, CountsWhatTheIndexCounts, ()) {
-  constexpr int kKeys = 8 * CountCache::kLeastKeys;
+  constexpr int kKeys = 8 * CountCache::kMinKeys;
   KeyIndex index;
   int64_t revision = 1;
   for (int i = 0; i < kKeys; ++i) index.Put(NumberedKey(i), {.main = ++revision});

@@ -112,7 +112,7 @@ absl::Status NewCluster::Adapt(backend::Backend& database) {
   KVORUM_ASSIGN_OR_RETURN(int64_t revision, archive::RevisionOf(*view));
   if (rebuilt_)
     revision = std::max(revision, rebuilt_->revision);  // a salvage may have erased the last records
-  KVORUM_RETURN_IF_ERROR(NameOrigin(*view, revision));
+  KVORUM_RETURN_IF_ERROR(ComputeOrigin(*view, revision));
   database.BeginEntry();
   absl::Status reset = Reset(database, *view, revision);
   if (reset.ok()) MoveRevision(database, revision);
@@ -123,7 +123,7 @@ absl::Status NewCluster::Adapt(backend::Backend& database) {
 
 /// Computes the origin, which identifies the restored point. Ignores older history, so that members whose
 /// databases were compacted differently can still be restored together.
-absl::Status NewCluster::NameOrigin(backend::ReadView& view, int64_t revision) {
+absl::Status NewCluster::ComputeOrigin(backend::ReadView& view, int64_t revision) {
   uint32_t sum = 0;
   KVORUM_RETURN_IF_ERROR(view.Scan(Bucket::kKey, mvcc::RevisionKey({.main = revision}).view(), {},
                                    [&sum](std::string_view, std::string_view value) {
@@ -194,9 +194,9 @@ absl::Status NewCluster::WriteFiles(const std::string& name, const bootstrap::La
   return WriteLog(id, layout);
 }
 
-absl::Status NewCluster::WriteSnapshot(MemberId of, const bootstrap::Layout& layout) const {
+absl::Status NewCluster::WriteSnapshot(MemberId member_id, const bootstrap::Layout& layout) const {
   // Write a snapshot that every release can read: etcd 3.4 and 3.5 take the members from it.
-  Cluster members(of, id_, nullptr);
+  Cluster members(member_id, id_, nullptr);
   for (const cluster::Member& member : members_) members.AddMember(member, Cluster::Persist::kNo);
   snap::Snapshotter files(&env_, layout.snap_dir, &logger_, nullptr);
   KVORUM_ASSIGN_OR_RETURN(const std::string data, rebuilt_ ? WithMembers(rebuilt_->v2_tree, members_, clock_)
@@ -207,7 +207,7 @@ absl::Status NewCluster::WriteSnapshot(MemberId of, const bootstrap::Layout& lay
            .conf_state = conf_state_, .index = Index(position_.index), .term = Term(position_.term)}});
 }
 
-absl::Status NewCluster::WriteLog(MemberId of, const bootstrap::Layout& layout) const {
+absl::Status NewCluster::WriteLog(MemberId member_id, const bootstrap::Layout& layout) const {
   std::vector<raft::Entry> entries;
   // A rebuilt database is past these indexes, and gets its members from the snapshot instead.
   for (const cluster::Member& member : rebuilt_ ? std::vector<cluster::Member>() : members_) {
@@ -221,7 +221,7 @@ absl::Status NewCluster::WriteLog(MemberId of, const bootstrap::Layout& layout) 
   const wal::Options options = {.env = &env_, .logger = &logger_, .clock = &clock_};
   KVORUM_ASSIGN_OR_RETURN(
       const auto log,
-      wal::Wal::Create(layout.wal_dir, {.node_id = of.value(), .cluster_id = id_.value()}, options));
+      wal::Wal::Create(layout.wal_dir, {.node_id = member_id.value(), .cluster_id = id_.value()}, options));
   const wal::SnapshotRecord record = {
       .index = Index(position_.index), .term = Term(position_.term), .conf_state = conf_state_};
   const wal::Batch batch = {.hard_state = {.term = Term(position_.term),

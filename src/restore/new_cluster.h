@@ -28,13 +28,13 @@ class NewCluster {
 
  private:
   absl::Status Compress(backend::Backend& database) const;
-  absl::Status NameOrigin(backend::ReadView& view, int64_t revision);
+  absl::Status ComputeOrigin(backend::ReadView& view, int64_t revision);
   absl::Status Reset(backend::Backend& database, backend::ReadView& view, int64_t revision) const;
   /// A salvage that has lost keys always moves the revision, so that clients drop what they remember.
   uint64_t bump() const;
   void MoveRevision(backend::Backend& database, int64_t revision) const;
-  absl::Status WriteSnapshot(MemberId of, const bootstrap::Layout& layout) const;
-  absl::Status WriteLog(MemberId of, const bootstrap::Layout& layout) const;
+  absl::Status WriteSnapshot(MemberId member_id, const bootstrap::Layout& layout) const;
+  absl::Status WriteLog(MemberId member_id, const bootstrap::Layout& layout) const;
 
   const RestoreOptions& options_;
   Env& env_;

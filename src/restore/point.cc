@@ -20,7 +20,7 @@ namespace kvorum::restore {
 namespace {
 
 /// How many times to list an archive if listed objects disappear before they are read.
-constexpr int kMostListings = 3;
+constexpr int kMaxListings = 3;
 
 class Rebuilder {
  public:
@@ -39,7 +39,7 @@ class Rebuilder {
           fmt::format("{} is neither a data directory nor a database file", source_.place));
     KVORUM_ASSIGN_OR_RETURN(const Reached reached,
                             kind == SourceKind::kArchive ? FromArchive() : FromStored(kind));
-    if (!reached.v2_doubts.empty()) KVORUM_LOG(logger_, kWarn, reached.v2_doubts);
+    if (!reached.uncertain_v2_writes.empty()) KVORUM_LOG(logger_, kWarn, reached.uncertain_v2_writes);
     const std::chrono::seconds time(apply::TimeOf(reached.times, reached.revision).value_or(0));
     KVORUM_LOG(logger_, kInfo, "reached the requested point", {"revision", reached.revision},
                {"log-index", reached.position.index},
@@ -61,12 +61,13 @@ class Rebuilder {
             .logger = &logger_};
   }
 
-  absl::StatusOr<Reached> Replay(archive::Beginning beginning) {
+  absl::StatusOr<Reached> Replay(archive::ReplayStart replay_start) {
     Reached reached;
-    reached.cluster = beginning.cluster;
+    reached.cluster = replay_start.cluster;
     const auto history = wanted_.history_since ? archive::History::kKeep : archive::History::kCompact;
-    KVORUM_ASSIGN_OR_RETURN(static_cast<archive::Rebuilt&>(reached),
-                            archive::Replay(*database_, std::move(beginning), goal_, history, source_.flags));
+    KVORUM_ASSIGN_OR_RETURN(
+        static_cast<archive::Rebuilt&>(reached),
+        archive::Replay(*database_, std::move(replay_start), goal_, history, source_.flags));
     return reached;
   }
 
@@ -77,7 +78,7 @@ class Rebuilder {
     for (int listings = 1;; ++listings) {
       KVORUM_ASSIGN_OR_RETURN(const archive::Point point, FindPoint());
       absl::StatusOr<Reached> reached = FromPoint(point);
-      if (!archive::IsLost(reached.status()) || listings == kMostListings ||
+      if (!archive::IsLost(reached.status()) || listings == kMaxListings ||
           !archive::WasPruned(*target_, point.timeline.catalog, point.bases.front().at.index).value_or(false))
         return reached;
     }
@@ -104,7 +105,7 @@ class Rebuilder {
       if (absl::IsAborted(point.status()) && ports_.may_wait) {
         if (waits++ == 0) KVORUM_LOG(logger_, kInfo, "waiting for the archive to reach the requested time");
         absl::SleepFor(absl::Seconds(1));
-      } else if (!absl::IsNotFound(point.status()) || ++listings == kMostListings) {
+      } else if (!absl::IsNotFound(point.status()) || ++listings == kMaxListings) {
         return point;
       }
     }
@@ -132,10 +133,10 @@ class Rebuilder {
                         std::find_if(point.bases.begin(), point.bases.end() - 1, is_earlier));
     }
     KVORUM_ASSIGN_OR_RETURN(
-        archive::Beginning beginning,
-        archive::BeginningOf(*target_, point, logger_,
-                             [this](const archive::BaseInfo& base) { return Fill(base); }));
-    return Replay(std::move(beginning));
+        archive::ReplayStart replay_start,
+        archive::PrepareReplay(*target_, point, logger_,
+                               [this](const archive::BaseInfo& base) { return Fill(base); }));
+    return Replay(std::move(replay_start));
   }
 
   absl::Status Fill(const archive::BaseInfo& base) {
@@ -172,8 +173,8 @@ class Rebuilder {
     }
     if (kind == SourceKind::kDirectory) return OpenDirectory(place, ports_);
     // A Kvorum database needs no file checksum, because each record has its own.
-    KVORUM_ASSIGN_OR_RETURN(const bool is_ours, backend::IsDatabaseFile(place));
-    if (!is_ours) KVORUM_RETURN_IF_ERROR(CheckSumIfAny(ports_.env, place, logger_));
+    KVORUM_ASSIGN_OR_RETURN(const bool is_kvorum_database, backend::IsDatabaseFile(place));
+    if (!is_kvorum_database) KVORUM_RETURN_IF_ERROR(CheckSumIfAny(ports_.env, place, logger_));
     return OpenFile(place, ports_);
   }
 
@@ -234,7 +235,7 @@ class Rebuilder {
       KVORUM_ASSIGN_OR_RETURN(start.view, salvage_->Assess(std::move(start.view), rest.entries));
     }
     if (!goal_.index && goal_.revision && *goal_.revision < revision) {
-      KVORUM_ASSIGN_OR_RETURN(start.view, archive::CutBack(std::move(start.view), *goal_.revision));
+      KVORUM_ASSIGN_OR_RETURN(start.view, archive::RewindToRevision(std::move(start.view), *goal_.revision));
     }
     KVORUM_ASSIGN_OR_RETURN(
         database_, ports_.databases.OfView(OrderFor(start.position, start.file_bytes, was_compressed),

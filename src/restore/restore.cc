@@ -27,7 +27,7 @@ bool IsEmpty(const absl::StatusOr<std::vector<std::string>>& names) {
          });
 }
 
-std::string MarkIn(const std::string& directory) { return directory + "/restoring"; }
+std::string MarkerPath(const std::string& directory) { return directory + "/restoring"; }
 
 std::filesystem::path Absolute(const std::string& directory) {
   return (std::filesystem::absolute(directory) / "").lexically_normal();
@@ -73,15 +73,15 @@ absl::StatusOr<std::vector<NewMember>> NewMembersOf(const RestoreOptions& option
 /// Builds the database once, in the first member's directory, and copies it to the other members.
 class Restorer {
  public:
-  Restorer(const RestoreOptions& options, std::vector<NewMember> made, const Ports& ports)
+  Restorer(const RestoreOptions& options, std::vector<NewMember> members, const Ports& ports)
       : options_(options),
         ports_(ports),
         env_(ports.env),
-        made_(std::move(made)),
-        layout_(made_.front().layout) {}
+        members_(std::move(members)),
+        layout_(members_.front().layout) {}
 
   absl::Status Run() {
-    for (NewMember& member : made_) KVORUM_RETURN_IF_ERROR(options_.place ? RemoveData() : Check(&member));
+    for (NewMember& member : members_) KVORUM_RETURN_IF_ERROR(options_.place ? RemoveData() : Check(&member));
     Log("restoring snapshot");
     WarnOfUnreadLog();
     absl::Status status = MakeDirectories();
@@ -92,13 +92,13 @@ class Restorer {
     if (!status.ok()) {
       // Clean up, so that the command can be run again with another point or more disk space. Directories
       // that this restore has not claimed may belong to another restore.
-      for (const NewMember& member : made_) TakeBack(member).IgnoreError();
+      for (const NewMember& member : members_) RollBack(member).IgnoreError();
       return status;
     }
-    for (const NewMember& member : made_) {
+    for (const NewMember& member : members_) {
       if (options_.place) break;
-      for (const std::string& directory : MarkedOf(member.layout)) {
-        KVORUM_RETURN_IF_ERROR(env_.RemoveTree(MarkIn(directory)));
+      for (const std::string& directory : MarkedDirectories(member.layout)) {
+        KVORUM_RETURN_IF_ERROR(env_.RemoveTree(MarkerPath(directory)));
         KVORUM_RETURN_IF_ERROR(env_.SyncDirectory(directory));
       }
     }
@@ -108,7 +108,7 @@ class Restorer {
 
  private:
   void Log(std::string_view message) {
-    for (const NewMember& member : made_) {
+    for (const NewMember& member : members_) {
       const bootstrap::Layout& layout = member.layout;
       KVORUM_LOG(ports_.logger, kInfo, message, {"path", options_.source.place}, {"wal-dir", layout.wal_dir},
                  {"data-dir", layout.data_dir}, {"snap-dir", layout.snap_dir},
@@ -141,12 +141,12 @@ class Restorer {
   /// Writes the marker file. The marker keeps a member from starting on a partial restore, and tells the next
   /// restore that it may delete the content. With RestoreOptions::place, the identity file does that instead.
   absl::Status Claim(const bootstrap::Layout& layout) {
-    for (const std::string& directory : MarkedOf(layout)) {
+    for (const std::string& directory : MarkedDirectories(layout)) {
       KVORUM_RETURN_IF_ERROR(env_.CreateDirectories(directory));
-      KVORUM_ASSIGN_OR_RETURN(auto lock, env_.LockFile(MarkIn(directory)));
+      KVORUM_ASSIGN_OR_RETURN(auto lock, env_.LockFile(MarkerPath(directory)));
       locks_.emplace(directory, std::move(lock));
       KVORUM_ASSIGN_OR_RETURN(const auto file,
-                              env_.OpenForWriting(MarkIn(directory), Env::Create::kTruncate));
+                              env_.OpenForWriting(MarkerPath(directory), Env::Create::kTruncate));
       KVORUM_RETURN_IF_ERROR(file->Append(Absolute(layout.data_dir).native()));
       KVORUM_RETURN_IF_ERROR(file->Sync());
       KVORUM_RETURN_IF_ERROR(env_.SyncDirectory(directory));
@@ -155,19 +155,19 @@ class Restorer {
   }
 
   /// A separate WAL directory gets a marker too, because it may later be assigned to another member.
-  std::vector<std::string> MarkedOf(const bootstrap::Layout& layout) const {
+  std::vector<std::string> MarkedDirectories(const bootstrap::Layout& layout) const {
     if (options_.wal_dir.empty() || Resolved(layout.wal_dir) == Resolved(layout.data_dir))
       return {layout.data_dir};
     return {layout.data_dir, layout.wal_dir};
   }
 
-  absl::Status TakeBack(const NewMember& member) {
+  absl::Status RollBack(const NewMember& member) {
     if (!locks_.contains(member.layout.data_dir)) return absl::OkStatus();
-    const bool owns_log = locks_.contains(MarkedOf(member.layout).back());
+    const bool owns_log = locks_.contains(MarkedDirectories(member.layout).back());
     if (owns_log) KVORUM_RETURN_IF_ERROR(bootstrap::RemoveLog(env_, member.layout));
     KVORUM_RETURN_IF_ERROR(env_.RemoveTree(member.layout.member_dir));
     KVORUM_RETURN_IF_ERROR(env_.SyncDirectory(member.layout.data_dir));
-    if (owns_log) KVORUM_RETURN_IF_ERROR(env_.RemoveTree(MarkIn(member.layout.wal_dir)));
+    if (owns_log) KVORUM_RETURN_IF_ERROR(env_.RemoveTree(MarkerPath(member.layout.wal_dir)));
     return env_.RemoveTree(member.had_directory ? member.layout.restoring : member.layout.data_dir);
   }
 
@@ -184,7 +184,7 @@ class Restorer {
                       "member from it",
                       layout.member_dir, layout.restoring));
     }
-    const absl::StatusOr<std::string> owner = env_.ReadFile(MarkIn(layout.wal_dir));
+    const absl::StatusOr<std::string> owner = env_.ReadFile(MarkerPath(layout.wal_dir));
     if (!owner.ok() && !absl::IsNotFound(owner.status())) return owner.status();
     if (owner.ok() && *owner == Absolute(layout.data_dir).native())
       KVORUM_RETURN_IF_ERROR(bootstrap::RemoveLog(env_, layout));
@@ -192,12 +192,12 @@ class Restorer {
   }
 
   absl::Status MakeDirectories() {
-    for (const NewMember& member : made_) {
+    for (const NewMember& member : members_) {
       if (!options_.place) KVORUM_RETURN_IF_ERROR(Claim(member.layout));
     }
     KVORUM_RETURN_IF_ERROR(options_.goal ? RebuildDatabase(*options_.goal) : CopyDatabase());
-    for (const NewMember& member : made_) {
-      if (&member != &made_.front()) KVORUM_RETURN_IF_ERROR(ShareDatabase(member.layout));
+    for (const NewMember& member : members_) {
+      if (&member != &members_.front()) KVORUM_RETURN_IF_ERROR(ShareDatabase(member.layout));
       KVORUM_RETURN_IF_ERROR(cluster_->WriteFiles(member.name, member.layout));
     }
     return absl::OkStatus();
@@ -231,8 +231,8 @@ class Restorer {
   /// member starts without a WAL, and the WAL is written only if the checksum matches.
   absl::Status CopyDatabase() {
     // A Kvorum database needs no file checksum, because each record has its own.
-    KVORUM_ASSIGN_OR_RETURN(const bool is_ours, backend::IsDatabaseFile(options_.source.place));
-    if (is_ours) return WriteDatabase();
+    KVORUM_ASSIGN_OR_RETURN(const bool is_kvorum_database, backend::IsDatabaseFile(options_.source.place));
+    if (is_kvorum_database) return WriteDatabase();
     KVORUM_RETURN_IF_ERROR(CheckHasSum(env_, options_.source.place, options_.sum_check));
     std::future<absl::Status> sum = std::async(
         std::launch::async, [this] { return CheckSum(env_, options_.source.place, options_.sum_check); });
@@ -288,7 +288,7 @@ class Restorer {
   const RestoreOptions& options_;
   const Ports& ports_;
   Env& env_;
-  std::vector<NewMember> made_;
+  std::vector<NewMember> members_;
   const bootstrap::Layout layout_;                          ///< of the first member
   std::map<std::string, std::unique_ptr<FileLock>> locks_;  ///< by claimed directory
   std::optional<NewCluster> cluster_;                       ///< set once the database is built

@@ -136,7 +136,7 @@ absl::StatusOr<std::unique_ptr<backend::ReadView>> Salvage::Assess(std::unique_p
   for (const raft::Entry& entry : entries) AssessEntry(entry);
   if (!HasHoleIn(Bucket::kLease)) return view;
   losses_.others.emplace_back("lost leases that had keys were recreated with a TTL of one hour");
-  return archive::CutBack(std::move(view), INT64_MAX - 1);
+  return archive::RewindToRevision(std::move(view), INT64_MAX - 1);
 }
 
 absl::Status Salvage::AssessKeys(backend::ReadView& view) {
@@ -148,19 +148,18 @@ absl::Status Salvage::AssessKeys(backend::ReadView& view) {
   if (has_stale_page && holes.empty()) holes.push_back({.bucket = Bucket::kKey});
   auto hole = holes.begin();
   KVORUM_RETURN_IF_ERROR(ForEachRecord(view, 0, [&](std::string_view stored_key, const mvcc::Record& record) {
-    for (; hole != holes.end() && !hole->before.empty() && hole->before <= stored_key; ++hole)
-      TakeHole(*hole);
+    for (; hole != holes.end() && !hole->before.empty() && hole->before <= stored_key; ++hole) AddHole(*hole);
     revision_ = RevisionIn(stored_key);
-    TakeRecord(record.key, {.stored_key = std::string(stored_key),
-                            .create_revision = record.create_revision,
-                            .version = record.version,
-                            .lease = record.lease});
+    AddRecord(record.key, {.stored_key = std::string(stored_key),
+                           .create_revision = record.create_revision,
+                           .version = record.version,
+                           .lease = record.lease});
   }));
-  for (; hole != holes.end(); ++hole) TakeHole(*hole);
+  for (; hole != holes.end(); ++hole) AddHole(*hole);
   for (const auto& [key, newest] : keys_) {
     if (newest.is_lost) {
       losses_.lost_keys.insert(key);
-    } else if (newest.version > 0 && (newest.is_doubtful || newest.stored_key < doubtful_before_)) {
+    } else if (newest.version > 0 && (newest.is_uncertain || newest.stored_key < uncertain_before_)) {
       losses_.uncertain_keys.insert(key);
     }
   }
@@ -174,7 +173,7 @@ absl::Status Salvage::AssessKeys(backend::ReadView& view) {
   return absl::OkStatus();
 }
 
-void Salvage::TakeRecord(std::string_view key, Newest record) {
+void Salvage::AddRecord(std::string_view key, Newest record) {
   if (key.empty()) return;  // a restore has moved the revision with this record
   Newest& newest = keys_[std::string(key)];
   if (newest.is_lost) {
@@ -206,21 +205,21 @@ bool Salvage::Identify(const Hole& hole) {
     for (auto& [key, newest] : keys_) {
       if (exists && newest.create_revision == record->create_revision &&
           newest.version + 1 == record->version)
-        newest.is_doubtful = true;
+        newest.is_uncertain = true;
     }
     if (!exists) {
       losses_.others.push_back(
           fmt::format("the name {} comes from a corrupt record, and may be wrong too", Quoted(record->key)));
     }
   }
-  TakeRecord(record->key, {.stored_key = hole.key,
-                           .create_revision = record->create_revision,
-                           .version = record->version,
-                           .is_lost = true});
+  AddRecord(record->key, {.stored_key = hole.key,
+                          .create_revision = record->create_revision,
+                          .version = record->version,
+                          .is_lost = true});
   return true;
 }
 
-void Salvage::TakeHole(const Hole& hole) {
+void Salvage::AddHole(const Hole& hole) {
   if (Identify(hole)) return;
   losses_.affects_current_keys = losses_.has_unknown_keys = true;
   const std::string last = hole.before.empty() ? "the last one" : std::to_string(RevisionIn(hole.before));
@@ -229,16 +228,16 @@ void Salvage::TakeHole(const Hole& hole) {
   if (losses_.others.empty() || losses_.others.back() != note) losses_.others.push_back(std::move(note));
   // A compaction has removed all that these records replaced.
   if (!hole.before.empty() && RevisionIn(hole.before) <= compacted_) return;
-  doubtful_before_ =
-      std::max(doubtful_before_, hole.before.empty() ? std::string(kAfterAllKeys) : hole.before);
+  uncertain_before_ =
+      std::max(uncertain_before_, hole.before.empty() ? std::string(kAfterAllKeys) : hole.before);
 }
 
 void Salvage::AssessEntry(const raft::Entry& entry) {
   // A write may have been refused because of a lost alarm, lease or permission, or allowed because of one.
-  const bool doubts_all = std::ranges::any_of(
+  const bool taints_all = std::ranges::any_of(
       std::array{Bucket::kAlarm, Bucket::kAuth, Bucket::kAuthRoles, Bucket::kAuthUsers, Bucket::kLease},
       [this](Bucket bucket) { return HasHoleIn(bucket); });
-  if (entry.type != raft::EntryType::kNormal || !(doubts_all || losses_.affects_current_keys)) return;
+  if (entry.type != raft::EntryType::kNormal || !(taints_all || losses_.affects_current_keys)) return;
   const apply::EntryView view = apply::ParseEntry(entry.data.view()).value_or(apply::EntryView());
   etcdserverpb::TxnRequest request;
   const auto parse = [&view](google::protobuf::MessageLite* message) {
@@ -253,19 +252,19 @@ void Salvage::AssessEntry(const raft::Entry& entry) {
       etcdserverpb::PutRequest& put = *request.add_success()->mutable_request_put();
       if (!parse(&put)) return;
       keys_[put.key()].version = 1;  // a later transaction may delete the key with a range
-      if (doubts_all || put.ignore_value() || put.ignore_lease()) Taint(request);
+      if (taints_all || put.ignore_value() || put.ignore_lease()) Taint(request);
       return;
     }
     case apply::RequestKind::kDeleteRange: {
       etcdserverpb::DeleteRangeRequest& deletion = *request.add_success()->mutable_request_delete_range();
       if (!parse(&deletion)) return;
-      if (doubts_all) return Taint(request);
+      if (taints_all) return Taint(request);
       for (std::string& key : KeysIn(deletion)) deleted_.insert(std::move(key));
       return;
     }
     case apply::RequestKind::kLeaseRevoke: {
       etcdserverpb::LeaseRevokeRequest revocation;
-      if (!doubts_all || !parse(&revocation)) return;
+      if (!taints_all || !parse(&revocation)) return;
       for (const auto& [key, newest] : keys_) {
         if (newest.version > 0 && newest.lease != LeaseId(0) && newest.lease == LeaseId(revocation.id()))
           tainted_.insert(key);
@@ -273,7 +272,7 @@ void Salvage::AssessEntry(const raft::Entry& entry) {
       return;
     }
     case apply::RequestKind::kAuthEnable:
-      may_have_enabled_auth_ = doubts_all;
+      may_have_enabled_auth_ = taints_all;
       return;
     case apply::RequestKind::kAuthUserDelete:
     case apply::RequestKind::kAuthUserChangePassword:
@@ -281,7 +280,7 @@ void Salvage::AssessEntry(const raft::Entry& entry) {
     case apply::RequestKind::kAuthRoleDelete:
     case apply::RequestKind::kAuthRoleGrantPermission:  // can replace a wider permission
     case apply::RequestKind::kAuthRoleRevokePermission:
-      if (doubts_all && std::ranges::count(losses_.others, kAccessMayBeStale) == 0)
+      if (taints_all && std::ranges::count(losses_.others, kAccessMayBeStale) == 0)
         losses_.others.emplace_back(kAccessMayBeStale);
       return;
     default:

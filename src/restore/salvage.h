@@ -53,12 +53,12 @@ class Salvage {
     int64_t version = 0;  ///< 0 if the record is a deletion
     LeaseId lease{};
     bool is_lost = false;
-    bool is_doubtful = false;  ///< a lost record with a corrupt name may belong to this key
+    bool is_uncertain = false;  ///< a lost record with a corrupt name may belong to this key
   };
 
   absl::Status AssessKeys(backend::ReadView& view);
-  void TakeRecord(std::string_view key, Newest record);
-  void TakeHole(const backend::Hole& hole);
+  void AddRecord(std::string_view key, Newest record);
+  void AddHole(const backend::Hole& hole);
   /// If the remains of `hole` identify the lost record's key, adds the record and returns true.
   bool Identify(const backend::Hole& hole);
   void AssessEntry(const raft::Entry& entry);
@@ -75,7 +75,7 @@ class Salvage {
   int64_t revision_ = 0;           ///< of the last intact record
   int64_t compacted_ = 0;          ///< each key has at most one record up to this revision
   int64_t complete_from_ = 0;      ///< the history has no hole from this revision on
-  std::string doubtful_before_;    ///< records before this stored key may have been overwritten by lost ones
+  std::string uncertain_before_;   ///< records before this stored key may have been overwritten by lost ones
   std::set<std::string> tainted_;  ///< replayed writes may have had another effect on these keys
   std::set<std::string> deleted_;  ///< by unconditional requests in the WAL
   bool may_have_enabled_auth_ = false;

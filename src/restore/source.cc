@@ -67,7 +67,7 @@ class DirectoryOpener {
     options.data_dir = layout_.data_dir;
     options.wal = wal_;
     KVORUM_ASSIGN_OR_RETURN(const auto record, bootstrap::RecordFile::Open(options));
-    record_ = record->Get();
+    identity_file_ = record->Get();
     KVORUM_RETURN_IF_ERROR(ReadLog(noted, stored));
     KVORUM_RETURN_IF_ERROR(CheckOwner(stored));
     return stored;
@@ -76,8 +76,8 @@ class DirectoryOpener {
  private:
   /// Also locks the last WAL segment, because etcd locks only its WAL files.
   absl::StatusOr<std::vector<std::unique_ptr<FileLock>>> Lock() {
-    KVORUM_ASSIGN_OR_RETURN(const bool is_half_made, env_.Exists(layout_.restoring));
-    if (is_half_made)
+    KVORUM_ASSIGN_OR_RETURN(const bool is_unfinished, env_.Exists(layout_.restoring));
+    if (is_unfinished)
       return absl::FailedPreconditionError(
           fmt::format("the restore into {} did not complete", layout_.data_dir));
     const absl::StatusOr<std::vector<wal::Segment>> segments =
@@ -127,7 +127,7 @@ class DirectoryOpener {
     }
     if (lost.ok()) return raft::Snapshot();
     const wal::SnapshotRecord& newest = noted.back();
-    if (!newest.conf_state || identity_file_.peers.value_or(recovery::Peers()).has_v2_keys)
+    if (!newest.conf_state || identity_file_.peers.value_or(bootstrap::Peers()).has_v2_keys)
       return noted.front().index == raft::Index(0) ? absl::StatusOr<raft::Snapshot>(raft::Snapshot()) : lost;
     KVORUM_LOG(ports_.logger, kWarn, "continuing without a snapshot file",
                {"error", std::string(lost.message())});
@@ -158,7 +158,7 @@ class DirectoryOpener {
   absl::Status CheckOwner(const Stored& stored) const {
     const std::string owner = fmt::format("{:x}", stored.member.value());
     bool has_members = false;
-    bool is_known = record_.id == stored.member;
+    bool is_known = identity_file_.id == stored.member;
     for (const backend::Bucket bucket : {backend::Bucket::kMembers, backend::Bucket::kMembersRemoved}) {
       KVORUM_RETURN_IF_ERROR(stored.view->Scan(bucket, {}, {}, [&](std::string_view id, std::string_view) {
         has_members = true;
@@ -166,7 +166,7 @@ class DirectoryOpener {
         return true;
       }));
     }
-    if (is_known || (!has_members && record_.id == MemberId(0))) return absl::OkStatus();
+    if (is_known || (!has_members && identity_file_.id == MemberId(0))) return absl::OkStatus();
     return absl::FailedPreconditionError(
         fmt::format("the WAL in {} belongs to member {}, which is not in the database's member list",
                     layout_.wal_dir, owner));
@@ -177,7 +177,7 @@ class DirectoryOpener {
   Env& env_;
   const bootstrap::Layout layout_;
   const wal::Options wal_;
-  recovery::IdentityRecord identity_file_;
+  bootstrap::Record identity_file_;
 };
 
 }  // namespace

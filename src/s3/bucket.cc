@@ -20,7 +20,7 @@ namespace {
 constexpr int kAttempts = 7;
 constexpr uint64_t kFirstPauseMilliseconds = 50;
 /// No attempt begins after this time. An unreachable server gets at least two attempts.
-constexpr auto kPatience = 5 * kLongestSilence / 2;
+constexpr auto kRetryTimeout = 5 * kStallTimeout / 2;
 
 /// Returns "" if OpenSSL is not allowed to use the method.
 std::string Digest(std::string_view data, const EVP_MD* method) {
@@ -38,7 +38,7 @@ std::string PathOf(const std::string& key) { return absl::StrReplaceAll(Escaped(
 Bucket::Bucket(std::string name, Settings settings)
     : name_(std::move(name)),
       settings_(std::move(settings)),
-      https_(settings_.Authorities()),
+      https_(settings_.CaFile()),
       credentials_(&settings_, &https_) {}
 
 absl::StatusOr<std::vector<Object>> Bucket::List(const std::string& prefix) {
@@ -49,7 +49,7 @@ absl::StatusOr<std::vector<Object>> Bucket::List(const std::string& prefix) {
     if (!tokens.insert(page.next).second)
       return absl::UnavailableError(
           fmt::format("the listing of {} does not end: the server repeated a continuation token", url_));
-    KVORUM_RETURN_IF_ERROR(Repeat([&]() -> absl::Status {
+    KVORUM_RETURN_IF_ERROR(Retry([&]() -> absl::Status {
       KVORUM_ASSIGN_OR_RETURN(page, ListPage(prefix, page.next));
       return absl::OkStatus();
     }));
@@ -60,7 +60,7 @@ absl::StatusOr<std::vector<Object>> Bucket::List(const std::string& prefix) {
 
 absl::StatusOr<std::string> Bucket::Get(const std::string& key) {
   absl::StatusOr<std::string> content;
-  KVORUM_RETURN_IF_ERROR(Repeat([&] { return (content = AskAbout(key, "GET")).status(); }));
+  KVORUM_RETURN_IF_ERROR(Retry([&] { return (content = SendForObject(key, "GET")).status(); }));
   return content;
 }
 
@@ -69,22 +69,23 @@ absl::Status Bucket::Put(const std::string& key, std::string_view content) {
   // Object Lock needs a checksum, and all servers support MD5.
   const std::string md5 = Digest(content, EVP_md5());
   if (!md5.empty()) request.headers.push_back("Content-MD5: " + absl::Base64Escape(md5));
-  return Repeat([&] { return Ask(request).status(); });
+  return Retry([&] { return Send(request).status(); });
 }
 
 absl::Status Bucket::Delete(const std::string& key) {
-  const absl::Status deleted = Repeat([&] { return AskAbout(key, "DELETE").status(); });
+  const absl::Status deleted = Retry([&] { return SendForObject(key, "DELETE").status(); });
   return absl::IsNotFound(deleted) ? absl::OkStatus() : deleted;
 }
 
-absl::Status Bucket::Repeat(absl::FunctionRef<absl::Status()> attempt) {
-  const MonotonicTime end = SystemClock().Now() + kPatience;
+absl::Status Bucket::Retry(absl::FunctionRef<absl::Status()> attempt) {
+  const MonotonicTime end = SystemClock().Now() + kRetryTimeout;
   uint64_t pause = kFirstPauseMilliseconds;
   for (int count = 1;; ++count, pause *= 2) {
     absl::Status status = attempt();
-    const bool may_pass =
+    const bool is_retryable =
         absl::IsUnavailable(status) || (absl::IsPermissionDenied(status) && credentials_.OnRefused());
-    if (!may_pass || count == kAttempts || SystemClock().Now() >= end || https_.HasGivenUp()) return status;
+    if (!is_retryable || count == kAttempts || SystemClock().Now() >= end || https_.HasGivenUp())
+      return status;
     absl::SleepFor(absl::Milliseconds(pause + jitter_.Below(pause)));
   }
 }
@@ -94,8 +95,8 @@ absl::StatusOr<Page> Bucket::ListPage(const std::string& prefix, const std::stri
   const std::string query = fmt::format(
       "?{}encoding-type=url&list-type=2&prefix={}",
       token.empty() ? "" : fmt::format("continuation-token={}&", Escaped(token)), Escaped(prefix));
-  KVORUM_ASSIGN_OR_RETURN(const std::string answer, Ask({.url = query}));
-  absl::StatusOr<Page> page = ParseListing(answer, prefix);
+  KVORUM_ASSIGN_OR_RETURN(const std::string body, Send({.url = query}));
+  absl::StatusOr<Page> page = ParseListing(body, prefix);
   if (page.ok()) return page;
   return absl::UnavailableError(
       fmt::format("GET {}{}: {}", url_, query, std::string(page.status().message())));
@@ -103,17 +104,17 @@ absl::StatusOr<Page> Bucket::ListPage(const std::string& prefix, const std::stri
 
 /// Some servers report a missing object with 403, or with an unspecific 404. A listing resolves the
 /// ambiguity.
-absl::StatusOr<std::string> Bucket::AskAbout(const std::string& key, const char* method) {
-  absl::StatusOr<std::string> answer = Ask({.method = method, .url = PathOf(key)});
-  if (answer.ok() || absl::IsNotFound(answer.status()) || (last_status_ != 403 && last_status_ != 404))
-    return answer;
+absl::StatusOr<std::string> Bucket::SendForObject(const std::string& key, const char* method) {
+  absl::StatusOr<std::string> body = Send({.method = method, .url = PathOf(key)});
+  if (body.ok() || absl::IsNotFound(body.status()) || (last_status_ != 403 && last_status_ != 404))
+    return body;
   const absl::StatusOr<Page> page = ListPage(key, "");
   if (!page.ok() || !page->next.empty() || std::ranges::count(page->objects, key, &Object::key) > 0)
-    return answer;
+    return body;
   return absl::NotFoundError(fmt::format("{}{} does not exist", url_, PathOf(key)));
 }
 
-absl::StatusOr<std::string> Bucket::Ask(Request request) {
+absl::StatusOr<std::string> Bucket::Send(Request request) {
   last_status_ = 0;
   if (https_.HasGivenUp())
     return absl::CancelledError("the request was canceled: the shutdown timeout has expired");
@@ -136,7 +137,7 @@ absl::StatusOr<std::string> Bucket::Ask(Request request) {
     url_.clear();
     return absl::UnavailableError(fmt::format("the bucket {} is in the region {}", name_, region));
   }
-  KVORUM_RETURN_IF_ERROR(Judge(request, response));
+  KVORUM_RETURN_IF_ERROR(StatusOfResponse(request, response));
   return std::move(response.body);
 }
 

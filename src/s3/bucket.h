@@ -16,7 +16,8 @@
 namespace kvorum::s3 {
 
 /// The objects of one bucket. Calls block, and retry transient failures for some seconds. The endpoint and
-/// credentials are resolved on first use. Only GiveUpAfter is thread-safe. Errors: see Https::Send and Judge.
+/// credentials are resolved on first use. Only GiveUpAfter is thread-safe. Errors: see Https::Send and
+/// StatusOfResponse.
 class Bucket {
  public:
   Bucket(std::string name, Settings settings);
@@ -33,12 +34,12 @@ class Bucket {
 
  private:
   /// The retry policy for all requests.
-  absl::Status Repeat(absl::FunctionRef<absl::Status()> attempt);
+  absl::Status Retry(absl::FunctionRef<absl::Status()> attempt);
   // One attempt each.
   absl::StatusOr<Page> ListPage(const std::string& prefix, const std::string& token);
-  absl::StatusOr<std::string> AskAbout(const std::string& key, const char* method);
+  absl::StatusOr<std::string> SendForObject(const std::string& key, const char* method);
   /// `request.url` is relative to the bucket.
-  absl::StatusOr<std::string> Ask(Request request);
+  absl::StatusOr<std::string> Send(Request request);
 
   const std::string name_;
   const Settings settings_;

@@ -16,7 +16,7 @@
 namespace kvorum::s3 {
 namespace {
 
-constexpr size_t kMostBytes = size_t{1} << 20;
+constexpr size_t kMaxOutputBytes = size_t{1} << 20;
 constexpr int kPollMilliseconds = 20;
 
 /// Starts `command` in a new process group, without our descriptors and signal mask. Returns 0 on failure.
@@ -69,7 +69,7 @@ absl::StatusOr<std::string> RunCredentialProcess(std::string command, absl::Func
     } else if (has_ended) {
       break;
     }
-    if (output.size() > kMostBytes || SystemClock().Now() > deadline || give_up()) {
+    if (output.size() > kMaxOutputBytes || SystemClock().Now() > deadline || give_up()) {
       kill(-child, SIGKILL);
       if (!has_ended) waitpid(child, &status, 0);
       return absl::FailedPreconditionError("the command did not finish in time, or printed too much");

@@ -18,11 +18,11 @@ namespace {
 using std::chrono::nanoseconds;
 
 /// The minimum interval between fetches from a source, even after errors.
-constexpr nanoseconds kLeastPause = std::chrono::seconds(1);
+constexpr nanoseconds kMinRenewalInterval = std::chrono::seconds(1);
 constexpr nanoseconds kPauseAfterRefusal = std::chrono::seconds(5);
 /// Keys that never expire may be replaced in their file.
-constexpr nanoseconds kLongestUse = std::chrono::minutes(30);
-constexpr int kMostRolesInChain = 5;
+constexpr nanoseconds kMaxRenewalInterval = std::chrono::minutes(30);
+constexpr int kMaxRolesInChain = 5;
 
 absl::StatusOr<Keys> KeysOf(const std::function<std::string(const char*)>& field) {
   Keys keys{.id = field("AccessKeyId"), .secret = field("SecretAccessKey"), .token = field("SessionToken")};
@@ -40,7 +40,7 @@ absl::StatusOr<Keys> KeysOf(const std::function<std::string(const char*)>& field
 }
 
 /// An ID without a secret is an error, because falling back to the next source would change the identity.
-absl::StatusOr<Keys> Whole(Keys keys, std::string_view id, std::string_view secret) {
+absl::StatusOr<Keys> RequireSecret(Keys keys, std::string_view id, std::string_view secret) {
   if (!keys.secret.empty()) return keys;
   return absl::FailedPreconditionError(fmt::format("{} is set, but {} is not", id, secret));
 }
@@ -49,10 +49,10 @@ bool HasKeys(Profile& profile) { return !profile["aws_access_key_id"].empty(); }
 
 absl::StatusOr<Keys> KeysIn(Profile& profile) {
   const std::string token = profile["aws_security_token"];  // the older name
-  return Whole({.id = profile["aws_access_key_id"],
-                .secret = profile["aws_secret_access_key"],
-                .token = token.empty() ? profile["aws_session_token"] : token},
-               "aws_access_key_id", "aws_secret_access_key");
+  return RequireSecret({.id = profile["aws_access_key_id"],
+                        .secret = profile["aws_secret_access_key"],
+                        .token = token.empty() ? profile["aws_session_token"] : token},
+                       "aws_access_key_id", "aws_secret_access_key");
 }
 
 std::string RoleForm(std::string_view action, const std::string& role, const std::string& session) {
@@ -65,18 +65,18 @@ bool IsSafeAgent(const std::string& url) {
   if (url.starts_with("https://")) return true;
   const std::regex host(
       R"(http://(localhost|127(\.\d+){3}|\[::1\]|169\.254\.170\.23?|\[fd00:ec2::23\])(:\d+)?)");
-  constexpr size_t kLongest = 100;
-  return std::regex_match(url.substr(0, std::min(url.find('/', sizeof "http://"), kLongest)), host);
+  constexpr size_t kMaxOriginBytes = 100;
+  return std::regex_match(url.substr(0, std::min(url.find('/', sizeof "http://"), kMaxOriginBytes)), host);
 }
 
 }  // namespace
 
 absl::StatusOr<Keys> KeysFromJson(std::string_view text) {
   boost::system::error_code error;
-  const boost::json::value answer = boost::json::parse(text, error);
-  if (error || !answer.is_object()) return absl::FailedPreconditionError("the response is not a JSON object");
-  return KeysOf([&answer](const char* name) {
-    const boost::json::value* const value = answer.get_object().if_contains(name);
+  const boost::json::value body = boost::json::parse(text, error);
+  if (error || !body.is_object()) return absl::FailedPreconditionError("the response is not a JSON object");
+  return KeysOf([&body](const char* name) {
+    const boost::json::value* const value = body.get_object().if_contains(name);
     return value != nullptr && value->is_string() ? std::string(value->get_string()) : "";
   });
 }
@@ -95,14 +95,15 @@ absl::StatusOr<Keys> Credentials::Get() {
   } else if (!keys_ || keys_->end <= clock.WallNow()) {
     return fetched;
   }
-  renew_at_ = clock.Now() + std::clamp((keys_->end - clock.WallNow()) / 2, kLeastPause, kLongestUse);
+  renew_at_ =
+      clock.Now() + std::clamp((keys_->end - clock.WallNow()) / 2, kMinRenewalInterval, kMaxRenewalInterval);
   return *keys_;
 }
 
 bool Credentials::OnRefused() {
   const MonotonicTime now = SystemClock().Now();
-  if (now < heed_refusal_at_) return false;
-  heed_refusal_at_ = now + kPauseAfterRefusal;
+  if (now < ignore_refusals_until_) return false;
+  ignore_refusals_until_ = now + kPauseAfterRefusal;
   renew_at_ = now;
   return true;
 }
@@ -111,14 +112,14 @@ absl::StatusOr<Keys> Credentials::Fetch() {
   const std::optional<Source> source = FindSource();
   absl::StatusOr<Keys> keys = source ? source->fetch() : FromInstance();
   if (keys.ok()) return keys;
-  const std::string why(keys.status().message());
+  const std::string reason(keys.status().message());
   if (!source) {
     return absl::FailedPreconditionError(
         fmt::format("no credentials for s3: tried AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, profile {}, "
                     "web identity, container credentials and the instance role ({})",
-                    settings_.ProfileName(), why));
+                    settings_.ProfileName(), reason));
   }
-  const std::string text = fmt::format("no credentials for s3 from {}: {}", source->name, why);
+  const std::string text = fmt::format("no credentials for s3 from {}: {}", source->name, reason);
   return absl::IsUnavailable(keys.status()) ? absl::UnavailableError(text)
                                             : absl::FailedPreconditionError(text);
 }
@@ -128,13 +129,14 @@ std::optional<Credentials::Source> Credentials::SourceInVariables() {
                   .secret = settings_.Variable({"AWS_SECRET_ACCESS_KEY"}),
                   .token = settings_.Variable({"AWS_SESSION_TOKEN", "AWS_SECURITY_TOKEN"})};
   if (keys.id.empty()) return std::nullopt;
-  return Source{"variables", [keys] { return Whole(keys, "AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"); }};
+  return Source{"variables",
+                [keys] { return RequireSecret(keys, "AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"); }};
 }
 
 std::optional<Credentials::Source> Credentials::FindSource() {
   if (std::optional<Source> source = SourceInVariables()) return source;
-  if (const absl::Status sound = settings_.CheckProfile(); !sound.ok())
-    return Source{"a profile", [sound] { return absl::StatusOr<Keys>(sound); }};
+  if (const absl::Status checked = settings_.CheckProfile(); !checked.ok())
+    return Source{"a profile", [checked] { return absl::StatusOr<Keys>(checked); }};
   if (std::optional<Source> source = SourceInProfile(settings_.ProfileName(), 0)) return source;
   if (const std::string file = settings_.Variable({"AWS_WEB_IDENTITY_TOKEN_FILE"}); !file.empty()) {
     return Source{"web identity", [this, file] {
@@ -194,7 +196,7 @@ absl::StatusOr<Keys> Credentials::AssumeRole(const std::string& name, int depth)
   } else if (profile["credential_source"] == "EcsContainer") {
     keys = FromContainer();
   } else if (const auto source = SourceInProfile(profile["source_profile"], depth + 1);
-             source && depth < kMostRolesInChain) {
+             source && depth < kMaxRolesInChain) {
     keys = source->fetch();
   }
   KVORUM_RETURN_IF_ERROR(keys.status());
@@ -202,26 +204,26 @@ absl::StatusOr<Keys> Credentials::AssumeRole(const std::string& name, int depth)
   if (!profile["external_id"].empty()) form += "&ExternalId=" + Escaped(profile["external_id"]);
   if (!profile["duration_seconds"].empty())
     form += "&DurationSeconds=" + Escaped(profile["duration_seconds"]);
-  return AskSts(form, &*keys);
+  return CallSts(form, &*keys);
 }
 
 absl::StatusOr<Keys> Credentials::FromWebIdentity(const std::string& role, const std::string& session,
                                                   const std::string& file) {
   KVORUM_ASSIGN_OR_RETURN(const std::string token, ReadToken(file));
-  return AskSts(RoleForm("AssumeRoleWithWebIdentity", role, session) + "&WebIdentityToken=" + Escaped(token),
-                nullptr);
+  return CallSts(RoleForm("AssumeRoleWithWebIdentity", role, session) + "&WebIdentityToken=" + Escaped(token),
+                 nullptr);
 }
 
-absl::StatusOr<Keys> Credentials::AskSts(const std::string& form, const Keys* keys) {
+absl::StatusOr<Keys> Credentials::CallSts(const std::string& form, const Keys* keys) {
   KVORUM_ASSIGN_OR_RETURN(const std::string endpoint, settings_.Endpoint("sts", settings_.Region()));
-  KVORUM_ASSIGN_OR_RETURN(const std::string answer,
-                          Ask({.method = "POST",
-                               .url = endpoint + "/",
-                               .headers = {"Content-Type: application/x-www-form-urlencoded"},
-                               .body = form,
-                               .keys = keys,
-                               .scope = settings_.Region() + ":sts"}));
-  return KeysFromXml(answer);
+  KVORUM_ASSIGN_OR_RETURN(const std::string body,
+                          Send({.method = "POST",
+                                .url = endpoint + "/",
+                                .headers = {"Content-Type: application/x-www-form-urlencoded"},
+                                .body = form,
+                                .keys = keys,
+                                .scope = settings_.Region() + ":sts"}));
+  return KeysFromXml(body);
 }
 
 absl::StatusOr<Keys> Credentials::FromContainer() {
@@ -238,8 +240,8 @@ absl::StatusOr<Keys> Credentials::FromContainer() {
     KVORUM_ASSIGN_OR_RETURN(token, ReadToken(file));
   }
   if (!token.empty()) request.headers.push_back("Authorization: " + token);
-  KVORUM_ASSIGN_OR_RETURN(const std::string answer, Ask(request));
-  return KeysFromJson(answer);
+  KVORUM_ASSIGN_OR_RETURN(const std::string body, Send(request));
+  return KeysFromJson(body);
 }
 
 absl::StatusOr<Keys> Credentials::FromInstance() {
@@ -250,24 +252,24 @@ absl::StatusOr<Keys> Credentials::FromInstance() {
   std::string service = settings_.Get("AWS_EC2_METADATA_SERVICE_ENDPOINT", "ec2_metadata_service_endpoint");
   if (service.empty()) service = by_v6 ? "http://[fd00:ec2::254]" : "http://169.254.169.254";
   if (!service.ends_with('/')) service += '/';
-  const absl::StatusOr<std::string> token = Ask({.method = "PUT",
-                                                 .url = service + "latest/api/token",
-                                                 .headers = {"X-aws-ec2-metadata-token-ttl-seconds: 60"},
-                                                 .is_local = true});
+  const absl::StatusOr<std::string> token = Send({.method = "PUT",
+                                                  .url = service + "latest/api/token",
+                                                  .headers = {"X-aws-ec2-metadata-token-ttl-seconds: 60"},
+                                                  .is_local = true});
   // IMDSv1 has no tokens. In a container, the response with the token may never arrive.
   if (settings_.IsOn("AWS_EC2_METADATA_V1_DISABLED", "ec2_metadata_v1_disabled"))
     KVORUM_RETURN_IF_ERROR(token.status());
   Request request{.url = service + "latest/meta-data/iam/security-credentials/", .is_local = true};
   if (token.ok()) request.headers.push_back("X-aws-ec2-metadata-token: " + *token);
-  KVORUM_ASSIGN_OR_RETURN(const std::string roles, Ask(request));
+  KVORUM_ASSIGN_OR_RETURN(const std::string roles, Send(request));
   request.url += roles.substr(0, roles.find_first_of("\r\n"));
-  KVORUM_ASSIGN_OR_RETURN(const std::string answer, Ask(request));
-  return KeysFromJson(answer);
+  KVORUM_ASSIGN_OR_RETURN(const std::string body, Send(request));
+  return KeysFromJson(body);
 }
 
-absl::StatusOr<std::string> Credentials::Ask(const Request& request) {
+absl::StatusOr<std::string> Credentials::Send(const Request& request) {
   KVORUM_ASSIGN_OR_RETURN(Response response, https_.Send(request));
-  KVORUM_RETURN_IF_ERROR(Judge(request, response));
+  KVORUM_RETURN_IF_ERROR(StatusOfResponse(request, response));
   return std::move(response.body);
 }
 

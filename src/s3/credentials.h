@@ -40,17 +40,17 @@ class Credentials {
   absl::StatusOr<Keys> AssumeRole(const std::string& name, int depth);
   absl::StatusOr<Keys> FromWebIdentity(const std::string& role, const std::string& session,
                                        const std::string& file);
-  absl::StatusOr<Keys> AskSts(const std::string& form, const Keys* keys);
+  absl::StatusOr<Keys> CallSts(const std::string& form, const Keys* keys);
   absl::StatusOr<Keys> FromContainer();
   absl::StatusOr<Keys> FromInstance();
-  absl::StatusOr<std::string> Ask(const Request& request);
+  absl::StatusOr<std::string> Send(const Request& request);
   absl::StatusOr<std::string> ReadToken(const std::string& file) const;
 
   const Settings& settings_;
   Https& https_;
   std::optional<Keys> keys_;
   MonotonicTime renew_at_{};
-  MonotonicTime heed_refusal_at_{};
+  MonotonicTime ignore_refusals_until_{};
 };
 
 }  // namespace kvorum::s3

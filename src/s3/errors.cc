@@ -53,17 +53,17 @@ bool IsWebPage(const Request& request, const Response& response) {
 
 }  // namespace
 
-absl::Status Judge(const Request& request, const Response& response) {
+absl::Status StatusOfResponse(const Request& request, const Response& response) {
   if (response.status / 100 == 2 && IsWebPage(request, response))
     return absl::UnavailableError(
         fmt::format("{} {}: the response is a web page, not an API response", request.method, request.url));
   if (response.status / 100 == 2) return absl::OkStatus();
   const XmlElement error = ParseXml(response.body).value_or(XmlElement());
   const std::string code = error.TextOf("Code");
-  const std::string why = code.empty() ? response.body.substr(0, kShownBytes)
-                                       : fmt::format("{} ({})", error.TextOf("Message"), code);
+  const std::string reason = code.empty() ? response.body.substr(0, kShownBytes)
+                                          : fmt::format("{} ({})", error.TextOf("Message"), code);
   return {CodeOf(request, response.status, code),
-          fmt::format("{} {}: status {}: {}", request.method, request.url, response.status, why)};
+          fmt::format("{} {}: status {}: {}", request.method, request.url, response.status, reason)};
 }
 
 std::string RegionIn(const Response& response) {

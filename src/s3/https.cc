@@ -17,7 +17,7 @@ namespace kvorum::s3 {
 namespace {
 
 constexpr long kLocalSeconds = 2;
-constexpr size_t kMostAnswerBytes = size_t{1} << 30;
+constexpr size_t kMaxResponseBytes = size_t{1} << 30;
 
 template <typename Function>
 bool Find(void* library, const char* name, Function* function) {
@@ -26,9 +26,9 @@ bool Find(void* library, const char* name, Function* function) {
 }
 
 size_t Append(char* data, size_t /*one*/, size_t count, void* to) {
-  std::string& answer = *static_cast<std::string*>(to);
-  answer.append(data, count);
-  return answer.size() > kMostAnswerBytes ? 0 : count;
+  std::string& body = *static_cast<std::string*>(to);
+  body.append(data, count);
+  return body.size() > kMaxResponseBytes ? 0 : count;
 }
 
 size_t NoteRegion(char* data, size_t /*one*/, size_t count, void* region) {
@@ -45,10 +45,10 @@ int ShouldAbort(void* https, curl_off_t, curl_off_t, curl_off_t, curl_off_t) {
 
 absl::StatusCode CodeOf(CURLcode code) {
   if (code == CURLE_ABORTED_BY_CALLBACK) return absl::StatusCode::kCancelled;
-  const bool lasts = code == CURLE_PEER_FAILED_VERIFICATION || code == CURLE_SSL_CACERT_BADFILE ||
-                     code == CURLE_URL_MALFORMAT || code == CURLE_UNSUPPORTED_PROTOCOL ||
-                     code == CURLE_WRITE_ERROR;
-  return lasts ? absl::StatusCode::kFailedPrecondition : absl::StatusCode::kUnavailable;
+  const bool is_permanent = code == CURLE_PEER_FAILED_VERIFICATION || code == CURLE_SSL_CACERT_BADFILE ||
+                            code == CURLE_URL_MALFORMAT || code == CURLE_UNSUPPORTED_PROTOCOL ||
+                            code == CURLE_WRITE_ERROR;
+  return is_permanent ? absl::StatusCode::kFailedPrecondition : absl::StatusCode::kUnavailable;
 }
 
 }  // namespace
@@ -112,14 +112,14 @@ void Https::Set(Option option, Value value) {
 void Https::SetLimits(bool is_local) {
   Set(CURLOPT_NOSIGNAL, 1L);
   Set(CURLOPT_EXPECT_100_TIMEOUT_MS, 1L);  // an empty Expect header would be signed, but not sent
-  Set(CURLOPT_CONNECTTIMEOUT, long{kLongestSilence.count()});
+  Set(CURLOPT_CONNECTTIMEOUT, long{kStallTimeout.count()});
   Set(CURLOPT_LOW_SPEED_LIMIT, 1024L);
-  Set(CURLOPT_LOW_SPEED_TIME, long{kLongestSilence.count()});
+  Set(CURLOPT_LOW_SPEED_TIME, long{kStallTimeout.count()});
   Set(CURLOPT_PROTOCOLS_STR, "http,https");
   Set(CURLOPT_NOPROGRESS, 0L);
   Set(CURLOPT_XFERINFOFUNCTION, &ShouldAbort);
   Set(CURLOPT_XFERINFODATA, this);
-  if (!authorities_.empty()) Set(CURLOPT_CAINFO, authorities_.c_str());
+  if (!ca_file_.empty()) Set(CURLOPT_CAINFO, ca_file_.c_str());
   if (!is_local) return;
   Set(CURLOPT_NOPROXY, "*");
   Set(CURLOPT_TIMEOUT, kLocalSeconds);

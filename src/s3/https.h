@@ -37,7 +37,7 @@ struct Response {
 };
 
 /// The timeout for connecting, and for a stalled transfer.
-inline constexpr std::chrono::seconds kLongestSilence(10);
+inline constexpr std::chrono::seconds kStallTimeout(10);
 
 /// All but letters, digits and "-._~" as %XX.
 std::string Escaped(std::string_view text);
@@ -46,7 +46,7 @@ std::string Escaped(std::string_view text);
 class Https {
  public:
   /// `ca_file` may be empty.
-  explicit Https(std::string authorities) : authorities_(std::move(authorities)) {}
+  explicit Https(std::string ca_file) : ca_file_(std::move(ca_file)) {}
   ~Https();
   Https(const Https&) = delete;
   Https& operator=(const Https&) = delete;
@@ -65,7 +65,7 @@ class Https {
   template <typename Option, typename Value>
   void Set(Option option, Value value);
 
-  const std::string authorities_;
+  const std::string ca_file_;
   const Library* curl_ = nullptr;  ///< from the first request on
   void* handle_ = nullptr;
   std::atomic<MonotonicTime> give_up_at_{MonotonicTime::max()};

@@ -25,7 +25,7 @@ std::string FirstOf(std::initializer_list<std::string> texts) {
 /// "[name]" before lines of "key = value". A key without a value has its own keys on indented lines. Returns
 /// whether there is such a section.
 bool ReadSection(absl::string_view content, const std::string& section, Profile& profile) {
-  bool is_there = false;
+  bool has_section = false;
   bool inside = false;
   std::string parent;
   size_t parent_indent = 0;
@@ -35,7 +35,7 @@ bool ReadSection(absl::string_view content, const std::string& section, Profile&
       const std::string name = line.substr(1, line.find(']') - 1);
       inside =
           absl::StrJoin(absl::StrSplit(name, absl::ByAnyChar(" \t\"'"), absl::SkipEmpty()), " ") == section;
-      is_there = is_there || inside;
+      has_section = has_section || inside;
       parent.clear();
     }
     const size_t equals = line.find_first_of("=:");
@@ -51,7 +51,7 @@ bool ReadSection(absl::string_view content, const std::string& section, Profile&
     parent_indent = indent;
     profile[key] = value;
   }
-  return is_there;
+  return has_section;
 }
 
 /// A part of AWS, with the domains of its endpoints.
@@ -71,8 +71,8 @@ Partition PartitionOf(const std::string& region) {
       {"us-isof-", "csp.hci.ic.gov", "api.aws.hci.ic.gov"},
       {"", "amazonaws.com", "api.aws"},
   }};
-  return *std::ranges::find_if(kPartitions,
-                               [&](const Partition& one) { return region.starts_with(one.regions); });
+  return *std::ranges::find_if(
+      kPartitions, [&](const Partition& partition) { return region.starts_with(partition.regions); });
 }
 
 bool IsTrue(const std::string& text) { return absl::EqualsIgnoreCase(text, "true"); }
@@ -127,7 +127,7 @@ Profile Settings::ReadProfile(const std::string& name) const {
 
 absl::Status Settings::CheckProfile() const {
   const std::string name = ProfileName();
-  bool is_there = name == "default";
+  bool has_section = name == "default";
   for (const auto& [file, section] :
        {std::pair(ConfigFile(), "profile " + name), std::pair(CredentialsFile(), name)}) {
     // A service may have no access to its home directory.
@@ -137,9 +137,9 @@ absl::Status Settings::CheckProfile() const {
     if (content->starts_with("\xff\xfe") || content->starts_with("\xfe\xff"))
       return absl::FailedPreconditionError(fmt::format("{} is saved as UTF-16; save it as UTF-8", file));
     Profile unused;
-    is_there = ReadSection(*content, section, unused) || is_there;
+    has_section = ReadSection(*content, section, unused) || has_section;
   }
-  if (is_there) return absl::OkStatus();
+  if (has_section) return absl::OkStatus();
   return absl::FailedPreconditionError(
       fmt::format("the profile {} is neither in {} nor in {}", name, ConfigFile(), CredentialsFile()));
 }
@@ -198,7 +198,7 @@ absl::StatusOr<std::string> Settings::UrlOfBucket(const std::string& bucket,
   return url.insert(scheme == std::string::npos ? 0 : scheme + 3, bucket + ".") + "/";
 }
 
-std::string Settings::Authorities() const {
+std::string Settings::CaFile() const {
   std::string chosen =
       Expanded(FirstOf({Get("AWS_CA_BUNDLE", "ca_bundle"), Variable({"SSL_CERT_FILE", "CURL_CA_BUNDLE"})}));
   if (!chosen.empty()) return chosen;

@@ -38,7 +38,7 @@ class Settings {
   /// The URL to which object keys are appended. Errors: FailedPrecondition.
   absl::StatusOr<std::string> UrlOfBucket(const std::string& bucket, const std::string& region) const;
   /// The file of trusted CAs; empty for libcurl's default.
-  std::string Authorities() const;
+  std::string CaFile() const;
   /// Replaces a leading "~" with the home directory.
   std::string Expanded(const std::string& path) const;
 

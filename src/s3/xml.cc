@@ -12,7 +12,7 @@
 namespace kvorum::s3 {
 namespace {
 
-constexpr size_t kMostDepth = 32;
+constexpr size_t kMaxDepth = 32;
 
 struct Builder {
   XML_Parser parser;
@@ -22,7 +22,7 @@ struct Builder {
 void OnStart(void* data, const char* name, const char** /*attributes*/) {
   Builder& builder = *static_cast<Builder*>(data);
   builder.open.emplace_back().name = name;
-  if (builder.open.size() > kMostDepth) XML_StopParser(builder.parser, XML_FALSE);
+  if (builder.open.size() > kMaxDepth) XML_StopParser(builder.parser, XML_FALSE);
 }
 
 void OnEnd(void* data, const char* /*name*/) {

@@ -52,7 +52,7 @@ absl::StatusOr<bool> Scrub::Continue(size_t bytes) {
   if (segment->index > round.reached) round.reached = segment->index - 1;
   const std::string path = PathOf(directory_, segment->name);
   const bool is_last = segment + 1 == segments.end();
-  absl::StatusOr<bool> more = ReadOn(path, is_last, bytes);
+  absl::StatusOr<bool> more = ReadSegment(path, is_last, bytes);
   if (absl::IsDataLoss(more.status())) {
     // A write in progress can look like corruption, but not at the same position in two steps.
     const std::pair place(round.sequence, round.offset);
@@ -69,7 +69,7 @@ absl::StatusOr<bool> Scrub::Continue(size_t bytes) {
   return true;
 }
 
-absl::StatusOr<bool> Scrub::ReadOn(const std::string& path, bool is_last, size_t bytes) {
+absl::StatusOr<bool> Scrub::ReadSegment(const std::string& path, bool is_last, size_t bytes) {
   Round& round = *round_;
   // The reader counts sectors from the start of its input.
   const uint64_t base = round.offset - round.offset % kSectorSizeBytes;

@@ -40,7 +40,7 @@ class Scrub {
 
   absl::StatusOr<bool> Continue(size_t bytes);
   /// Returns false at the end of the segment.
-  absl::StatusOr<bool> ReadOn(const std::string& path, bool is_last, size_t bytes);
+  absl::StatusOr<bool> ReadSegment(const std::string& path, bool is_last, size_t bytes);
 
   Env& env_;
   const std::string directory_;

@@ -64,11 +64,11 @@ TEST_F(WalHarm, AHoleIsNoTornEnd) {
   Create();
   SaveMany(1, 100, 300);
   const std::string path = "wal/" + Files().front();
-  const std::string sound = env_.Get(path);
+  const std::string intact = env_.Get(path);
   EXPECT_EQ(Scrubbed(0, 100), absl::OkStatus());
   for (const size_t size : {512, 4096}) {
-    for (size_t at = 0; at + size + 400 < sound.find_last_not_of('\0'); at += size) {
-      env_.Put(path, std::string(sound).replace(at, size, size, '\0'));
+    for (size_t at = 0; at + size + 400 < intact.find_last_not_of('\0'); at += size) {
+      env_.Put(path, std::string(intact).replace(at, size, size, '\0'));
       EXPECT_TRUE(absl::IsDataLoss(ReadOnly("wal", {}, options_).status())) << at;
       EXPECT_TRUE(absl::IsDataLoss(Scrubbed(0, 100))) << at;
     }
@@ -108,14 +108,14 @@ TEST_F(WalHarm, CountsOnlyInSegmentsThatAreNeeded) {
            ReadOnly("wal", snapshots->back(), options_).value_or(Recovered()).entries.size() == 30;
   };
   for (const std::string& name : Files()) {
-    const std::string sound = env_.Get("wal/" + name);
-    for (const std::string& harmed :
-         {std::string(), sound.substr(0, 200), std::string(sound).replace(200, 4, "harm")}) {
-      harmed.empty() ? env_.RemoveFile("wal/" + name).IgnoreError() : env_.Put("wal/" + name, harmed);
+    const std::string intact = env_.Get("wal/" + name);
+    for (const std::string& corrupt :
+         {std::string(), intact.substr(0, 200), std::string(intact).replace(200, 4, "harm")}) {
+      corrupt.empty() ? env_.RemoveFile("wal/" + name).IgnoreError() : env_.Put("wal/" + name, corrupt);
       EXPECT_EQ(start(), name < before.back()) << name;
       EXPECT_EQ(Scrubbed(30, 60).ok(), name < before.back()) << name;
     }
-    env_.Put("wal/" + name, sound);
+    env_.Put("wal/" + name, intact);
   }
 }
 

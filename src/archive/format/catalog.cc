@@ -172,14 +172,14 @@ std::string PartName(const std::string& base_folder, uint32_t part) {
   return fmt::format("{}part-{:08}", base_folder, part);
 }
 
-bool IsOurs(const std::string& name) { return ParseName(name).has_value(); }
+bool IsArchiveObject(const std::string& name) { return ParseName(name).has_value(); }
 
 bool IsFolder(const std::string& name) {
   const Position any{.index = 1};
   const std::string folder = name + "/";
-  return IsOurs(folder + std::string(kHead)) || IsOurs(PartName(folder, 0)) ||
-         IsOurs(folder + NameOfLog("", 1, any).substr(kLogFolder.size())) ||
-         IsOurs(PartName(folder + FolderOfBase("", any).substr(kBaseFolder.size()), 0));
+  return IsArchiveObject(folder + std::string(kHead)) || IsArchiveObject(PartName(folder, 0)) ||
+         IsArchiveObject(folder + NameOfLog("", 1, any).substr(kLogFolder.size())) ||
+         IsArchiveObject(PartName(folder + FolderOfBase("", any).substr(kBaseFolder.size()), 0));
 }
 
 absl::StatusOr<std::vector<Catalog>> ReadCatalogs(Target& target, std::optional<ClusterId> cluster) {
@@ -196,12 +196,13 @@ absl::StatusOr<Catalog> ReadCatalog(Target& target, ClusterId cluster, TimelineI
 }
 
 std::vector<Catalog> Existing(std::vector<Catalog> timelines) {
-  std::erase_if(timelines, [](const Catalog& one) { return one.empty() && !one.has_head; });
+  std::erase_if(timelines, [](const Catalog& catalog) { return catalog.empty() && !catalog.has_head; });
   std::map<ClusterId, TimelineId> newest;
-  for (const Catalog& one : timelines) newest[one.cluster] = std::max(newest[one.cluster], one.timeline);
+  for (const Catalog& catalog : timelines)
+    newest[catalog.cluster] = std::max(newest[catalog.cluster], catalog.timeline);
   // Pruning removes the head first and the log last.
-  std::erase_if(timelines, [&newest](const Catalog& one) {
-    return !one.has_head && one.bases.empty() && one.timeline < newest[one.cluster];
+  std::erase_if(timelines, [&newest](const Catalog& catalog) {
+    return !catalog.has_head && catalog.bases.empty() && catalog.timeline < newest[catalog.cluster];
   });
   return timelines;
 }

@@ -54,7 +54,7 @@ std::string PartName(const std::string& base_folder, uint32_t part);
 /// Whether `name`, which has no trailing slash, is a folder in the archive's layout.
 bool IsFolder(const std::string& name);
 /// Whether `name` is one that Kvorum writes, as opposed to an unrelated file.
-bool IsOurs(const std::string& name);
+bool IsArchiveObject(const std::string& name);
 /// The suffix of a file that is still being written.
 inline constexpr std::string_view kUnfinishedSuffix = ".part";
 

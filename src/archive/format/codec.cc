@@ -15,8 +15,8 @@ constexpr size_t kSampleBytes = size_t{32} << 10;
 /// The maximum size of a stored (uncompressed) block (RFC 1951 §3.2.4).
 constexpr size_t kStoredBytes = 0xffff;
 /// The maximum number of output bytes per compressed byte.
-constexpr size_t kMostDeflateExpansion = 1032;
-constexpr size_t kMostZstdExpansion = 32 << 10;
+constexpr size_t kMaxDeflateExpansion = 1032;
+constexpr size_t kMaxZstdExpansion = 32 << 10;
 
 /// Appends `body` uncompressed, as non-final deflate blocks.
 void AppendStored(std::string_view body, std::string* out) {
@@ -78,7 +78,7 @@ class DeflateEncoder final : public Encoder {
 
   isal_zstream stream_{};
   uint8_t level_memory_[ISAL_DEF_LVL1_DEFAULT];
-  uint8_t packed_[kMostTogether + kMostTogether / 64 + kSlack];
+  uint8_t packed_[kMaxCodecBlockBytes + kMaxCodecBlockBytes / 64 + kSlack];
 };
 
 class ZstdEncoder final : public Encoder {
@@ -119,8 +119,8 @@ std::unique_ptr<Encoder> Encoder::New(Codec codec, size_t body_bytes) {
 }
 
 bool MayDecodeTo(Codec codec, std::string_view encoded, size_t bytes) {
-  if (codec == Codec::kDeflate) return bytes / kMostDeflateExpansion <= encoded.size();
-  return bytes / kMostZstdExpansion <= encoded.size() &&
+  if (codec == Codec::kDeflate) return bytes / kMaxDeflateExpansion <= encoded.size();
+  return bytes / kMaxZstdExpansion <= encoded.size() &&
          ZSTD_getFrameContentSize(encoded.data(), encoded.size()) == bytes;
 }
 

@@ -13,9 +13,9 @@ namespace kvorum::archive {
 enum class Codec : uint8_t { kDeflate, kZstd };
 
 /// The size of the blocks that are compressed at once, chosen to fit the CPU cache. A slightly larger
-/// remainder, up to kMostTogether, is not split.
-inline constexpr size_t kPackedTogether = size_t{256} << 10;
-inline constexpr size_t kMostTogether = kPackedTogether + kPackedTogether / 4;
+/// remainder, up to kMaxCodecBlockBytes, is not split.
+inline constexpr size_t kCodecBlockBytes = size_t{256} << 10;
+inline constexpr size_t kMaxCodecBlockBytes = kCodecBlockBytes + kCodecBlockBytes / 4;
 
 /// Compresses one body.
 class Encoder {
@@ -24,7 +24,7 @@ class Encoder {
   static std::unique_ptr<Encoder> New(Codec codec, size_t body_bytes);
   virtual ~Encoder() = default;
 
-  /// REQUIRES: `block` has at most kMostTogether bytes
+  /// REQUIRES: `block` has at most kMaxCodecBlockBytes bytes
   virtual void Append(std::string_view block, std::string* out) = 0;
   virtual void Finish(std::string* out) = 0;
 };

@@ -18,8 +18,8 @@ absl::Status ErrorOfKind(const char* kind, std::string_view text) {
 }  // namespace
 
 Condition ConditionOf(const absl::Status& read) {
-  if (read.ok()) return Condition::kSound;
-  if (absl::IsDataLoss(read)) return Condition::kDamaged;
+  if (read.ok()) return Condition::kIntact;
+  if (absl::IsDataLoss(read)) return Condition::kCorrupt;
   if (absl::IsNotFound(read)) return Condition::kMissing;
   if (read.GetPayload(kLacksKey)) return Condition::kLacksKey;
   return read.GetPayload(kForeign) ? Condition::kForeign : Condition::kUnreadable;

@@ -9,8 +9,8 @@ namespace kvorum::archive {
 
 /// The outcome of reading an object. Readers, `verify` and the writer all use this classification.
 enum class Condition : uint8_t {
-  kSound,
-  kDamaged,
+  kIntact,
+  kCorrupt,
   kMissing,     ///< lost, merged into another piece, or pruned: see WasPruned
   kLacksKey,    ///< encrypted with a key that is not in the key file
   kForeign,     ///< not encrypted, although a key is configured
@@ -20,7 +20,7 @@ Condition ConditionOf(const absl::Status& read);
 
 /// Whether the object is corrupt or missing. A reader then looks for another object with the same entries.
 inline bool IsLost(const absl::Status& read) {
-  return ConditionOf(read) == Condition::kDamaged || ConditionOf(read) == Condition::kMissing;
+  return ConditionOf(read) == Condition::kCorrupt || ConditionOf(read) == Condition::kMissing;
 }
 /// Whether the object could be read with other keys, or without a key.
 inline bool IsLocked(const absl::Status& read) {

@@ -21,14 +21,14 @@
 namespace kvorum::archive {
 namespace {
 
-constexpr size_t kLeastKeyCharacters = 32;
-constexpr size_t kMostKeyFileBytes = size_t{64} << 10;
+constexpr size_t kMinKeyCharacters = 32;
+constexpr size_t kMaxKeyFileBytes = size_t{64} << 10;
 constexpr size_t kIdBytes = 8;
 constexpr size_t kSaltBytes = 32;
-constexpr size_t kSumBytes = 8;
-constexpr size_t kHeadBytes = kEncryptedMagic.size() + kIdBytes + kSaltBytes + kSumBytes;
+constexpr size_t kChecksumDigits = 8;
+constexpr size_t kHeadBytes = kEncryptedMagic.size() + kIdBytes + kSaltBytes + kChecksumDigits;
 constexpr int kTagBytes = 16;
-constexpr std::string_view kHowToMake = "generate a key with: openssl rand -hex 32";
+constexpr std::string_view kKeyAdvice = "generate a key with: openssl rand -hex 32";
 
 const unsigned char* Raw(std::string_view bytes) {
   return reinterpret_cast<const unsigned char*>(bytes.data());
@@ -49,19 +49,19 @@ std::string Hmac(std::string_view key, std::string_view message) {
 std::string IdOf(std::string_view key) { return Hmac(key, "id").substr(0, kIdBytes); }
 
 /// Appends a checksum, so that a corrupt header is not mistaken for an unknown key.
-std::string WithSum(std::string_view head) { return fmt::format("{}{:08x}", head, Crc32c(0, head)); }
+std::string WithChecksum(std::string_view head) { return fmt::format("{}{:08x}", head, Crc32c(0, head)); }
 
-enum class Way : uint8_t { kDecrypt, kEncrypt };
+enum class Direction : uint8_t { kDecrypt, kEncrypt };
 
 /// AES-256-GCM from `in` to `out`. The salt in `head` makes a key for this object alone, so the nonce is 0.
-bool Run(Way way, std::string_view key, std::string_view head, std::string_view name, std::string_view in,
-         unsigned char* out, unsigned char* tag) {
+bool Run(Direction direction, std::string_view key, std::string_view head, std::string_view name,
+         std::string_view in, unsigned char* out, unsigned char* tag) {
   const std::string own_key = Hmac(key, head);
   const std::array<unsigned char, 12> nonce{};
   const std::unique_ptr<EVP_CIPHER_CTX, void (*)(EVP_CIPHER_CTX*)> owner(EVP_CIPHER_CTX_new(),
                                                                          &EVP_CIPHER_CTX_free);
   EVP_CIPHER_CTX* const cipher = owner.get();
-  const bool encrypts = way == Way::kEncrypt;
+  const bool encrypts = direction == Direction::kEncrypt;
   int size = 0;
   return cipher != nullptr && own_key.size() == 32 && in.size() <= INT_MAX &&
          EVP_CipherInit_ex(cipher, EVP_aes_256_gcm(), nullptr, Raw(own_key), nonce.data(),
@@ -81,7 +81,7 @@ class EncryptedTarget final : public Target {
   absl::Status LoadKeys() {
     std::string content;
     // Read by offset, not as a stream, because the file is read repeatedly.
-    const absl::Status read = env_.ReadRange(key_file_, 0, kMostKeyFileBytes + 1, &content);
+    const absl::Status read = env_.ReadRange(key_file_, 0, kMaxKeyFileBytes + 1, &content);
     absl::StatusOr<std::vector<std::string>> keys = read.ok() ? ParseKeys(content) : read;
     if (!keys.ok()) {
       return absl::InvalidArgumentError(
@@ -123,7 +123,7 @@ class EncryptedTarget final : public Target {
 
 absl::StatusOr<std::vector<std::string>> ParseKeys(std::string_view content) {
   constexpr std::string_view kUtf8Mark = "\xef\xbb\xbf";
-  if (content.size() > kMostKeyFileBytes) return absl::InvalidArgumentError("the file is larger than 64 KiB");
+  if (content.size() > kMaxKeyFileBytes) return absl::InvalidArgumentError("the file is larger than 64 KiB");
   if (content.starts_with("\xff\xfe") || content.starts_with("\xfe\xff"))
     return absl::InvalidArgumentError("the file is saved as UTF-16; save it as UTF-8");
   if (content.starts_with(kUtf8Mark)) content.remove_prefix(kUtf8Mark.size());
@@ -133,17 +133,17 @@ absl::StatusOr<std::vector<std::string>> ParseKeys(std::string_view content) {
     for (std::string key : std::vector<std::string>(absl::StrSplit(lines[i], '\r'))) {
       absl::StripAsciiWhitespace(&key);
       if (key.empty() || key.starts_with('#')) continue;
-      if (key.size() < kLeastKeyCharacters || !std::ranges::all_of(key, absl::ascii_isgraph)) {
+      if (key.size() < kMinKeyCharacters || !std::ranges::all_of(key, absl::ascii_isgraph)) {
         return absl::InvalidArgumentError(fmt::format(
             "line {} is not a valid key: a key has at least {} printable ASCII characters and no spaces; {}",
-            i + 1, kLeastKeyCharacters, kHowToMake));
+            i + 1, kMinKeyCharacters, kKeyAdvice));
       }
       if (std::ranges::all_of(key, absl::ascii_isxdigit)) absl::AsciiStrToLower(&key);
       keys.push_back(std::move(key));
     }
   }
   if (keys.empty())
-    return absl::InvalidArgumentError(fmt::format("the file contains no key; {}", kHowToMake));
+    return absl::InvalidArgumentError(fmt::format("the file contains no key; {}", kKeyAdvice));
   return keys;
 }
 
@@ -151,10 +151,10 @@ absl::StatusOr<std::string> Encrypt(std::string_view key, std::string_view name,
   std::string salt(kSaltBytes, '\0');
   if (RAND_bytes(Raw(&salt), kSaltBytes) != 1)
     return absl::InternalError("OpenSSL failed to generate random bytes");
-  const std::string head = WithSum(fmt::format("{}{}{}", kEncryptedMagic, IdOf(key), salt));
+  const std::string head = WithChecksum(fmt::format("{}{}{}", kEncryptedMagic, IdOf(key), salt));
   std::string object = head;
   object.resize(kHeadBytes + content.size() + kTagBytes);
-  if (!Run(Way::kEncrypt, key, head, name, content, Raw(&object, kHeadBytes),
+  if (!Run(Direction::kEncrypt, key, head, name, content, Raw(&object, kHeadBytes),
            Raw(&object, kHeadBytes + content.size())))
     return absl::InternalError("OpenSSL failed to encrypt with AES-256-GCM");
   return object;
@@ -167,9 +167,10 @@ absl::StatusOr<std::string> Decrypt(std::span<const std::string> keys, std::stri
         "{} is not encrypted: if that is expected, read the archive without --archive-key-file", name));
   }
   const std::string_view head = object.substr(0, kHeadBytes);
-  absl::Status damaged = absl::DataLossError("an archive object is corrupt, or was modified or renamed");
-  if (object.size() < kHeadBytes + kTagBytes || head != WithSum(head.substr(0, kHeadBytes - kSumBytes)))
-    return damaged;
+  absl::Status corrupt = absl::DataLossError("an archive object is corrupt, or was modified or renamed");
+  if (object.size() < kHeadBytes + kTagBytes ||
+      head != WithChecksum(head.substr(0, kHeadBytes - kChecksumDigits)))
+    return corrupt;
   const std::string id(head.substr(kEncryptedMagic.size(), kIdBytes));
   const auto key = std::ranges::find(keys, id, &IdOf);
   if (key == keys.end()) {
@@ -178,9 +179,9 @@ absl::StatusOr<std::string> Decrypt(std::span<const std::string> keys, std::stri
   }
   std::string content(object.size() - kHeadBytes - kTagBytes, '\0');
   std::string tag(object.substr(object.size() - kTagBytes));
-  if (!Run(Way::kDecrypt, *key, head, name, object.substr(kHeadBytes, content.size()), Raw(&content),
+  if (!Run(Direction::kDecrypt, *key, head, name, object.substr(kHeadBytes, content.size()), Raw(&content),
            Raw(&tag)))
-    return damaged;
+    return corrupt;
   return content;
 }
 

@@ -33,10 +33,10 @@ kvorumpb::LogLink MessageOf(const Link& link) {
   return message;
 }
 
-Kinship Compare(const Link& a, const Link& b) {
-  if (a.term != 0 && b.term != 0 && a.term != b.term) return Kinship::kOther;
-  if (a.witness == 0 || b.witness == 0) return Kinship::kUnknown;
-  return a.witness == b.witness && a.digest == b.digest ? Kinship::kSame : Kinship::kOther;
+HistoryMatch Compare(const Link& a, const Link& b) {
+  if (a.term != 0 && b.term != 0 && a.term != b.term) return HistoryMatch::kDifferent;
+  if (a.witness == 0 || b.witness == 0) return HistoryMatch::kUnknown;
+  return a.witness == b.witness && a.digest == b.digest ? HistoryMatch::kSame : HistoryMatch::kDifferent;
 }
 
 void Chain::Add(raft::EntryType type, raft::Term term, std::string_view data) {

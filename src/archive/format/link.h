@@ -25,9 +25,9 @@ struct Link {
 Link LinkOf(const kvorumpb::LogLink& message);
 kvorumpb::LogLink MessageOf(const Link& link);
 
-enum class Kinship : uint8_t { kSame, kOther, kUnknown };
+enum class HistoryMatch : uint8_t { kSame, kDifferent, kUnknown };
 /// Whether two links belong to the same history. REQUIRES: both have the same index
-Kinship Compare(const Link& a, const Link& b);
+HistoryMatch Compare(const Link& a, const Link& b);
 
 /// Computes the Link of a log incrementally, entry by entry.
 class Chain {

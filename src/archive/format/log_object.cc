@@ -27,7 +27,7 @@ void LogChunk::Append(const raft::Entry& entry) {
   raft::AppendEncoded(encoded, entry);
 }
 
-bool LogChunk::IsFull() const { return encoded.size() >= kPackedTogether; }
+bool LogChunk::IsFull() const { return encoded.size() >= kCodecBlockBytes; }
 
 void LogChunk::DropTo(uint64_t index) {
   wire::Reader reader(encoded);

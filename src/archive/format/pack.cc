@@ -34,23 +34,23 @@ uint32_t TakeNumber(std::string_view* rest) {
   return number;
 }
 
-absl::Status Damaged(std::string_view why) {
-  return absl::DataLossError(fmt::format("an archive object is corrupt: {}", why));
+absl::Status CorruptionError(std::string_view reason) {
+  return absl::DataLossError(fmt::format("an archive object is corrupt: {}", reason));
 }
 
 absl::StatusOr<std::string> TakeHead(std::string_view* rest) {
   if (rest->starts_with(kEncryptedMagic))
     return LacksKeyError("the archive is encrypted: pass its keys with --archive-key-file");
   if (!rest->starts_with(kDeflateMagic) && !rest->starts_with(kZstdMagic))
-    return Damaged("unknown file signature");
+    return CorruptionError("unknown file signature");
   rest->remove_prefix(kDeflateMagic.size());
-  if (rest->size() < 2 * kNumberBytes) return Damaged("the object is truncated");
+  if (rest->size() < 2 * kNumberBytes) return CorruptionError("the object is truncated");
   const uint32_t size = TakeNumber(rest);
   const uint32_t crc = TakeNumber(rest);
-  if (rest->size() < size) return Damaged("the object is truncated");
+  if (rest->size() < size) return CorruptionError("the object is truncated");
   std::string head(rest->substr(0, size));
   rest->remove_prefix(size);
-  if (Crc32c(0, head) != crc) return Damaged("header checksum mismatch");
+  if (Crc32c(0, head) != crc) return CorruptionError("header checksum mismatch");
   return head;
 }
 
@@ -58,7 +58,7 @@ absl::StatusOr<std::string> TakeHead(std::string_view* rest) {
 
 Packer::Packer(std::string_view head, size_t body_bytes, Codec codec)
     : encoder_(Encoder::New(codec, body_bytes)) {
-  object_.reserve(head.size() + body_bytes + body_bytes / kPackedTogether + kSlack);
+  object_.reserve(head.size() + body_bytes + body_bytes / kCodecBlockBytes + kSlack);
   object_ += codec == Codec::kZstd ? kZstdMagic : kDeflateMagic;
   AppendNumber(object_, head.size());
   AppendNumber(object_, Crc32c(0, head));
@@ -69,10 +69,10 @@ Packer::Packer(std::string_view head, size_t body_bytes, Codec codec)
 
 void Packer::Append(std::string_view body) {
   unpacked_ += body.size();
-  KVORUM_CHECK(unpacked_ <= kMostUnpackedBytes, "an object of {} bytes", unpacked_);
+  KVORUM_CHECK(unpacked_ <= kMaxUnpackedBytes, "an object of {} bytes", unpacked_);
   while (!body.empty()) {
     const std::string_view block =
-        body.substr(0, body.size() <= kMostTogether ? body.size() : kPackedTogether);
+        body.substr(0, body.size() <= kMaxCodecBlockBytes ? body.size() : kCodecBlockBytes);
     body.remove_prefix(block.size());
     const size_t begin = object_.size();
     encoder_->Append(block, &object_);
@@ -107,16 +107,16 @@ absl::StatusOr<Unpacked> Unpack(std::string_view object) {
   const Codec codec = CodecOf(object);
   Unpacked unpacked;
   KVORUM_ASSIGN_OR_RETURN(unpacked.head, TakeHead(&object));
-  if (object.size() < 3 * kNumberBytes) return Damaged("the object is truncated");
+  if (object.size() < 3 * kNumberBytes) return CorruptionError("the object is truncated");
   const uint32_t size = TakeNumber(&object);
   const uint32_t packed = TakeNumber(&object);
   const uint32_t crc = TakeNumber(&object);
-  if (object.size() != packed) return Damaged("the object is truncated");
-  if (Crc32c(0, object) != crc) return Damaged("checksum mismatch");
-  if (size > kMostUnpackedBytes || !MayDecodeTo(codec, object, size))
-    return Damaged("the declared size is too large");
+  if (object.size() != packed) return CorruptionError("the object is truncated");
+  if (Crc32c(0, object) != crc) return CorruptionError("checksum mismatch");
+  if (size > kMaxUnpackedBytes || !MayDecodeTo(codec, object, size))
+    return CorruptionError("the declared size is too large");
   unpacked.body.resize(size);
-  if (!Decode(codec, object, &unpacked.body)) return Damaged("decompression failed");
+  if (!Decode(codec, object, &unpacked.body)) return CorruptionError("decompression failed");
   return unpacked;
 }
 

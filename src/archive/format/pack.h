@@ -12,7 +12,7 @@
 namespace kvorum::archive {
 
 /// The maximum uncompressed size of one object.
-inline constexpr size_t kMostUnpackedBytes = size_t{1} << 30;
+inline constexpr size_t kMaxUnpackedBytes = size_t{1} << 30;
 
 /// Builds one archive object: an uncompressed header and a compressed body, each with its size and checksum.
 class Packer {

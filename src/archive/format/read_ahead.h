@@ -37,32 +37,34 @@ class ReadAhead {
  public:
   using Make = std::function<absl::StatusOr<Piece>(size_t number)>;
 
-  /// Prepares at most `most` pieces at a time, which bounds memory use regardless of the number of CPUs.
-  ReadAhead(size_t count, size_t most, Make make) : most_(most), count_(count), make_(std::move(make)) {
+  /// Prepares at most `max_pending` pieces at a time, which bounds memory use regardless of the number of
+  /// CPUs.
+  ReadAhead(size_t count, size_t max_pending, Make make)
+      : max_pending_(max_pending), count_(count), make_(std::move(make)) {
     Begin();
   }
 
   /// Returns nullopt after the last piece.
   absl::StatusOr<std::optional<Piece>> Next() {
-    if (coming_.empty()) return std::nullopt;
-    std::future<absl::StatusOr<Piece>> next = std::move(coming_.front());
-    coming_.pop_front();
+    if (pending_.empty()) return std::nullopt;
+    std::future<absl::StatusOr<Piece>> next = std::move(pending_.front());
+    pending_.pop_front();
     Begin();
     return next.get();
   }
 
  private:
   void Begin() {
-    while (begun_ < count_ && coming_.size() < most_) {
-      coming_.push_back(std::async(std::launch::async, make_, begun_++));
+    while (begun_ < count_ && pending_.size() < max_pending_) {
+      pending_.push_back(std::async(std::launch::async, make_, begun_++));
     }
   }
 
-  const size_t most_;
+  const size_t max_pending_;
   const size_t count_;
   const Make make_;
   size_t begun_ = 0;
-  std::deque<std::future<absl::StatusOr<Piece>>> coming_;
+  std::deque<std::future<absl::StatusOr<Piece>>> pending_;
 };
 
 }  // namespace kvorum::archive

@@ -4,7 +4,7 @@
 #include <utility>
 #include <vector>
 
-#include "archive/format/base_copy.h"
+#include "archive/format/base_backup.h"
 #include "archive/format/pack.h"
 #include "base/status.h"
 
@@ -12,20 +12,20 @@ namespace kvorum::archive {
 namespace {
 
 /// The head lists at most this many corrupt objects, and drops the oldest.
-constexpr int kMostDamaged = 256;
+constexpr int kMaxCorruptObjects = 256;
 constexpr int64_t kLeapMs = 3'600'000;
 constexpr int64_t kHoldMs = 24 * kLeapMs;
 /// How many pieces from early releases are searched for the last request.
-constexpr size_t kMostPiecesBack = 16;
+constexpr size_t kMaxPiecesBack = 16;
 
 /// Returns the link at the end of `last`. Early releases wrote no links, so the link is computed from the
 /// last request, which may be in an earlier piece.
-absl::StatusOr<Link> LinkBehind(Target& target, const Catalog& catalog, LogPart last) {
+absl::StatusOr<Link> LinkAtEnd(Target& target, const Catalog& catalog, LogPart last) {
   Link link = last.LinkAt(last.entries.back().index.value());
-  for (size_t back = 0; link.witness == 0 && !last.previous && back < kMostPiecesBack; ++back) {
+  for (size_t back = 0; link.witness == 0 && !last.previous && back < kMaxPiecesBack; ++back) {
     const uint64_t before = last.entries.front().index.value() - 1;
-    const auto piece = std::ranges::find_if(catalog.log, [before](const LogPiece& one) {
-      return one.first <= before && before <= one.last.index;
+    const auto piece = std::ranges::find_if(catalog.log, [before](const LogPiece& candidate) {
+      return candidate.first <= before && before <= candidate.last.index;
     });
     if (piece == catalog.log.end()) break;
     absl::StatusOr<LogPart> earlier = ReadPiece(target, catalog.cluster, *piece);
@@ -43,7 +43,7 @@ absl::StatusOr<Link> LinkBehind(Target& target, const Catalog& catalog, LogPart 
 
 void Timeline::Discard(const std::string& name) {
   catalog.Erase(name);
-  if (head.damaged_size() == kMostDamaged) head.mutable_damaged()->DeleteSubrange(0, 1);
+  if (head.damaged_size() == kMaxCorruptObjects) head.mutable_damaged()->DeleteSubrange(0, 1);
   head.add_damaged(name);
 }
 
@@ -102,7 +102,7 @@ absl::StatusOr<std::optional<Tip>> ReadEnd(Target& target, Timeline* timeline) {
   // If the head is readable but an object lacks its key, the old key was dropped too early. Discard the
   // object, so that a new base backup is written.
   const auto is_unusable = [timeline](const absl::Status& status) {
-    return ConditionOf(status) == Condition::kDamaged || (IsLocked(status) && timeline->head.has_to());
+    return ConditionOf(status) == Condition::kCorrupt || (IsLocked(status) && timeline->head.has_to());
   };
   std::optional<Tip> end;
   while (!end && !catalog.bases.empty()) {
@@ -116,7 +116,7 @@ absl::StatusOr<std::optional<Tip>> ReadEnd(Target& target, Timeline* timeline) {
   }
   while (!catalog.log.empty()) {
     const LogPiece piece =
-        std::ranges::max(catalog.log, {}, [](const LogPiece& one) { return one.last.index; });
+        std::ranges::max(catalog.log, {}, [](const LogPiece& candidate) { return candidate.last.index; });
     if (end && piece.last.index < end->link.index) break;
     absl::StatusOr<LogPart> part = ReadPiece(target, catalog.cluster, piece);
     if (is_unusable(part.status())) {
@@ -124,7 +124,7 @@ absl::StatusOr<std::optional<Tip>> ReadEnd(Target& target, Timeline* timeline) {
       continue;
     }
     KVORUM_RETURN_IF_ERROR(part.status());
-    KVORUM_ASSIGN_OR_RETURN(const Link link, LinkBehind(target, catalog, *std::move(part)));
+    KVORUM_ASSIGN_OR_RETURN(const Link link, LinkAtEnd(target, catalog, *std::move(part)));
     return Tip{.link = link, .at = piece.last};
   }
   return end;

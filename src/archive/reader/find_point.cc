@@ -72,8 +72,8 @@ class TimeSearch {
  private:
   /// Returns false if that piece was read before.
   absl::StatusOr<bool> ReadAround(uint64_t index) {
-    const auto piece =
-        std::ranges::lower_bound(pieces_, index, {}, [](const LogPiece& one) { return one.last.index; });
+    const auto piece = std::ranges::lower_bound(
+        pieces_, index, {}, [](const LogPiece& candidate) { return candidate.last.index; });
     if (!read_.insert(piece->name).second) return false;
     KVORUM_ASSIGN_OR_RETURN(const LogPart part, ReadPiece(target_, cluster_, *piece));
     has_old_times_ = has_old_times_ || !part.previous;
@@ -201,7 +201,7 @@ void WarnOfEmptyStart(Target& target, const std::vector<Catalog>& timelines, Poi
   for (Timeline child = point.timeline;;) {
     const kvorumpb::Parting& parting = child.head.parting();
     const auto listed = std::ranges::find(timelines, parting.parent(),
-                                          [](const Catalog& one) { return one.timeline.Name(); });
+                                          [](const Catalog& candidate) { return candidate.timeline.Name(); });
     if (listed == timelines.end() || listed->timeline >= child.catalog.timeline) return;
     Timeline parent = ReadTimeline(target, *listed).value_or(Timeline{.catalog = *listed, .head = {}});
     const bool went_back = !parting.has_common() && !parting.is_gap() && !child.catalog.bases.empty() &&
@@ -246,8 +246,9 @@ absl::StatusOr<std::vector<Catalog>> FindCluster(Target& target, const std::stri
   std::set<std::string> ids;
   for (const Catalog& catalog : timelines) ids.insert(fmt::format("{:016x}", catalog.cluster.value()));
   if (cluster.empty() && ids.size() == 1) return timelines;
-  std::erase_if(timelines,
-                [id = ParseHex(cluster)](const Catalog& one) { return one.cluster.value() != id; });
+  std::erase_if(timelines, [id = ParseHex(cluster)](const Catalog& candidate) {
+    return candidate.cluster.value() != id;
+  });
   if (!timelines.empty()) return timelines;
   return absl::InvalidArgumentError(fmt::format("the archive has the clusters {}: choose one with {} ID",
                                                 absl::StrJoin(ids, ", "), flags.cluster));
@@ -279,7 +280,7 @@ absl::StatusOr<Point> FindPoint(Target& target, std::vector<Catalog> timelines, 
     // only up to the fork.
     const kvorumpb::Parting parting = timeline.head.parting();
     const auto parent = std::ranges::find(timelines, parting.parent(),
-                                          [](const Catalog& one) { return one.timeline.Name(); });
+                                          [](const Catalog& candidate) { return candidate.timeline.Name(); });
     if (parent == timelines.end() || parent->timeline >= timeline.catalog.timeline) break;
     if (by_time && !name.empty()) break;
     if (!by_time && (!parting.has_common() || goal.index > parting.common().index())) break;

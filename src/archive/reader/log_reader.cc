@@ -11,7 +11,7 @@ namespace kvorum::archive {
 namespace {
 
 /// One listing can miss both the pieces that are being merged and the merged piece. The next listing cannot.
-constexpr int kMostListings = 3;
+constexpr int kMaxListings = 3;
 /// A piece can take 32 MiB, and applying pieces is slower than reading them.
 constexpr size_t kPiecesAhead = 2;
 
@@ -23,7 +23,7 @@ absl::Status OtherHistory(uint64_t index) {
 }  // namespace
 
 absl::Status Stitch(Link* end, LogPart* part) {
-  if (Compare(part->LinkAt(end->index), *end) == Kinship::kOther) return OtherHistory(end->index);
+  if (Compare(part->LinkAt(end->index), *end) == HistoryMatch::kDifferent) return OtherHistory(end->index);
   std::erase_if(part->entries, [end](const raft::Entry& entry) { return entry.index.value() <= end->index; });
   std::erase_if(part->marks, [end](const Position& mark) { return mark.index <= end->index; });
   // Without links, only terms reveal a splice: terms never decrease, and no term starts with a request.
@@ -62,20 +62,20 @@ absl::StatusOr<std::optional<LogPart>> LogReader::Next() {
     if (part) status = Stitch(&end_, &*part);
     if (part && status.ok()) {
       ++next_;
-      why_.clear();
+      last_error_.clear();
       listings_ = 0;
       return part;
     }
     ahead_.reset();
     if (!status.ok() && !IsLost(status)) return status;
-    if (ConditionOf(status) == Condition::kDamaged) {  // another piece may have the same entries
+    if (ConditionOf(status) == Condition::kCorrupt) {  // another piece may have the same entries
       const LogPiece& piece = planned_[next_];
       unusable_.push_back(piece.name);
-      why_ = fmt::format("log entries {} to {}: {}", piece.first, piece.last.index,
-                         std::string(status.message()));
+      last_error_ = fmt::format("log entries {} to {}: {}", piece.first, piece.last.index,
+                                std::string(status.message()));
       continue;
     }
-    if (++listings_ > kMostListings) return Stuck();
+    if (++listings_ > kMaxListings) return GapError();
     KVORUM_ASSIGN_OR_RETURN(Catalog listed, ReadCatalog(target_, catalog_.cluster, catalog_.timeline));
     KVORUM_ASSIGN_OR_RETURN(Timeline timeline, ReadTimeline(target_, std::move(listed)));
     catalog_ = std::move(timeline.catalog);
@@ -83,7 +83,7 @@ absl::StatusOr<std::optional<LogPart>> LogReader::Next() {
   return std::nullopt;
 }
 
-absl::Status LogReader::Stuck() const {
+absl::Status LogReader::GapError() const {
   uint64_t next = catalog_.LastIndex() > end_.index ? catalog_.LastIndex() : to_ + 1;
   for (const LogPiece& piece : catalog_.log) {
     if (piece.first > end_.index + 1) next = std::min(next, piece.first);
@@ -92,7 +92,7 @@ absl::Status LogReader::Stuck() const {
     if (base.at.index > end_.index) next = std::min(next, base.at.index);
   }
   return absl::DataLossError(fmt::format("gap: the changes between log entries {} and {} are missing{}{}",
-                                         end_.index, next, why_.empty() ? "" : "; ", why_));
+                                         end_.index, next, last_error_.empty() ? "" : "; ", last_error_));
 }
 
 }  // namespace kvorum::archive

@@ -32,7 +32,7 @@ class LogReader {
 
  private:
   void Plan();
-  absl::Status Stuck() const;
+  absl::Status GapError() const;
 
   Target& target_;
   SharedTarget shared_;
@@ -40,8 +40,8 @@ class LogReader {
   Link end_;
   const uint64_t to_;
   std::vector<std::string> unusable_;
-  std::string why_;   ///< why the last piece was unusable; cleared by a successful read
-  int listings_ = 0;  ///< listings since the last successful read
+  std::string last_error_;  ///< why the last piece was unusable; cleared by a successful read
+  int listings_ = 0;        ///< listings since the last successful read
   std::vector<LogPiece> planned_;
   size_t next_ = 0;
   std::unique_ptr<ReadAhead<LogPart>> ahead_;  ///< declared last, because it uses the fields above

@@ -6,7 +6,7 @@
 #include "apply/entry_applier.h"
 #include "apply/state.h"
 #include "archive/reader/log_reader.h"
-#include "archive/reader/v2_doubts.h"
+#include "archive/reader/uncertain_v2_writes.h"
 #include "base/status.h"
 #include "cluster/cluster.h"
 #include "cluster/v2_store_json.h"
@@ -24,12 +24,12 @@ class Observer final : public apply::Observer {
 };
 
 /// Picks any member of the cluster, under whose ID the log is applied.
-absl::StatusOr<MemberId> AnyMember(backend::Backend& database, const Beginning& beginning) {
-  cluster::Cluster members(MemberId(0), beginning.cluster, &database);
+absl::StatusOr<MemberId> AnyMember(backend::Backend& database, const ReplayStart& replay_start) {
+  cluster::Cluster members(MemberId(0), replay_start.cluster, &database);
   KVORUM_RETURN_IF_ERROR(members.Load());
   if (!members.members().empty()) return members.members().front().id;
-  if (beginning.member != MemberId(0)) return beginning.member;
-  KVORUM_ASSIGN_OR_RETURN(const raft::Snapshot snapshot, beginning.log->GetSnapshot());
+  if (replay_start.member != MemberId(0)) return replay_start.member;
+  KVORUM_ASSIGN_OR_RETURN(const raft::Snapshot snapshot, replay_start.log->GetSnapshot());
   KVORUM_ASSIGN_OR_RETURN(const cluster::Roster roster, cluster::RosterFromV2StoreJson(snapshot.data.view()));
   if (roster.members.empty()) return absl::DataLossError("the database to restore from has no members");
   return roster.members.front().id;
@@ -38,12 +38,13 @@ absl::StatusOr<MemberId> AnyMember(backend::Backend& database, const Beginning& 
 /// Applies entries until the goal.
 class Replayer {
  public:
-  Replayer(apply::State* state, Observer* observer, const Goal& goal, History history, V2Doubts* v2_doubts)
+  Replayer(apply::State* state, Observer* observer, const Goal& goal, History history,
+           UncertainV2Writes* uncertain_v2_writes)
       : state_(*state),
         observer_(*observer),
         goal_(goal),
         history_(history),
-        v2_doubts_(v2_doubts),
+        uncertain_v2_writes_(uncertain_v2_writes),
         applier_(state),
         index_(state->backend().applied().index),
         times_(state->times().stamps()) {}
@@ -52,13 +53,13 @@ class Replayer {
     auto mark = part.marks.begin();
     for (const raft::Entry& entry : part.entries) {
       if (entry.index.value() <= index_) continue;
-      if (IsThere()) break;
+      if (HasReachedGoal()) break;
       if (entry.index.value() != index_ + 1)
         return absl::OutOfRangeError(fmt::format("the Raft log has a gap after entry {}", index_));
       const auto outcome = applier_.Apply(entry, [](apply::RequestId) { return false; });
       KVORUM_RETURN_IF_ERROR(outcome.status());
       ++index_;
-      if (v2_doubts_) v2_doubts_->Note(entry);
+      if (uncertain_v2_writes_) uncertain_v2_writes_->Note(entry);
       while (mark->index < index_) ++mark;
       const int64_t unix_seconds = mark->unix_ms / 1000;
       if (outcome->revision != 0 && (times_.empty() || times_.back().unix_seconds != unix_seconds))
@@ -71,7 +72,7 @@ class Replayer {
     return absl::OkStatus();
   }
 
-  bool IsThere() const {
+  bool HasReachedGoal() const {
     if (goal_.index) return index_ >= *goal_.index;
     return goal_.revision && state_.store().current_revision() >= *goal_.revision;
   }
@@ -82,7 +83,7 @@ class Replayer {
   Observer& observer_;
   const Goal& goal_;
   const History history_;
-  V2Doubts* const v2_doubts_;  ///< null if the v2 index is known
+  UncertainV2Writes* const uncertain_v2_writes_;  ///< null if the v2 index is known
   apply::EntryApplier applier_;
   uint64_t index_;
   std::vector<apply::Stamp> times_;
@@ -90,24 +91,25 @@ class Replayer {
 
 }  // namespace
 
-absl::StatusOr<Rebuilt> Replay(backend::Backend& database, Beginning beginning, const Goal& goal,
+absl::StatusOr<Rebuilt> Replay(backend::Backend& database, ReplayStart replay_start, const Goal& goal,
                                History history, const FlagNames& flags) {
-  KVORUM_ASSIGN_OR_RETURN(const MemberId local, AnyMember(database, beginning));
+  KVORUM_ASSIGN_OR_RETURN(const MemberId local, AnyMember(database, replay_start));
   Observer observer;
   apply::State state({.local = local,
-                      .cluster = beginning.cluster,
+                      .cluster = replay_start.cluster,
                       .quota_bytes = -1,
                       .backend = &database,
                       .clock = &SystemClock(),
                       .v2_clock = &SystemClock()},
                      &observer);
-  KVORUM_RETURN_IF_ERROR(state.Open(*beginning.log));
+  KVORUM_RETURN_IF_ERROR(state.Open(*replay_start.log));
   Rebuilt rebuilt;
   rebuilt.history_from = state.store().compact_revision() + 1;
-  V2Doubts v2_doubts;
-  Replayer replayer(&state, &observer, goal, history, beginning.lacks_v2_index ? &v2_doubts : nullptr);
-  while (!replayer.IsThere()) {
-    const absl::StatusOr<std::optional<LogPart>> next = beginning.next();
+  UncertainV2Writes uncertain_v2_writes;
+  Replayer replayer(&state, &observer, goal, history,
+                    replay_start.lacks_v2_index ? &uncertain_v2_writes : nullptr);
+  while (!replayer.HasReachedGoal()) {
+    const absl::StatusOr<std::optional<LogPart>> next = replay_start.next();
     if (absl::IsDataLoss(next.status())) {
       return absl::DataLossError(
           fmt::format("{}. To restore the last state before that, use {} {} (revision {})",
@@ -132,13 +134,13 @@ absl::StatusOr<Rebuilt> Replay(backend::Backend& database, Beginning beginning, 
                     rebuilt.revision));
   }
   rebuilt.v2_tree = state.v2().store().SaveView()->ToJson();
-  rebuilt.v2_doubts = v2_doubts.Text();
+  rebuilt.uncertain_v2_writes = uncertain_v2_writes.Text();
   rebuilt.times = replayer.TakeTimes();
   return rebuilt;
 }
 
-absl::StatusOr<Beginning> BeginningOf(Target& target, const Point& point, Logger& logger,
-                                      absl::FunctionRef<absl::Status(const BaseInfo&)> fill) {
+absl::StatusOr<ReplayStart> PrepareReplay(Target& target, const Point& point, Logger& logger,
+                                          absl::FunctionRef<absl::Status(const BaseInfo&)> fill) {
   const Catalog& catalog = point.timeline.catalog;
   absl::Status status;
   for (const BaseCopy& copy : point.bases) {
@@ -151,17 +153,18 @@ absl::StatusOr<Beginning> BeginningOf(Target& target, const Point& point, Logger
     }
     KVORUM_RETURN_IF_ERROR(status);
     const auto reader = std::make_shared<LogReader>(&target, catalog, base->tip.link, point.last);
-    Beginning beginning{.cluster = catalog.cluster,
-                        .member = {},
-                        .log = std::make_unique<raft::MemoryStorage>(),
-                        .next = [reader, last = point.last]() -> absl::StatusOr<std::optional<LogPart>> {
-                          KVORUM_ASSIGN_OR_RETURN(std::optional<LogPart> part, reader->Next());
-                          while (part && part->entries.back().index.value() > last) part->entries.pop_back();
-                          return part;
-                        },
-                        .lacks_v2_index = LacksV2Index(*base)};
-    KVORUM_RETURN_IF_ERROR(beginning.log->ApplySnapshot(std::move(base->snapshot)));
-    return beginning;
+    ReplayStart replay_start{.cluster = catalog.cluster,
+                             .member = {},
+                             .log = std::make_unique<raft::MemoryStorage>(),
+                             .next = [reader, last = point.last]() -> absl::StatusOr<std::optional<LogPart>> {
+                               KVORUM_ASSIGN_OR_RETURN(std::optional<LogPart> part, reader->Next());
+                               while (part && part->entries.back().index.value() > last)
+                                 part->entries.pop_back();
+                               return part;
+                             },
+                             .lacks_v2_index = LacksV2Index(*base)};
+    KVORUM_RETURN_IF_ERROR(replay_start.log->ApplySnapshot(std::move(base->snapshot)));
+    return replay_start;
   }
   return status;
 }

@@ -6,9 +6,9 @@
 #include <set>
 #include <utility>
 
-#include "archive/format/base_copy.h"
+#include "archive/format/base_backup.h"
 #include "archive/reader/log_reader.h"
-#include "archive/reader/v2_doubts.h"
+#include "archive/reader/uncertain_v2_writes.h"
 #include "base/status.h"
 #include "fmt/format.h"
 
@@ -39,19 +39,20 @@ class Verifier {
       KVORUM_ASSIGN_OR_RETURN(reached, CheckLogFrom(base));
     }
     KVORUM_RETURN_IF_ERROR(CheckOverlaps());
-    if (std::string doubts = v2_doubts_.Text(); !doubts.empty()) problems_.push_back(std::move(doubts));
+    if (std::string warning = uncertain_v2_writes_.Text(); !warning.empty())
+      problems_.push_back(std::move(warning));
     return std::move(problems_);
   }
 
  private:
   /// Records a problem, unless `base` has been pruned since the listing.
-  absl::Status Blame(const BaseCopy& base, const absl::Status& status, std::string_view what) {
+  absl::Status ReportProblem(const BaseCopy& base, const absl::Status& status, std::string_view subject) {
     if (!IsLost(status)) return status;
     KVORUM_ASSIGN_OR_RETURN(const bool is_pruned, WasPruned(target_, catalog_, base.at.index));
     if (is_pruned) {
       catalog_.Erase(base.folder);
     } else {
-      problems_.push_back(fmt::format("{}{}", what, std::string(status.message())));
+      problems_.push_back(fmt::format("{}{}", subject, std::string(status.message())));
     }
     return absl::OkStatus();
   }
@@ -64,7 +65,7 @@ class Verifier {
     if (IsLost(status) && !bases_.empty() && std::ranges::count(head_.damaged(), copy.folder) > 0)
       return absl::OkStatus();
     if (!status.ok())
-      return Blame(copy, status, fmt::format("the base backup at log entry {}: ", copy.at.index));
+      return ReportProblem(copy, status, fmt::format("the base backup at log entry {}: ", copy.at.index));
     lacks_v2_index_[copy.at.index] = LacksV2Index(*base);
     base->snapshot = {};
     wanted_.insert(copy.at.index);
@@ -79,25 +80,26 @@ class Verifier {
     for (;;) {
       const Link before = reader.end();
       const absl::StatusOr<std::optional<LogPart>> next = reader.Next();
-      if (!next.ok()) KVORUM_RETURN_IF_ERROR(Blame(base.copy, next.status(), ""));
+      if (!next.ok()) KVORUM_RETURN_IF_ERROR(ReportProblem(base.copy, next.status(), ""));
       if (!next.ok()) return before.index;
       const std::optional<LogPart>& part = *next;
       if (!part) return before.index;
       ends_.insert(reader.end().index);
       Chain chain(before);
       for (const raft::Entry& entry : part->entries) {
-        if (std::prev(lacks_v2_index_.lower_bound(entry.index.value()))->second) v2_doubts_.Note(entry);
+        if (std::prev(lacks_v2_index_.lower_bound(entry.index.value()))->second)
+          uncertain_v2_writes_.Note(entry);
         chain.Add(entry.type, entry.term, entry.data.view());
         if (wanted_.contains(entry.index.value())) links_[entry.index.value()] = chain.link();
       }
     }
   }
 
-  void CheckLink(const Link& link, std::string_view what) {
+  void CheckLink(const Link& link, std::string_view subject) {
     const auto found = links_.find(link.index);
-    if (found != links_.end() && Compare(found->second, link) == Kinship::kOther)
+    if (found != links_.end() && Compare(found->second, link) == HistoryMatch::kDifferent)
       problems_.push_back(fmt::format(
-          "{} at log entry {} belongs to a different history than the archived log", what, link.index));
+          "{} at log entry {} belongs to a different history than the archived log", subject, link.index));
   }
 
   /// Pieces that a restore does not need may still show that two histories were written here.
@@ -120,7 +122,7 @@ class Verifier {
   std::map<uint64_t, Link> links_;  ///< the links of the log that was read, at the indexes in wanted_
   std::set<uint64_t> ends_;         ///< last indexes of the pieces that were read
   std::map<uint64_t, bool> lacks_v2_index_{{0, false}};  ///< by the index of each readable base backup
-  V2Doubts v2_doubts_;
+  UncertainV2Writes uncertain_v2_writes_;
   std::vector<std::string> problems_;
 };
 
@@ -128,9 +130,9 @@ class Verifier {
 
 absl::StatusOr<std::vector<std::string>> Verify(Target& target, Timeline* timeline) {
   for (;;) {
-    const bool had_copy = !timeline->catalog.bases.empty();
+    const bool had_backup = !timeline->catalog.bases.empty();
     absl::StatusOr<std::vector<std::string>> problems = Verifier(&target, timeline).Run();
-    if (!problems.ok() || !had_copy || !timeline->catalog.bases.empty()) return problems;
+    if (!problems.ok() || !had_backup || !timeline->catalog.bases.empty()) return problems;
     // All that was listed has been pruned.
     KVORUM_ASSIGN_OR_RETURN(Catalog now,
                             ReadCatalog(target, timeline->catalog.cluster, timeline->catalog.timeline));

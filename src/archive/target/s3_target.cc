@@ -18,8 +18,8 @@ class S3Target final : public Target {
     KVORUM_ASSIGN_OR_RETURN(const std::vector<s3::Object> listed, bucket_->List(prefix_ + prefix));
     std::vector<Object> objects;
     objects.reserve(listed.size());
-    for (const s3::Object& one : listed)
-      objects.push_back({.name = one.key.substr(prefix_.size()), .bytes = one.bytes});
+    for (const s3::Object& object : listed)
+      objects.push_back({.name = object.key.substr(prefix_.size()), .bytes = object.bytes});
     std::ranges::sort(objects, {}, &Object::name);
     return objects;
   }

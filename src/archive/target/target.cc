@@ -61,7 +61,7 @@ absl::StatusOr<std::unique_ptr<Target>> OpenTarget(const std::string& place, con
   KVORUM_ASSIGN_OR_RETURN(const Place parsed, ParsePlace(place));
   std::unique_ptr<Target> target =
       parsed.bucket.empty()
-          ? NewImpatientTarget(NewDirectoryTarget(parsed.path, env, SystemEntropy()), std::chrono::minutes(5))
+          ? NewTimeoutTarget(NewDirectoryTarget(parsed.path, env, SystemEntropy()), std::chrono::minutes(5))
           : NewBucketTarget(parsed, env);
   return key_file.empty() ? std::move(target)
                           : NewEncryptedTarget(std::move(target), Rereadable(key_file), env);

@@ -53,9 +53,9 @@ absl::StatusOr<std::unique_ptr<Target>> OpenTarget(const std::string& place, con
 std::unique_ptr<Target> NewDirectoryTarget(std::string directory, Env* env, uint64_t writer = 0);
 std::unique_ptr<Target> NewBucketTarget(const Place& place, Env* env);
 
-/// Runs each call on its own thread, and abandons the call after `patience`, because a network file system
+/// Runs each call on its own thread, and abandons the call after `timeout`, because a network file system
 /// can hang forever. Further calls fail while an abandoned call is still running.
-std::unique_ptr<Target> NewImpatientTarget(std::unique_ptr<Target> inner, std::chrono::nanoseconds patience);
+std::unique_ptr<Target> NewTimeoutTarget(std::unique_ptr<Target> inner, std::chrono::nanoseconds timeout);
 
 /// Encrypts each object and authenticates it together with its name (docs/formats.md, "Archive"). The key
 /// file is read again for each object, so that keys can be rotated.

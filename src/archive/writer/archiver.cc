@@ -14,9 +14,9 @@ using std::chrono::nanoseconds;
 using std::chrono::seconds;
 
 /// A follower starts to write if no member has written for this long.
-constexpr seconds kPatience(15);
-/// How many times the back-off after a failure doubles. The back-off stays below kPatience.
-constexpr int kMostDoublings = 3;
+constexpr seconds kTakeoverTimeout(15);
+/// How many times the back-off after a failure doubles. The back-off stays below kTakeoverTimeout.
+constexpr int kMaxDoublings = 3;
 /// The longest wait at shutdown. The WAL keeps the remaining entries for the next start.
 constexpr seconds kTimeToFinish(5);
 /// Attempts at shutdown. Several are needed, because members that stop together interfere with each other.
@@ -28,7 +28,7 @@ constexpr size_t kObjectsPerRequest = 1000;
 
 Archiver::Archiver(ArchiverOptions options, std::unique_ptr<Target> target)
     : options_(std::move(options)),
-      target_(std::make_unique<DistrustingTarget>(std::move(target))),
+      target_(std::make_unique<RetryLimitTarget>(std::move(target))),
       log_(&options_),
       state_(options_.clock, options_.metrics),
       timeline_(&options_, target_.get(), &log_, &state_),
@@ -93,12 +93,12 @@ absl::Status Archiver::Work() {
   const uint64_t taken = log_.last().index;
   if (taken == 0) return absl::OkStatus();
   const MonotonicTime now = options_.clock->Now();
-  TakeRole();
+  UpdateRole();
   if (Is<Beginning>()) phase_ = Lost();  // the copy of the state did not arrive
   if (Is<Following>()) KVORUM_RETURN_IF_ERROR(Enter(Follow()));
-  if (Is<Lost>() && (role_ == Role::kLeader || ShouldLook() || now >= std::get<Lost>(phase_).until))
+  if (Is<Lost>() && (role_ == Role::kLeader || ShouldPoll() || now >= std::get<Lost>(phase_).until))
     KVORUM_RETURN_IF_ERROR(Enter(List()));
-  if (Is<Surveying>()) KVORUM_RETURN_IF_ERROR(Enter(Judge(std::get<Surveying>(std::move(phase_)))));
+  if (Is<Surveying>()) KVORUM_RETURN_IF_ERROR(Enter(Evaluate(std::get<Surveying>(std::move(phase_)))));
   if (Is<Writing>()) KVORUM_RETURN_IF_ERROR(Enter(Write()));
   if (state_.position() >= taken) {  // any later entries arrived during this turn
     state_.CatchUp(std::nullopt);
@@ -111,7 +111,7 @@ absl::Status Archiver::Work() {
   return absl::OkStatus();
 }
 
-void Archiver::TakeRole() {
+void Archiver::UpdateRole() {
   if (finishing_.load() || options_.is_leader() == (role_ == Role::kLeader)) return;
   role_ = role_ == Role::kLeader ? Role::kReader : Role::kLeader;
   // The previous leader may have written since this member last read the archive.
@@ -122,7 +122,7 @@ void Archiver::TakeRole() {
 absl::Status Archiver::Enter(absl::StatusOr<Phase> step) {
   absl::Status status = step.status();
   phase_ = status.ok() ? *std::move(step) : Lost();
-  if (Is<Writing>() && role_ == Role::kReader) role_ = Role::kDeputy;
+  if (Is<Writing>() && role_ == Role::kReader) role_ = Role::kFallbackWriter;
   return status;
 }
 
@@ -133,7 +133,7 @@ void Archiver::Report(const absl::Status& status) {
   if (!status.ok()) {
     // The other members may have failed to reach the archive too, so restart the wait for them.
     waiting_since_ = options_.clock->Now();
-    resume_at_ = waiting_since_ + kTurnInterval * (1 << std::min(failures_, kMostDoublings));
+    resume_at_ = waiting_since_ + kTurnInterval * (1 << std::min(failures_, kMaxDoublings));
     state_.SetError(status);
     if (failures_++ > 0) return;
     KVORUM_LOG(*options_.logger, kError, "cannot write to the archive; trying again",
@@ -146,39 +146,41 @@ void Archiver::Report(const absl::Status& status) {
   }
 }
 
-nanoseconds Archiver::Stalled() const {
+nanoseconds Archiver::StallDuration() const {
   return std::min<nanoseconds>(state_.lag(),
                                options_.clock->Now() - std::max(waiting_since_, timeline_.advanced()));
 }
 
 bool Archiver::ShouldWrite() const {
-  return role_ != Role::kReader || Stalled() >= kPatience || (finishing_.load() && IsBehind());
+  return role_ != Role::kReader || StallDuration() >= kTakeoverTimeout || (finishing_.load() && IsBehind());
 }
 
-bool Archiver::ShouldLook() const {
+bool Archiver::ShouldPoll() const {
   if (finishing_.load()) return IsBehind();
-  return options_.clock->Now() >= looked_ + (IsBehind() ? nanoseconds(kHeadInterval) : 2 * options_.tick());
+  return options_.clock->Now() >=
+         last_poll_ + (IsBehind() ? nanoseconds(kHeadInterval) : 2 * options_.tick());
 }
 
-bool Archiver::AcceptsGap() const { return options_.is_alone() || Stalled() >= 2 * kPatience; }
+bool Archiver::AcceptsGap() const { return options_.is_alone() || StallDuration() >= 2 * kTakeoverTimeout; }
 
-absl::Status Archiver::MayGoOn() const {
+absl::Status Archiver::CheckNotStopping() const {
   return finishing_.load() ? absl::AbortedError("the member is stopping") : absl::OkStatus();
 }
 
 // ---- The phases.
 
 absl::StatusOr<Archiver::Phase> Archiver::Follow() {
-  if (ShouldLook()) {
+  if (ShouldPoll()) {
     KVORUM_ASSIGN_OR_RETURN(const OwnTimeline::Head head, timeline_.FollowHead());
-    looked_ = options_.clock->Now();
+    last_poll_ = options_.clock->Now();
     if (head == OwnTimeline::Head::kMoved) confirmer_.Drop();
     const bool lags = state_.lag() > nanoseconds(0);
     // Without a head, only listings show how far the archived log reaches. If the log makes no progress, the
     // other members may have continued in another timeline.
-    const bool is_stale =
-        lags ? head == OwnTimeline::Head::kNone || Stalled() >= 2 * kHeadInterval : looked_ >= next_listing_;
-    if (head == OwnTimeline::Head::kStrange || (head != OwnTimeline::Head::kMoved && is_stale)) return Lost();
+    const bool is_stale = lags ? head == OwnTimeline::Head::kNone || StallDuration() >= 2 * kHeadInterval
+                               : last_poll_ >= next_listing_;
+    if (head == OwnTimeline::Head::kUnexpected || (head != OwnTimeline::Head::kMoved && is_stale))
+      return Lost();
   }
   return ShouldWrite() ? Phase(Lost()) : Following();
 }
@@ -193,10 +195,10 @@ absl::StatusOr<Archiver::Phase> Archiver::List() {
                     {.cluster = options_.cluster,
                      .origin = options_.origin,
                      .writes = ShouldWrite() && !finishing_.load(),
-                     .has_majority = confirmer_.last().unix_ms > options_.now_ms() - options_.silent_ms(),
+                     .has_quorum = confirmer_.last().unix_ms > options_.now_ms() - options_.silent_ms(),
                      .is_alone = options_.is_alone(),
                      .now_ms = options_.now_ms()}));
-  looked_ = now;
+  last_poll_ = now;
   if (is_expected) KVORUM_RETURN_IF_ERROR(survey.CheckExists(options_.place));
   // Space out the listings so that they cost about one request a minute, however large the archive is.
   next_listing_ =
@@ -205,23 +207,23 @@ absl::StatusOr<Archiver::Phase> Archiver::List() {
   return Surveying{
       .survey = std::move(survey),
       .rounds = confirmer_.rounds(),
-      .had_majority = confirmer_.last().unix_ms > options_.now_ms() - Milliseconds(4 * kPatience)};
+      .had_quorum = confirmer_.last().unix_ms > options_.now_ms() - Milliseconds(4 * kTakeoverTimeout)};
 }
 
-absl::StatusOr<Archiver::Phase> Archiver::Judge(Surveying surveying) {
+absl::StatusOr<Archiver::Phase> Archiver::Evaluate(Surveying surveying) {
   Survey& survey = surveying.survey;
   const uint64_t committed = confirmer_.last().round > surveying.rounds ? confirmer_.last().index : 0;
-  KVORUM_ASSIGN_OR_RETURN(const Survey::Verdict verdict, survey.Judge(committed));
+  KVORUM_ASSIGN_OR_RETURN(const Survey::Verdict verdict, survey.Evaluate(committed));
   const auto wait = [&]() -> Phase {
     const MonotonicTime now = options_.clock->Now();
-    if (committed == 0 && !finishing_.load()) confirmer_.Ask();
-    if (!surveying.until) surveying.until = now + kPatience;
+    if (committed == 0 && !finishing_.load()) confirmer_.Request();
+    if (!surveying.until) surveying.until = now + kTakeoverTimeout;
     return committed != 0 || now < *surveying.until ? Phase(std::move(surveying)) : Lost();
   };
-  if (verdict == Survey::Verdict::kAsk || verdict == Survey::Verdict::kLater) return wait();
+  if (verdict == Survey::Verdict::kNeedsCommitIndex || verdict == Survey::Verdict::kLagging) return wait();
   if (verdict == Survey::Verdict::kOwn) {
-    if (timeline_.IsNews(survey.timeline())) {
-      if (role_ == Role::kDeputy) role_ = Role::kReader;
+    if (timeline_.HasNewHead(survey.timeline())) {
+      if (role_ == Role::kFallbackWriter) role_ = Role::kReader;
       confirmer_.Drop();
     }
     KVORUM_RETURN_IF_ERROR(timeline_.Adopt(std::move(survey.timeline()), survey.end(), ShouldWrite()));
@@ -230,31 +232,31 @@ absl::StatusOr<Archiver::Phase> Archiver::Judge(Surveying surveying) {
   state_.SetRange(std::nullopt);
   state_.FallBehind();
   if (verdict == Survey::Verdict::kNone) state_.SetPosition(0);
-  const bool begins = !finishing_.load() && (role_ == Role::kLeader || Stalled() >= kPatience) &&
+  const bool begins = !finishing_.load() && (role_ == Role::kLeader || StallDuration() >= kTakeoverTimeout) &&
                       (verdict == Survey::Verdict::kNone || AcceptsGap());
   // An empty archive is cheap to list, and its first base backup may arrive soon.
   if (!begins) return Lost{.until = survey.objects() == 0 ? MonotonicTime() : next_listing_};
   // Without a quorum, this member may be the remnant of an abandoned cluster.
   if (survey.has_timelines() && committed == 0) return wait();
-  if (survey.has_timelines() && role_ != Role::kLeader && !surveying.had_majority) {
+  if (survey.has_timelines() && role_ != Role::kLeader && !surveying.had_quorum) {
     waiting_since_ = options_.clock->Now();  // give the new leader time to write first
     return Lost{.until = next_listing_};
   }
   KVORUM_ASSIGN_OR_RETURN(Timeline next, survey.Fork());
-  AskForCopy();
+  RequestStateCopy();
   return Beginning{.next = std::move(next)};
 }
 
 absl::StatusOr<Archiver::Phase> Archiver::Write() {
   // Upkeep comes first, because pruning frees space if the storage is full.
-  if (!finishing_.load()) KVORUM_RETURN_IF_ERROR(timeline_.KeepUp([this] { return MayGoOn(); }));
+  if (!finishing_.load()) KVORUM_RETURN_IF_ERROR(timeline_.RunUpkeep([this] { return CheckNotStopping(); }));
   KVORUM_ASSIGN_OR_RETURN(const bool has_entries, timeline_.WriteLog());
   // Another member may have the entries that this one lacks. A listing shows whether it has archived them.
   if (!has_entries) next_listing_ = std::min(next_listing_, options_.clock->Now() + kHeadInterval);
   KVORUM_ASSIGN_OR_RETURN(Phase phase, WriteHead());
   if (!std::holds_alternative<Writing>(phase) || finishing_.load()) return phase;
   if (timeline_.WantsBase() || (!has_entries && AcceptsGap())) {
-    AskForCopy();
+    RequestStateCopy();
     return phase;
   }
   // Only a listing reveals objects that have disappeared or never arrived.
@@ -264,9 +266,9 @@ absl::StatusOr<Archiver::Phase> Archiver::Write() {
 absl::StatusOr<Archiver::Phase> Archiver::WriteHead() {
   const MonotonicTime now = options_.clock->Now();
   const bool is_last = finishing_.load();
-  if (!is_last && now + kTurnInterval >= timeline_.HeadDue()) confirmer_.Ask();
+  if (!is_last && now + kTurnInterval >= timeline_.HeadDue()) confirmer_.Request();
   if (!is_last && now < timeline_.HeadDue()) return Writing();
-  looked_ = now;
+  last_poll_ = now;
   KVORUM_ASSIGN_OR_RETURN(const bool is_written,
                           timeline_.WriteHead(confirmer_.last(), is_last && options_.is_alone()));
   if (!is_written) return Lost();
@@ -274,9 +276,9 @@ absl::StatusOr<Archiver::Phase> Archiver::WriteHead() {
   return Writing();
 }
 
-void Archiver::AskForCopy() {
+void Archiver::RequestStateCopy() {
   // Pause writing, so that the entries from which the copy's link is computed stay in memory.
-  resume_at_ = options_.clock->Now() + kPatience;
+  resume_at_ = options_.clock->Now() + kTakeoverTimeout;
   options_.copy_state([this](member::StateCopy copy) {
     options_.executor->Post([this, copy = std::move(copy)]() mutable {
       if (!Is<Beginning>() && !Is<Writing>()) return;
@@ -304,7 +306,7 @@ absl::StatusOr<Archiver::Phase> Archiver::AddBase(member::StateCopy copy) {
   KVORUM_RETURN_IF_ERROR(timeline_.AddBase(std::move(copy), link, std::move(next), [&]() -> absl::Status {
     log_.Purge();
     if (!continues) return absl::OkStatus();
-    KVORUM_RETURN_IF_ERROR(MayGoOn());
+    KVORUM_RETURN_IF_ERROR(CheckNotStopping());
     return timeline_.WriteLog().status();
   }));
   return WriteHead();

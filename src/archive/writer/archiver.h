@@ -50,7 +50,7 @@ class Archiver {
   struct Surveying {
     Survey survey;
     uint64_t rounds = 0;                   ///< Confirmer::rounds() at the time of the listing
-    bool had_majority = false;             ///< a quorum was confirmed shortly before the listing
+    bool had_quorum = false;               ///< a quorum was confirmed shortly before the listing
     std::optional<MonotonicTime> until{};  ///< when the listing expires
   };
   /// Waits for the copy of the state that becomes the first base backup of `next`.
@@ -64,13 +64,13 @@ class Archiver {
   enum class Role : uint8_t {
     kReader,
     kLeader,
-    kDeputy,  ///< a follower that writes because no other member did, until another member does
+    kFallbackWriter,  ///< a follower that writes because no other member did, until another member does
   };
 
   // On the executor.
   void Turn();
   absl::Status Work();
-  void TakeRole();
+  void UpdateRole();
   /// Enters the phase `step`, or Lost if `step` is an error.
   absl::Status Enter(absl::StatusOr<Phase> step);
   void Report(const absl::Status& status);
@@ -81,20 +81,20 @@ class Archiver {
 
   absl::StatusOr<Phase> Follow();
   absl::StatusOr<Phase> List();
-  absl::StatusOr<Phase> Judge(Surveying surveying);
+  absl::StatusOr<Phase> Evaluate(Surveying surveying);
   absl::StatusOr<Phase> Write();
   absl::StatusOr<Phase> WriteHead();
-  void AskForCopy();
+  void RequestStateCopy();
   absl::StatusOr<Phase> AddBase(member::StateCopy copy);
 
   bool IsBehind() const { return log_.last().index > state_.position(); }
   /// How long entries have been waiting without any member archiving them.
-  std::chrono::nanoseconds Stalled() const;
+  std::chrono::nanoseconds StallDuration() const;
   bool ShouldWrite() const;
-  bool ShouldLook() const;
+  bool ShouldPoll() const;
   /// Whether to accept a gap, because probably no member has the entries that follow the archive's end.
   bool AcceptsGap() const;
-  absl::Status MayGoOn() const;
+  absl::Status CheckNotStopping() const;
 
   const ArchiverOptions options_;
   const std::unique_ptr<Target> target_;
@@ -110,7 +110,7 @@ class Archiver {
   int failures_ = 0;               ///< consecutive failures
   MonotonicTime resume_at_{};      ///< end of the back-off, or of the wait for a copy of the state
   MonotonicTime waiting_since_{};  ///< start of the wait for another member to write
-  MonotonicTime looked_{};         ///< when the head was last read, or the archive listed
+  MonotonicTime last_poll_{};      ///< when the head was last read, or the archive listed
   MonotonicTime next_listing_{};
   uint64_t listed_bytes_ = 0;
   /// The end of this member's log at some time. Once the archive has that entry, the lag counts from that

@@ -19,15 +19,17 @@ namespace kvorum::archive {
 inline constexpr std::chrono::seconds kTurnInterval(1);
 /// How often the head is written and read while new entries arrive.
 inline constexpr std::chrono::seconds kHeadInterval(5);
-inline constexpr std::chrono::seconds kLongestTick(30);
+inline constexpr std::chrono::seconds kMaxTick(30);
 
 inline int64_t Milliseconds(std::chrono::nanoseconds time) { return time / std::chrono::milliseconds(1); }
 
 /// Returns the age, in milliseconds, beyond which a head shows that no writer with this `tick` is active.
-inline int64_t SilenceOf(std::chrono::nanoseconds tick) { return Milliseconds(4 * tick + kHeadInterval); }
+inline int64_t InactivityTimeoutMs(std::chrono::nanoseconds tick) {
+  return Milliseconds(4 * tick + kHeadInterval);
+}
 /// Like the overload above, for a timeline of another cluster, whose flags may differ.
-inline int64_t SilenceOf(const kvorumpb::TimelineHead& head) {
-  return head.silent_ms() != 0 ? head.silent_ms() : SilenceOf(kLongestTick);
+inline int64_t InactivityTimeoutMs(const kvorumpb::TimelineHead& head) {
+  return head.silent_ms() != 0 ? head.silent_ms() : InactivityTimeoutMs(kMaxTick);
 }
 
 struct ArchiverOptions {
@@ -63,9 +65,9 @@ struct ArchiverOptions {
 
   /// The interval of upkeep on an idle archive.
   std::chrono::nanoseconds tick() const {
-    return std::clamp<std::chrono::nanoseconds>(base_interval / 100, kTurnInterval, kLongestTick);
+    return std::clamp<std::chrono::nanoseconds>(base_interval / 100, kTurnInterval, kMaxTick);
   }
-  int64_t silent_ms() const { return SilenceOf(tick()); }
+  int64_t silent_ms() const { return InactivityTimeoutMs(tick()); }
   int64_t now_ms() const { return Milliseconds(clock->WallNow().time_since_epoch()); }
 };
 

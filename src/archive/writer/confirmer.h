@@ -17,9 +17,9 @@ class Confirmer {
 
   explicit Confirmer(const ArchiverOptions* options) : options_(*options) {}
 
-  void Ask() {
-    if (answered_ < asked_) return;
-    options_.confirm([this, round = ++asked_, unix_ms = options_.now_ms()](uint64_t index) {
+  void Request() {
+    if (answered_ < requested_) return;
+    options_.confirm([this, round = ++requested_, unix_ms = options_.now_ms()](uint64_t index) {
       options_.executor->Post([this, round, unix_ms, index] {
         answered_ = round;
         if (index != 0) last_ = {.round = round, .unix_ms = unix_ms, .index = index};
@@ -28,12 +28,12 @@ class Confirmer {
   }
   /// Forgets the last answer, because another member has recorded a later time in the head.
   void Drop() { last_ = {}; }
-  uint64_t rounds() const { return asked_; }
+  uint64_t rounds() const { return requested_; }
   const Answer& last() const { return last_; }
 
  private:
   const ArchiverOptions& options_;
-  uint64_t asked_ = 0;
+  uint64_t requested_ = 0;
   uint64_t answered_ = 0;
   Answer last_;
 };

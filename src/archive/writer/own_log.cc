@@ -15,7 +15,7 @@ namespace {
 
 constexpr uint64_t kSegmentBytes = uint64_t{64} << 20;
 /// At most this many segments are kept for an unreachable archive. Beyond that, the archive gets a gap.
-constexpr size_t kMostSegments = 256;
+constexpr size_t kMaxSegments = 256;
 /// Segments that are kept for the archive must leave this much disk space free.
 constexpr uint64_t kReserveBytes = uint64_t{1} << 30;
 
@@ -58,20 +58,20 @@ Link OwnLog::LinkAt(uint64_t index, uint64_t look_back_to) {
   return chain.link();
 }
 
-Kinship OwnLog::Knows(const Link& link) {
-  if (IsPlanted(PlantedBug::kForkUnseen)) return Kinship::kSame;
+HistoryMatch OwnLog::Match(const Link& link) {
+  if (IsPlanted(PlantedBug::kForkUnseen)) return HistoryMatch::kSame;
   const uint64_t first = link.witness == 0 ? link.index : link.witness;
-  const Kinship by_memory = Compare(LinkAt(link.index, first), link);
-  if (by_memory != Kinship::kUnknown || first == 0 || first > link.index) return by_memory;
+  const HistoryMatch by_memory = Compare(LinkAt(link.index, first), link);
+  if (by_memory != HistoryMatch::kUnknown || first == 0 || first > link.index) return by_memory;
   const absl::StatusOr<wal::EntryLocations> located = Locate(first - 1);
-  if (!located.ok() || !located->Has(raft::Index(link.index))) return Kinship::kUnknown;
+  if (!located.ok() || !located->Has(raft::Index(link.index))) return HistoryMatch::kUnknown;
   const absl::StatusOr<std::vector<raft::Entry>> entries =
       located->Read(*options_.env, raft::Index(first), raft::Index(link.index + 1), raft::kNoLimit);
-  if (!entries.ok()) return Kinship::kUnknown;
+  if (!entries.ok()) return HistoryMatch::kUnknown;
   Chain chain({.index = first - 1});
   chain.Add(*entries);
   // Where `link` has a request, this log has none.
-  if (link.witness != 0 && chain.link().witness == 0) return Kinship::kOther;
+  if (link.witness != 0 && chain.link().witness == 0) return HistoryMatch::kDifferent;
   return Compare(chain.link(), link);
 }
 
@@ -106,8 +106,8 @@ void OwnLog::Purge() {
   const uint64_t free_bytes = options_.free_bytes ? options_.free_bytes() : UINT64_MAX;
   const uint64_t lacking =
       (kReserveBytes - std::min(kReserveBytes, free_bytes) + kSegmentBytes - 1) / kSegmentBytes;
-  const size_t room = segments->size() - std::min<size_t>(segments->size(), lacking);
-  const size_t keep = std::max(options_.keep_segments, std::min({needed, kMostSegments, room}));
+  const size_t fitting = segments->size() - std::min<size_t>(segments->size(), lacking);
+  const size_t keep = std::max(options_.keep_segments, std::min({needed, kMaxSegments, fitting}));
   if (segments->size() > keep) wal::Purge(*options_.env, options_.wal_dir, keep).IgnoreError();
 }
 

@@ -33,7 +33,7 @@ class OwnLog {
   /// Computes the link from the entries in memory, so its witness or term may be unknown.
   Link LinkAt(uint64_t index, uint64_t look_back_to = 0);
   /// Whether `link` belongs to this log. REQUIRES: `link` is not beyond last()
-  Kinship Knows(const Link& link);
+  HistoryMatch Match(const Link& link);
 
   /// Removes the WAL segments that the archive no longer needs, but keeps `keep_segments`. While the archive
   /// is behind, a bounded number of segments is kept, and fewer if `free_bytes` is low.

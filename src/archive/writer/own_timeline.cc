@@ -4,7 +4,7 @@
 #include <utility>
 #include <vector>
 
-#include "archive/format/base_copy.h"
+#include "archive/format/base_backup.h"
 #include "archive/writer/writers_target.h"
 #include "base/status.h"
 
@@ -14,13 +14,13 @@ namespace {
 using std::chrono::nanoseconds;
 
 constexpr size_t kMaxPieceBytes = size_t{8} << 20;
-constexpr std::chrono::hours kTidyInterval(1);
+constexpr std::chrono::hours kCleanupInterval(1);
 /// Small pieces are merged once there are this many.
-constexpr int kPiecesToJoin = 64;
+constexpr int kPiecesToMerge = 64;
 /// The scrub reads at most this much per tick on average, which is a few gigabytes a day.
 constexpr uint64_t kScrubBytes = uint64_t{2} << 20;
 /// After a listing, at most this many pieces from other writers are compared with the local log.
-constexpr int kMostStrays = 4;
+constexpr int kMaxComparedPieces = 4;
 
 }  // namespace
 
@@ -29,36 +29,36 @@ constexpr int kMostStrays = 4;
 absl::Status OwnTimeline::Adopt(Timeline timeline, const Tip& end, bool writes) {
   if (timeline.catalog.folder() == timeline_.catalog.folder()) {
     if (!timeline.head.has_to()) timeline.head = timeline_.head;  // the stored head was lost
-    if (writes) KVORUM_RETURN_IF_ERROR(DiscardStrays(&timeline));
+    if (writes) KVORUM_RETURN_IF_ERROR(DiscardForeignPieces(&timeline));
     for (const std::string& name : timeline_.head.damaged()) {
       if (timeline.catalog.Has(name)) timeline.Discard(name);
     }
   } else {
-    BeginChores();
+    ResetUpkeep();
   }
   timeline_ = std::move(timeline);
   if (end.link.index < end_.link.index) timeline_.head.clear_complete_unix_ms();
   MoveEnd(end);
-  Reckon();
+  UpdateRange();
   return absl::OkStatus();
 }
 
-void OwnTimeline::BeginChores() {
-  chores_ = {};
-  chores_.next_scrub = options_.clock->Now() + 10 * options_.tick();  // startup has more urgent work
+void OwnTimeline::ResetUpkeep() {
+  upkeep_ = {};
+  upkeep_.next_scrub = options_.clock->Now() + 10 * options_.tick();  // startup has more urgent work
 }
 
 /// Discards pieces from a different history. A clone of this cluster may have written here before it noticed
 /// this cluster.
-absl::Status OwnTimeline::DiscardStrays(Timeline* timeline) {
+absl::Status OwnTimeline::DiscardForeignPieces(Timeline* timeline) {
   int compared = 0;
   for (const LogPiece& piece :
        std::vector<LogPiece>(timeline->catalog.log.rbegin(), timeline->catalog.log.rend())) {
     if (std::ranges::binary_search(timeline_.catalog.log, piece.name, {}, &LogPiece::name)) continue;
-    if (piece.last.index > log_.last().index || ++compared > kMostStrays) continue;
+    if (piece.last.index > log_.last().index || ++compared > kMaxComparedPieces) continue;
     const absl::StatusOr<LogPart> part = ReadPiece(target_, options_.cluster, piece);
     if (ConditionOf(part.status()) == Condition::kUnreadable) return part.status();
-    if (part.ok() && log_.Knows(part->LinkAt(piece.last.index)) == Kinship::kOther) {
+    if (part.ok() && log_.Match(part->LinkAt(piece.last.index)) == HistoryMatch::kDifferent) {
       timeline->catalog.Erase(piece.name);
       timeline->head.add_foreign(piece.name);
     }
@@ -68,10 +68,10 @@ absl::Status OwnTimeline::DiscardStrays(Timeline* timeline) {
 
 absl::StatusOr<OwnTimeline::Head> OwnTimeline::FollowHead() {
   KVORUM_ASSIGN_OR_RETURN(kvorumpb::TimelineHead head, ReadHead(target_, timeline_.catalog));
-  if (!head.has_to()) return timeline_.stored_head.empty() ? Head::kNone : Head::kStrange;
+  if (!head.has_to()) return timeline_.stored_head.empty() ? Head::kNone : Head::kUnexpected;
   const Tip end{.link = archive::LinkOf(head.end()), .at = PositionOf(head.to())};
   const bool is_new = end.link.index > end_.link.index && end.link.index <= log_.last().index;
-  if (is_new && log_.Knows(end.link) != Kinship::kSame) return Head::kStrange;
+  if (is_new && log_.Match(end.link) != HistoryMatch::kSame) return Head::kUnexpected;
   if (head.SerializeAsString() == timeline_.stored_head && !is_new) return Head::kSame;
   timeline_.stored_head = head.SerializeAsString();
   timeline_.head = std::move(head);
@@ -87,7 +87,7 @@ void OwnTimeline::MoveEnd(const Tip& end) {
   state_.SetPosition(end.link.index);
 }
 
-void OwnTimeline::Reckon() {
+void OwnTimeline::UpdateRange() {
   const std::optional<Position> from = timeline_.RestorableFrom(end_.link.index);
   from ? static_cast<void>(*timeline_.head.mutable_from() = MessageOf(*from)) : timeline_.head.clear_from();
   Publish();
@@ -114,7 +114,7 @@ absl::StatusOr<bool> OwnTimeline::WriteLog() {
     const absl::StatusOr<EncodedLog> log = log_.After(&end, piece_bytes);
     if (!log.ok()) return false;
     KVORUM_RETURN_IF_ERROR(WritePiece(target_, &timeline_, *log, options_.codec()));
-    if (++chores_.pieces == 1) chores_.joined_to = end_.link.index;
+    if (++upkeep_.pieces == 1) upkeep_.merged_to = end_.link.index;
     MoveEnd(end);
     // Under heavy writes, this loop does not end.
     if (this->end() < log_.last().index) log_.Purge();
@@ -141,7 +141,7 @@ absl::StatusOr<bool> OwnTimeline::WriteHead(const Confirmer::Answer& confirmed, 
   head.set_is_closed(closes && end() == log_.last().index);
   if (confirmed.index != 0 && confirmed.index <= end()) head.set_complete_unix_ms(confirmed.unix_ms);
   if (head.is_closed()) head.set_complete_unix_ms(options_.now_ms());
-  Reckon();
+  UpdateRange();
   KVORUM_RETURN_IF_ERROR(archive::WriteHead(target_, timeline_));
   timeline_.stored_head = head.SerializeAsString();
   written_ = now;
@@ -151,7 +151,7 @@ absl::StatusOr<bool> OwnTimeline::WriteHead(const Confirmer::Answer& confirmed, 
 // ---- Base backups.
 
 bool OwnTimeline::WantsBase() const {
-  if (!timeline_.head.has_from()) return options_.clock->Now() >= chores_.next_mend;
+  if (!timeline_.head.has_from()) return options_.clock->Now() >= upkeep_.next_repair;
   const Position& last = timeline_.catalog.bases.back().at;
   // A backup with a future time was written while the clock was wrong.
   return end() > last.index &&
@@ -171,26 +171,27 @@ absl::Status OwnTimeline::AddBase(member::StateCopy copy, const Link& link, std:
   Timeline& timeline = next ? *next : timeline_;
   if (next && timeline.catalog.timeline.number > 1) timeline.catalog.timeline.tag = link.digest;
   // If this fails, Prune tries again.
-  if (!chores_.unfinished.empty()) {
-    const auto objects = target_.List(chores_.unfinished + "info");
-    if (objects.ok() && objects->empty()) RemoveBase(target_, chores_.unfinished).IgnoreError();
+  if (!upkeep_.unfinished.empty()) {
+    const auto objects = target_.List(upkeep_.unfinished + "info");
+    if (objects.ok() && objects->empty()) RemoveBase(target_, upkeep_.unfinished).IgnoreError();
   }
   const Position at{.index = link.index, .revision = copy.revision, .unix_ms = options_.now_ms()};
-  chores_.unfinished = FolderOfBase(timeline.catalog.folder(), at);
+  upkeep_.unfinished = FolderOfBase(timeline.catalog.folder(), at);
   KVORUM_LOG(*options_.logger, kInfo, "writing a base backup to the archive", {"index", at.index},
              {"revision", at.revision}, {"timeline", timeline.catalog.timeline.Name()});
   KVORUM_ASSIGN_OR_RETURN(BaseCopy base, WriteBase(target_, timeline.catalog, std::move(copy), link,
                                                    at.unix_ms, options_.codec(), between));
   timeline.catalog.bases.push_back(std::move(base));
-  chores_.unfinished.clear();
-  chores_.next_tidy = {};
+  upkeep_.unfinished.clear();
+  upkeep_.next_cleanup = {};
   // The storage may accept backups but fail to return them. Back off until repairs are no more frequent than
   // regular base backups.
   if (!next && !timeline_.head.has_from()) {
-    chores_.next_mend = options_.clock->Now() + chores_.mend_pause;
-    chores_.mend_pause = std::min(std::max(4 * chores_.mend_pause, options_.tick()), options_.base_interval);
+    upkeep_.next_repair = options_.clock->Now() + upkeep_.repair_backoff;
+    upkeep_.repair_backoff =
+        std::min(std::max(4 * upkeep_.repair_backoff, options_.tick()), options_.base_interval);
   } else {
-    chores_.mend_pause = {};
+    upkeep_.repair_backoff = {};
   }
   if (next) {
     if (next->head.has_parting()) {
@@ -200,7 +201,7 @@ absl::Status OwnTimeline::AddBase(member::StateCopy copy, const Link& link, std:
                  {"last-common-index", next->head.parting().common().index()});
     }
     timeline_ = *std::move(next);
-    BeginChores();
+    ResetUpkeep();
   }
   if (begins || end() < link.index) {
     MoveEnd({.link = link,
@@ -209,45 +210,45 @@ absl::Status OwnTimeline::AddBase(member::StateCopy copy, const Link& link, std:
                     .unix_ms = link.unix_seconds == 0 ? at.unix_ms : link.unix_seconds * 1000}});
   }
   advanced_ = options_.clock->Now();
-  Reckon();
+  UpdateRange();
   return absl::OkStatus();
 }
 
 // ---- Upkeep.
 
-absl::Status OwnTimeline::KeepUp(absl::FunctionRef<absl::Status()> may_go_on) {
+absl::Status OwnTimeline::RunUpkeep(absl::FunctionRef<absl::Status()> check_not_stopping) {
   const MonotonicTime now = options_.clock->Now();
-  if (now >= chores_.next_scrub) {
-    KVORUM_ASSIGN_OR_RETURN(const uint64_t bytes, chores_.scrub.Step(target_, &timeline_, *options_.logger));
-    chores_.next_scrub = now + options_.tick() * static_cast<int64_t>(1 + bytes / kScrubBytes);
-    Reckon();
+  if (now >= upkeep_.next_scrub) {
+    KVORUM_ASSIGN_OR_RETURN(const uint64_t bytes, upkeep_.scrub.Step(target_, &timeline_, *options_.logger));
+    upkeep_.next_scrub = now + options_.tick() * static_cast<int64_t>(1 + bytes / kScrubBytes);
+    UpdateRange();
   }
   MonotonicTime log_due = now + kTurnInterval;
   const auto between = [&]() -> absl::Status {
-    KVORUM_RETURN_IF_ERROR(may_go_on());
+    KVORUM_RETURN_IF_ERROR(check_not_stopping());
     if (options_.clock->Now() < log_due) return absl::OkStatus();
     KVORUM_RETURN_IF_ERROR(WriteLog().status());
     log_due = options_.clock->Now() + kTurnInterval;
     return absl::OkStatus();
   };
   InterleavedTarget target(&target_, between);
-  if (chores_.pieces >= kPiecesToJoin) {
-    chores_.pieces = 0;
-    KVORUM_RETURN_IF_ERROR(Join(target, &timeline_, chores_.joined_to, end(), options_.codec()));
+  if (upkeep_.pieces >= kPiecesToMerge) {
+    upkeep_.pieces = 0;
+    KVORUM_RETURN_IF_ERROR(MergePieces(target, &timeline_, upkeep_.merged_to, end(), options_.codec()));
   }
   timeline_.NoteTime(options_.now_ms(), timeline_.LastWritten());
-  if (now < chores_.next_tidy || !timeline_.RestorableFrom(end())) return absl::OkStatus();
-  absl::Status tidied = Tidy(target);
+  if (now < upkeep_.next_cleanup || !timeline_.RestorableFrom(end())) return absl::OkStatus();
+  absl::Status cleaned = PruneAndMerge(target);
   // Back off after a failure, so that storage that forbids deletion still receives the log.
-  chores_.tidy_pause =
-      tidied.ok() ? nanoseconds(0)
-                  : std::clamp<nanoseconds>(2 * chores_.tidy_pause, 2 * options_.tick(), kTidyInterval);
-  chores_.next_tidy = options_.clock->Now() + (tidied.ok() ? kTidyInterval : chores_.tidy_pause);
-  Reckon();
-  return tidied;
+  upkeep_.cleanup_backoff = cleaned.ok() ? nanoseconds(0)
+                                         : std::clamp<nanoseconds>(2 * upkeep_.cleanup_backoff,
+                                                                   2 * options_.tick(), kCleanupInterval);
+  upkeep_.next_cleanup = options_.clock->Now() + (cleaned.ok() ? kCleanupInterval : upkeep_.cleanup_backoff);
+  UpdateRange();
+  return cleaned;
 }
 
-absl::Status OwnTimeline::Tidy(Target& target) {
+absl::Status OwnTimeline::PruneAndMerge(Target& target) {
   const int64_t now_ms = options_.now_ms();
   const Retention retention{
       .now_ms = now_ms,
@@ -258,13 +259,13 @@ absl::Status OwnTimeline::Tidy(Target& target) {
   const std::vector<BaseCopy> bases = timeline_.catalog.bases;
   // The previous writer may have been interrupted while merging. Looking further back would cost more than it
   // saves.
-  if (!chores_.joined_base && !bases.empty())
-    chores_.joined_base = bases[bases.size() - std::min<size_t>(bases.size(), 3)].at.index;
+  if (!upkeep_.merged_base && !bases.empty())
+    upkeep_.merged_base = bases[bases.size() - std::min<size_t>(bases.size(), 3)].at.index;
   for (size_t i = 1; i < bases.size(); ++i) {
-    if (bases[i].at.index <= chores_.joined_base) continue;
+    if (bases[i].at.index <= upkeep_.merged_base) continue;
     KVORUM_RETURN_IF_ERROR(
-        Join(target, &timeline_, bases[i - 1].at.index, bases[i].at.index, options_.codec()));
-    chores_.joined_base = bases[i].at.index;
+        MergePieces(target, &timeline_, bases[i - 1].at.index, bases[i].at.index, options_.codec()));
+    upkeep_.merged_base = bases[i].at.index;
   }
   return absl::OkStatus();
 }

@@ -25,13 +25,13 @@ class OwnTimeline {
   /// Adopts the timeline that a Survey has found.
   absl::Status Adopt(Timeline timeline, const Tip& end, bool writes);
   /// Whether another member has written the head of `found` since this member last read or wrote it.
-  bool IsNews(const Timeline& found) const { return found.stored_head != timeline_.stored_head; }
+  bool HasNewHead(const Timeline& found) const { return found.stored_head != timeline_.stored_head; }
 
   enum class Head : uint8_t {
-    kNone,     ///< there never was a head: the writer runs Kvorum 0.1
-    kSame,     ///< unchanged
-    kMoved,    ///< changed, and this member has adopted the new head
-    kStrange,  ///< lost, or from a different history
+    kNone,        ///< there never was a head: the writer runs Kvorum 0.1
+    kSame,        ///< unchanged
+    kMoved,       ///< changed, and this member has adopted the new head
+    kUnexpected,  ///< lost, or from a different history
   };
   absl::StatusOr<Head> FollowHead();
 
@@ -51,36 +51,36 @@ class OwnTimeline {
   absl::Status AddBase(member::StateCopy copy, const Link& link, std::optional<Timeline> next,
                        absl::FunctionRef<absl::Status()> between);
 
-  /// Runs the upkeep that is due: scrubbing objects, pruning old ones, and merging small ones. `may_go_on` is
-  /// called before each request, and its errors are returned.
-  absl::Status KeepUp(absl::FunctionRef<absl::Status()> may_go_on);
+  /// Runs the upkeep that is due: scrubbing objects, pruning old ones, and merging small ones.
+  /// `check_not_stopping` is called before each request, and its errors are returned.
+  absl::Status RunUpkeep(absl::FunctionRef<absl::Status()> check_not_stopping);
 
   uint64_t end() const { return end_.link.index; }
   /// When any member last advanced end().
   MonotonicTime advanced() const { return advanced_; }
 
  private:
-  absl::Status DiscardStrays(Timeline* timeline);
-  absl::Status Tidy(Target& target);
+  absl::Status DiscardForeignPieces(Timeline* timeline);
+  absl::Status PruneAndMerge(Target& target);
   void MoveEnd(const Tip& end);
   /// Recomputes the start of the restorable range from the catalog, and publishes the range.
-  void Reckon();
+  void UpdateRange();
   void Publish();
 
   /// The state of the upkeep, which is reset for each timeline.
-  struct Chores {
+  struct UpkeepState {
     Scrub scrub;
     int pieces = 0;                         ///< pieces written since the last merge
-    uint64_t joined_to = 0;                 ///< those pieces follow this entry
-    std::optional<uint64_t> joined_base{};  ///< all pieces before this base backup are merged
+    uint64_t merged_to = 0;                 ///< those pieces follow this entry
+    std::optional<uint64_t> merged_base{};  ///< all pieces before this base backup are merged
     std::string unfinished{};               ///< the folder of the last base backup, if that backup failed
     MonotonicTime next_scrub{};
-    MonotonicTime next_tidy{};
-    std::chrono::nanoseconds tidy_pause{0};  ///< back-off after the last failure
-    MonotonicTime next_mend{};               ///< earliest time for a backup that repairs corruption
-    std::chrono::nanoseconds mend_pause{0};  ///< back-off after that backup
+    MonotonicTime next_cleanup{};
+    std::chrono::nanoseconds cleanup_backoff{0};  ///< back-off after the last failure
+    MonotonicTime next_repair{};                  ///< earliest time for a backup that repairs corruption
+    std::chrono::nanoseconds repair_backoff{0};   ///< back-off after that backup
   };
-  void BeginChores();
+  void ResetUpkeep();
 
   const ArchiverOptions& options_;
   Target& target_;
@@ -91,7 +91,7 @@ class OwnTimeline {
   Tip end_;
   MonotonicTime advanced_{};
   MonotonicTime written_{};  ///< when this member last wrote the head
-  Chores chores_;
+  UpkeepState upkeep_;
 };
 
 }  // namespace kvorum::archive

@@ -27,8 +27,8 @@ class RecentLog {
     int64_t revision = 0;  ///< the revision after the chunk's last entry, or a few entries later
   };
 
-  /// The oldest entries are dropped when the total exceeds `most_bytes`.
-  explicit RecentLog(size_t most_bytes) : most_bytes_(most_bytes) {}
+  /// The oldest entries are dropped when the total exceeds `max_bytes`.
+  explicit RecentLog(size_t max_bytes) : max_bytes_(max_bytes) {}
 
   /// Entries must be added in log order. `revision` is the store's revision after the last entry.
   void Add(std::span<const raft::Entry> entries, int64_t revision);
@@ -51,7 +51,7 @@ class RecentLog {
   void Begin() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void PopFront() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
-  const size_t most_bytes_;
+  const size_t max_bytes_;
   mutable absl::Mutex mutex_;
   std::deque<std::shared_ptr<Chunk>> chunks_ ABSL_GUARDED_BY(mutex_);
   bool open_ ABSL_GUARDED_BY(mutex_) = false;  ///< the last chunk is not shared, and may grow

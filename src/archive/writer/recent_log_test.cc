@@ -16,7 +16,7 @@ raft::Entry EntryOf(uint64_t index) {
   return {.type = raft::EntryType::kNormal,
           .term = raft::Term(1 + index / 10),
           .index = raft::Index(index),
-          .data = Bytes::Copy(std::string(index * 7919 % (kPackedTogether / 3), 'x'))};
+          .data = Bytes::Copy(std::string(index * 7919 % (kCodecBlockBytes / 3), 'x'))};
 }
 
 /// The entries of the chunks, after encoding and decoding.
@@ -55,26 +55,26 @@ RC_GTEST_PROP(RecentLog, GivesWhatFollowsWhateverWasForgotten, ()) {
 }
 
 TEST(RecentLog, ForgetsTheOldestBeyondItsBound) {
-  RecentLog log(2 * kPackedTogether);
+  RecentLog log(2 * kCodecBlockBytes);
   for (uint64_t index = 1; index <= 100; ++index) {
     const raft::Entry entry = EntryOf(index);
     log.Add({&entry, 1}, 1);
-    ASSERT_LE(log.bytes(), 2 * kPackedTogether);
+    ASSERT_LE(log.bytes(), 2 * kCodecBlockBytes);
   }
   EXPECT_TRUE(log.After(0, 1).empty());
   EXPECT_EQ(log.Between(100, 100).size(), 1);
 }
 
 TEST(RecentLog, EndsAtWhatWasNotApplied) {
-  RecentLog log(kPackedTogether);
+  RecentLog log(kCodecBlockBytes);
   for (const uint64_t index : {1, 2, 9}) {  // a snapshot in between
     const raft::Entry entry = EntryOf(index);
     log.Add({&entry, 1}, 1);
   }
-  EXPECT_EQ(log.After(0, kPackedTogether).back()->last, 2);
-  EXPECT_TRUE(log.After(2, kPackedTogether).empty());
+  EXPECT_EQ(log.After(0, kCodecBlockBytes).back()->last, 2);
+  EXPECT_TRUE(log.After(2, kCodecBlockBytes).empty());
   log.ForgetTo(8);
-  EXPECT_EQ(log.After(8, kPackedTogether).front()->first, 9);
+  EXPECT_EQ(log.After(8, kCodecBlockBytes).front()->first, 9);
 }
 
 }  // namespace

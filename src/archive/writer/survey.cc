@@ -4,7 +4,7 @@
 #include <span>
 #include <utility>
 
-#include "archive/format/base_copy.h"
+#include "archive/format/base_backup.h"
 #include "archive/format/pack.h"
 #include "archive/writer/archiver_options.h"
 #include "base/status.h"
@@ -30,7 +30,7 @@ absl::Status Survey::CheckExists(std::string_view place) const {
     for (const std::string& name : names) {
       is_listed = true;
       const absl::StatusOr<std::string> object = target_->Read(name);
-      // Judge deals with other keys, and with storage that fails.
+      // Evaluate deals with other keys, and with storage that fails.
       if (!IsLost(object.ok() ? UnpackHead(*object).status() : object.status())) return absl::OkStatus();
     }
   }
@@ -53,64 +53,65 @@ absl::StatusOr<bool> Survey::Open(const Catalog& catalog) {
   };
   absl::StatusOr<bool> opened = !catalog.empty() ? read() : false;
   // An unencrypted timeline is not continued with a key. The key of an older timeline may have been retired.
-  const bool is_passed_over =
-      ConditionOf(opened.status()) == Condition::kForeign || (kinship_ && IsLocked(opened.status()));
-  return is_passed_over ? false : opened;
+  const bool is_ignored =
+      ConditionOf(opened.status()) == Condition::kForeign || (newest_match_ && IsLocked(opened.status()));
+  return is_ignored ? false : opened;
 }
 
-Kinship Survey::KinshipOfEnd() {
-  const Kinship kinship = log_->Knows(end_.link);
-  if (kinship != Kinship::kUnknown) return kinship;
-  if (!member_.origin.empty() && member_.origin != timeline_.head.origin()) return Kinship::kOther;
+HistoryMatch Survey::MatchEnd() {
+  const HistoryMatch match = log_->Match(end_.link);
+  if (match != HistoryMatch::kUnknown) return match;
+  if (!member_.origin.empty() && member_.origin != timeline_.head.origin()) return HistoryMatch::kDifferent;
   // A snapshot has advanced this member past the last request. If the cluster had forked, the snapshot's
   // sender would have noticed.
   const Link own = log_->LinkAt(end_.link.index);
-  return !member_.is_alone && own.witness == 0 && own.term == end_.link.term ? Kinship::kSame : kinship;
+  return !member_.is_alone && own.witness == 0 && own.term == end_.link.term ? HistoryMatch::kSame : match;
 }
 
-absl::StatusOr<Survey::Verdict> Survey::Judge(uint64_t committed) {
-  for (; judged_ < catalogs_.size(); ++judged_, is_open_ = false) {
+absl::StatusOr<Survey::Verdict> Survey::Evaluate(uint64_t committed) {
+  for (; evaluated_ < catalogs_.size(); ++evaluated_, is_open_ = false) {
     if (!is_open_) {
-      KVORUM_ASSIGN_OR_RETURN(is_open_, Open(catalogs_[judged_]));
+      KVORUM_ASSIGN_OR_RETURN(is_open_, Open(catalogs_[evaluated_]));
       if (!is_open_) continue;
     }
     const bool is_ahead = end_.link.index > log_->last().index;
-    if (is_ahead && committed == 0) return Verdict::kAsk;
-    if (is_ahead && committed >= end_.link.index) return Verdict::kLater;
-    const Kinship kinship = is_ahead ? Kinship::kOther : KinshipOfEnd();
-    if (kinship == Kinship::kSame) {
+    if (is_ahead && committed == 0) return Verdict::kNeedsCommitIndex;
+    if (is_ahead && committed >= end_.link.index) return Verdict::kLagging;
+    const HistoryMatch match = is_ahead ? HistoryMatch::kDifferent : MatchEnd();
+    if (match == HistoryMatch::kSame) {
       const bool is_highest = timeline_.catalog.timeline == highest_;
-      if (is_highest && member_.writes && member_.has_majority) NoteThatOlderOnesHaveEnded();
-      if (is_highest || !member_.writes || !IsSilent(newest_)) return Verdict::kOwn;
+      if (is_highest && member_.writes && member_.has_quorum) RecordEndOfOlderTimelines();
+      if (is_highest || !member_.writes || !IsInactive(newest_)) return Verdict::kOwn;
       // A newer timeline was a test restore, or is unusable. Restores choose the highest number, so fork to
       // get a higher one.
       newest_ = timeline_;
-      kinship_ = Kinship::kOther;
-      judged_ = catalogs_.size();
+      newest_match_ = HistoryMatch::kDifferent;
+      evaluated_ = catalogs_.size();
       break;
     }
-    if (kinship_) continue;
-    kinship_ = kinship;
+    if (newest_match_) continue;
+    newest_match_ = match;
     newest_ = timeline_;
   }
-  return kinship_ == Kinship::kUnknown ? Verdict::kUnknown : Verdict::kNone;
+  return newest_match_ == HistoryMatch::kUnknown ? Verdict::kUnknown : Verdict::kNone;
 }
 
-bool Survey::IsSilent(const Timeline& timeline) const {
-  return timeline.head.is_closed() || timeline.LastWritten() < member_.now_ms - SilenceOf(timeline.head);
+bool Survey::IsInactive(const Timeline& timeline) const {
+  return timeline.head.is_closed() ||
+         timeline.LastWritten() < member_.now_ms - InactivityTimeoutMs(timeline.head);
 }
 
 /// Records in the head that the older timelines have ended. Until then, a restore cannot tell which of two
 /// clusters is meant.
-void Survey::NoteThatOlderOnesHaveEnded() {
+void Survey::RecordEndOfOlderTimelines() {
   if (!timeline_.head.has_parting()) return;
   kvorumpb::Parting& parting = *timeline_.head.mutable_parting();
   int64_t seen = parting.seen_unix_ms();
-  for (const Catalog& catalog : std::span(catalogs_).subspan(judged_ + 1)) {
+  for (const Catalog& catalog : std::span(catalogs_).subspan(evaluated_ + 1)) {
     const absl::StatusOr<Timeline> older = catalog.has_head ? ReadTimeline(*target_, catalog) : Timeline();
     // This timeline does not depend on the older one, so an unreadable older head is skipped.
     if (!older.ok() || older->head.complete_unix_ms() <= parting.seen_unix_ms()) continue;
-    if (!IsSilent(*older)) return;
+    if (!IsInactive(*older)) return;
     seen = std::max(seen, older->head.complete_unix_ms());
   }
   parting.set_seen_unix_ms(seen);
@@ -135,10 +136,10 @@ absl::StatusOr<Timeline> Survey::Fork() {
   Timeline next{.catalog = {.cluster = member_.cluster, .timeline = {}}, .head = {}};
   if (highest_) next.catalog.timeline.number = highest_->number + 1;
   next.head.set_origin(member_.origin.empty() ? newest_.head.origin() : member_.origin);
-  if (!kinship_) return next;
+  if (!newest_match_) return next;
   kvorumpb::Parting& parting = *next.head.mutable_parting();
   parting.set_parent(newest_.catalog.timeline.Name());
-  parting.set_is_gap(kinship_ == Kinship::kUnknown);
+  parting.set_is_gap(newest_match_ == HistoryMatch::kUnknown);
   parting.set_seen_unix_ms(seen_ms_);
   next.NoteTime(member_.now_ms, newest_.LastWritten());
   KVORUM_ASSIGN_OR_RETURN(const std::optional<Position> common, LastCommon(newest_.catalog));
@@ -155,23 +156,23 @@ absl::StatusOr<std::optional<Position>> Survey::LastCommon(const Catalog& catalo
   if (!catalog.bases.empty() && low <= high) {
     const absl::StatusOr<BaseInfo> base = ReadBaseInfo(*target_, member_.cluster, catalog.bases.front());
     if (!base.ok() && !IsUnusable(base.status())) return base.status();
-    if (base.ok() && log_->Knows(base->tip.link) == Kinship::kSame) common = base->tip.at;
+    if (base.ok() && log_->Match(base->tip.link) == HistoryMatch::kSame) common = base->tip.at;
     ++low;
   }
   while (low <= high) {
     const uint64_t middle = low + (high - low) / 2;
-    const auto piece = std::ranges::find_if(catalog.log, [middle](const LogPiece& one) {
-      return one.first <= middle && middle <= one.last.index;
+    const auto piece = std::ranges::find_if(catalog.log, [middle](const LogPiece& candidate) {
+      return candidate.first <= middle && middle <= candidate.last.index;
     });
     const absl::StatusOr<LogPart> part =
         piece == catalog.log.end() ? absl::NotFoundError("") : ReadPiece(*target_, member_.cluster, *piece);
     if (!part.ok() && !IsUnusable(part.status())) return part.status();
-    const Kinship kinship = part.ok() ? log_->Knows(part->LinkAt(middle)) : Kinship::kUnknown;
-    if (kinship == Kinship::kSame) {
+    const HistoryMatch match = part.ok() ? log_->Match(part->LinkAt(middle)) : HistoryMatch::kUnknown;
+    if (match == HistoryMatch::kSame) {
       common = *std::ranges::lower_bound(part->marks, middle, {}, &Position::index);
       common->index = middle;
     }
-    kinship == Kinship::kOther ? high = middle - 1 : low = middle + 1;
+    match == HistoryMatch::kDifferent ? high = middle - 1 : low = middle + 1;
   }
   return common;
 }

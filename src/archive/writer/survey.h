@@ -20,7 +20,7 @@ class Survey {
     ClusterId cluster;
     std::string origin;  ///< see ArchiverOptions
     bool writes = false;
-    bool has_majority = false;  ///< a quorum was confirmed recently
+    bool has_quorum = false;  ///< a quorum was confirmed recently
     bool is_alone = false;
     int64_t now_ms = 0;
   };
@@ -32,15 +32,15 @@ class Survey {
   absl::Status CheckExists(std::string_view place) const;
 
   enum class Verdict : uint8_t {
-    kOwn,      ///< this log continues timeline(), which ends at end()
-    kAsk,      ///< timeline() ends beyond this log: the member lags, or the history differs
-    kLater,    ///< the member lags behind timeline()
-    kNone,     ///< all timelines have a different history, or are superseded
-    kUnknown,  ///< no timeline matches, but this log no longer reaches back to the end of the newest
+    kOwn,               ///< this log continues timeline(), which ends at end()
+    kNeedsCommitIndex,  ///< timeline() ends beyond this log: the member lags, or the history differs
+    kLagging,           ///< the member lags behind timeline()
+    kNone,              ///< all timelines have a different history, or are superseded
+    kUnknown,           ///< no timeline matches, but this log no longer reaches back to the end of the newest
   };
   /// `committed` is an upper bound on the cluster's commit index at the start of the survey, or 0 if unknown.
-  /// Judge may be called again, except after kOwn.
-  absl::StatusOr<Verdict> Judge(uint64_t committed);
+  /// Evaluate may be called again, except after kOwn.
+  absl::StatusOr<Verdict> Evaluate(uint64_t committed);
   Timeline& timeline() { return timeline_; }
   const Tip& end() const { return end_; }
 
@@ -48,7 +48,7 @@ class Survey {
   /// The total size of the listed objects, which keeps changing while any member writes.
   uint64_t bytes() const;
   size_t objects() const;
-  /// Returns a new timeline for this log, still without a tag. REQUIRES: Judge returned kNone or kUnknown
+  /// Returns a new timeline for this log, still without a tag. REQUIRES: Evaluate returned kNone or kUnknown
   absl::StatusOr<Timeline> Fork();
 
  private:
@@ -56,11 +56,11 @@ class Survey {
       : target_(target), log_(log), member_(std::move(member)) {}
 
   /// Compares the end of timeline() with this log. REQUIRES: the end is not beyond this log
-  Kinship KinshipOfEnd();
+  HistoryMatch MatchEnd();
   /// Returns false if no object of the timeline is readable.
   absl::StatusOr<bool> Open(const Catalog& catalog);
-  bool IsSilent(const Timeline& timeline) const;
-  void NoteThatOlderOnesHaveEnded();
+  bool IsInactive(const Timeline& timeline) const;
+  void RecordEndOfOlderTimelines();
   absl::StatusOr<std::optional<Position>> LastCommon(const Catalog& catalog);
 
   Target* target_;
@@ -69,12 +69,12 @@ class Survey {
   int64_t seen_ms_ = 0;                ///< see kvorumpb::Parting
   std::vector<Catalog> catalogs_;      ///< newest first
   std::optional<TimelineId> highest_;  ///< the timeline that a restore would choose
-  size_t judged_ = 0;
+  size_t evaluated_ = 0;
   bool is_open_ = false;
   Timeline timeline_;
   Tip end_;
-  Timeline newest_;                 ///< the newest readable timeline
-  std::optional<Kinship> kinship_;  ///< how newest_ relates to this log
+  Timeline newest_;                           ///< the newest readable timeline
+  std::optional<HistoryMatch> newest_match_;  ///< how newest_ relates to this log
 };
 
 }  // namespace kvorum::archive

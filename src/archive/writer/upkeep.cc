@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "archive/format/base_copy.h"
+#include "archive/format/base_backup.h"
 #include "archive/format/pack.h"
 #include "archive/reader/log_reader.h"
 #include "archive/writer/archiver_options.h"
@@ -20,60 +20,60 @@ namespace {
 constexpr size_t kLargePieceBytes = size_t{1} << 20;
 /// The limit on the uncompressed entries of a merged piece, which can be much larger than the piece. A
 /// restore needs about ten times as much memory.
-constexpr size_t kMostJoinedBytes = size_t{8} << 20;
+constexpr size_t kMaxMergedBytes = size_t{8} << 20;
 /// An unfinished base backup that is older than this counts as abandoned.
-constexpr std::chrono::milliseconds kLongestCopy = std::chrono::hours(24);
+constexpr std::chrono::milliseconds kMaxBackupDuration = std::chrono::hours(24);
 /// A timeline with an unreadable head counts as ended after this long without a change.
-constexpr std::chrono::milliseconds kLongestQuiet = std::chrono::hours(24);
+constexpr std::chrono::milliseconds kMaxIdleTime = std::chrono::hours(24);
 
-void Discard(Timeline* timeline, const std::string& name, const absl::Status& why, Logger& logger) {
+void Discard(Timeline* timeline, const std::string& name, const absl::Status& reason, Logger& logger) {
   KVORUM_LOG(logger, kError, "a part of the archive cannot be read", {"name", name},
-             {"error", std::string(why.message())});
+             {"error", std::string(reason.message())});
   timeline->Discard(name);
 }
 
 bool IsLarge(const LogPiece& piece) { return piece.bytes >= kLargePieceBytes; }
 
 /// Merges a prefix of the consecutive `pieces`, and returns how many pieces were handled.
-absl::StatusOr<size_t> JoinSome(Target& target, Timeline* timeline, std::span<const LogPiece> pieces,
-                                Codec codec) {
-  LogPart joined;
+absl::StatusOr<size_t> MergePrefix(Target& target, Timeline* timeline, std::span<const LogPiece> pieces,
+                                   Codec codec) {
+  LogPart merged;
   Link end;
   size_t bytes = 0;
   size_t count = 0;
   for (; count < pieces.size() && !IsLarge(pieces[count]); ++count) {
     absl::StatusOr<LogPart> part = ReadPiece(target, timeline->catalog.cluster, pieces[count]);
-    if (ConditionOf(part.status()) == Condition::kDamaged || IsLocked(part.status())) {
+    if (ConditionOf(part.status()) == Condition::kCorrupt || IsLocked(part.status())) {
       timeline->Discard(pieces[count].name);
       return count + 1;
     }
     KVORUM_RETURN_IF_ERROR(part.status());
     for (const raft::Entry& entry : part->entries) bytes += sizeof(entry) + entry.data.size();
-    if (bytes > kMostJoinedBytes) break;
+    if (bytes > kMaxMergedBytes) break;
     if (count == 0) {
-      joined.previous = part->previous;
+      merged.previous = part->previous;
       end = part->LinkAt(pieces[0].first - 1);
     }
     // Never merge across a splice, because readers detect splices only at the boundaries of pieces.
     if (!Stitch(&end, &*part).ok()) break;
-    for (raft::Entry& entry : part->entries) joined.entries.push_back(std::move(entry));
+    for (raft::Entry& entry : part->entries) merged.entries.push_back(std::move(entry));
     for (const Position& mark : part->marks) {
-      if (!joined.marks.empty() && joined.marks.back().unix_ms == mark.unix_ms) joined.marks.pop_back();
-      joined.marks.push_back(mark);
+      if (!merged.marks.empty() && merged.marks.back().unix_ms == mark.unix_ms) merged.marks.pop_back();
+      merged.marks.push_back(mark);
     }
   }
   if (count < 2) return 1;
   const EncodedLog log{
-      .chunks = ToChunks(joined.entries), .marks = joined.marks, .previous = joined.previous};
+      .chunks = ToChunks(merged.entries), .marks = merged.marks, .previous = merged.previous};
   KVORUM_RETURN_IF_ERROR(WritePiece(target, timeline, log, codec));
   const LogPiece written{.first = pieces[0].first,
                          .last = log.marks.back(),
                          .name = NameOfLog(timeline->catalog.folder(), pieces[0].first, log.marks.back())};
   // Read the merged piece back, because it is about to become the only copy of these entries.
-  const absl::Status is_there = ReadPiece(target, timeline->catalog.cluster, written).status();
-  if (IsLost(is_there)) timeline->Discard(written.name);
-  KVORUM_RETURN_IF_ERROR(IsLost(is_there) ? absl::OkStatus() : is_there);
-  for (const LogPiece& piece : pieces.first(is_there.ok() ? count : 0)) {
+  const absl::Status read_back = ReadPiece(target, timeline->catalog.cluster, written).status();
+  if (IsLost(read_back)) timeline->Discard(written.name);
+  KVORUM_RETURN_IF_ERROR(IsLost(read_back) ? absl::OkStatus() : read_back);
+  for (const LogPiece& piece : pieces.first(read_back.ok() ? count : 0)) {
     if (piece.name == written.name) continue;
     KVORUM_RETURN_IF_ERROR(target.Remove(piece.name));
     timeline->catalog.Erase(piece.name);
@@ -88,12 +88,14 @@ class Pruner {
 
   absl::Status Run(Timeline* own) {
     KVORUM_ASSIGN_OR_RETURN(std::vector<Catalog> all, ReadCatalogs(target_, own->catalog.cluster));
-    std::erase_if(all, [own](const Catalog& one) { return one.timeline > own->catalog.timeline; });
+    std::erase_if(all,
+                  [own](const Catalog& candidate) { return candidate.timeline > own->catalog.timeline; });
     for (const Catalog& catalog : all) bytes_ += catalog.bytes();
     for (Catalog& catalog : all) {
       for (const std::string& name : catalog.leftovers) KVORUM_RETURN_IF_ERROR(target_.Remove(name));
       for (const BaseCopy& base : catalog.unfinished) {
-        if (base.at.unix_ms < retention_.now_ms - kLongestCopy.count()) KVORUM_RETURN_IF_ERROR(Remove(base));
+        if (base.at.unix_ms < retention_.now_ms - kMaxBackupDuration.count())
+          KVORUM_RETURN_IF_ERROR(Remove(base));
       }
       if ((retention_.keep_ms == 0 && retention_.keep_bytes == 0) || own->catalog.bases.empty()) continue;
       const bool is_own = catalog.timeline == own->catalog.timeline;
@@ -114,7 +116,7 @@ class Pruner {
   }
 
   /// Returns whether all of `base` is readable, and discards `base` if not.
-  absl::StatusOr<bool> Proves(Timeline* timeline, const BaseCopy& base) {
+  absl::StatusOr<bool> VerifyBase(Timeline* timeline, const BaseCopy& base) {
     absl::Status status = ReadBaseInfo(target_, timeline->catalog.cluster, base).status();
     for (uint32_t part = 0; part < base.parts && status.ok(); ++part) {
       const absl::StatusOr<std::string> object = target_.Read(PartName(base.folder, part));
@@ -133,7 +135,8 @@ class Pruner {
     while (usable->bases.size() > 1) {
       const BaseCopy next = usable->bases[1];
       if (!IsTooOld(std::max(usable->bases[0].at.unix_ms, next.at.unix_ms)) && !IsTooLarge()) break;
-      KVORUM_ASSIGN_OR_RETURN(const bool is_good, listed->Has(next.folder) ? Proves(timeline, next) : false);
+      KVORUM_ASSIGN_OR_RETURN(const bool is_good,
+                              listed->Has(next.folder) ? VerifyBase(timeline, next) : false);
       if (!is_good) break;
       KVORUM_RETURN_IF_ERROR(RemoveBefore(listed, &next));
       usable->bases.erase(usable->bases.begin());
@@ -181,13 +184,13 @@ class Pruner {
     // If the head is unreadable, an idle cluster may still be using this timeline.
     const bool is_unknown = listed->has_head && !timeline->head.has_to();
     const int64_t written_ms = is_unknown ? timeline->LastWritten() : timeline->head.complete_unix_ms();
-    int64_t silent_ms = is_unknown ? kLongestQuiet.count() : SilenceOf(timeline->head);
+    int64_t silent_ms = is_unknown ? kMaxIdleTime.count() : InactivityTimeoutMs(timeline->head);
     if (timeline->head.is_closed()) silent_ms = retention_.silent_ms;
     if (written_ms > retention_.now_ms - silent_ms) return absl::OkStatus();
     KVORUM_RETURN_IF_ERROR(Shorten(&*timeline, listed));
     const bool is_too_old = IsTooOld(bases.front().at.unix_ms) && IsTooOld(written_ms);
     if (!is_too_old && !(IsTooLarge() && bases.size() > 1)) return absl::OkStatus();
-    KVORUM_ASSIGN_OR_RETURN(const bool is_replaced, Proves(own, bases.back()));
+    KVORUM_ASSIGN_OR_RETURN(const bool is_replaced, VerifyBase(own, bases.back()));
     if (!is_replaced) return absl::OkStatus();
     // Remove the head first, so that readers treat the remaining objects as pruned, not as corrupt.
     KVORUM_RETURN_IF_ERROR(target_.Remove(NameOfHead(*listed)));
@@ -262,13 +265,13 @@ absl::Status WritePiece(Target& target, Timeline* timeline, const EncodedLog& lo
   return absl::OkStatus();
 }
 
-absl::Status Join(Target& target, Timeline* timeline, uint64_t after, uint64_t to, Codec codec) {
+absl::Status MergePieces(Target& target, Timeline* timeline, uint64_t after, uint64_t to, Codec codec) {
   std::vector<LogPiece> pieces = timeline->catalog.After(after);
   std::erase_if(pieces, [to](const LogPiece& piece) { return piece.last.index > to; });
   for (std::span<const LogPiece> rest = pieces; rest.size() > 1;) {
     size_t count = 1;
     if (!IsLarge(rest[0]) && !IsLarge(rest[1])) {
-      KVORUM_ASSIGN_OR_RETURN(count, JoinSome(target, timeline, rest, codec));
+      KVORUM_ASSIGN_OR_RETURN(count, MergePrefix(target, timeline, rest, codec));
     }
     rest = rest.subspan(count);
   }

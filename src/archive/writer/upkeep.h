@@ -17,7 +17,7 @@ absl::Status WritePiece(Target& target, Timeline* timeline, const EncodedLog& lo
 
 /// Merges the small pieces after the entry `after`, up to the entry `to`, into larger ones. Discards corrupt
 /// pieces.
-absl::Status Join(Target& target, Timeline* timeline, uint64_t after, uint64_t to, Codec codec);
+absl::Status MergePieces(Target& target, Timeline* timeline, uint64_t after, uint64_t to, Codec codec);
 
 struct Retention {
   int64_t now_ms = 0;

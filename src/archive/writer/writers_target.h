@@ -17,9 +17,9 @@ namespace kvorum::archive {
 
 /// Reports an object as corrupt if reading it fails repeatedly while other objects are readable. The writer
 /// then replaces the object instead of waiting forever.
-class DistrustingTarget final : public Target {
+class RetryLimitTarget final : public Target {
  public:
-  explicit DistrustingTarget(std::unique_ptr<Target> inner) : inner_(std::move(inner)) {}
+  explicit RetryLimitTarget(std::unique_ptr<Target> inner) : inner_(std::move(inner)) {}
 
   absl::StatusOr<std::string> Read(const std::string& name) override {
     absl::StatusOr<std::string> content = inner_->Read(name);
@@ -30,7 +30,7 @@ class DistrustingTarget final : public Target {
     }
     Suspect& suspect = suspects_[name];
     const bool has_read_another = std::exchange(suspect.answers, answers_) != answers_;
-    if (!has_read_another || ++suspect.failures < kMostFailures) return content;
+    if (!has_read_another || ++suspect.failures < kMaxFailures) return content;
     return absl::DataLossError(fmt::format("the object is still unreadable after several attempts: {}",
                                            std::string(content.status().message())));
   }
@@ -47,7 +47,7 @@ class DistrustingTarget final : public Target {
   void GiveUpAfter(std::chrono::nanoseconds time) override { inner_->GiveUpAfter(time); }
 
  private:
-  static constexpr int kMostFailures = 4;
+  static constexpr int kMaxFailures = 4;
   struct Suspect {
     int failures = 0;
     uint64_t answers = 0;  ///< answers_ at the last failure

@@ -1,4 +1,4 @@
-#include "archive/reader/v2_doubts.h"
+#include "archive/reader/uncertain_v2_writes.h"
 
 #include "absl/strings/escaping.h"
 #include "apply/entry_view.h"
@@ -20,7 +20,7 @@ bool LacksV2Index(const BaseInfo& base) {
   return !store.Recover(base.snapshot.data.view()).ok() || !store.HasUserKeys();
 }
 
-void V2Doubts::Note(const raft::Entry& entry) {
+void UncertainV2Writes::Note(const raft::Entry& entry) {
   if (entry.type != raft::EntryType::kNormal || entry.data.empty()) return;
   const auto request = apply::V2RequestOf(entry.data.view(), apply::ParseEntry(entry.data.view()));
   // A POST names its key after the index.
@@ -34,7 +34,7 @@ void V2Doubts::Note(const raft::Entry& entry) {
   has_more_paths_ = true;
 }
 
-std::string V2Doubts::Text() const {
+std::string UncertainV2Writes::Text() const {
   if (writes_ == 0) return "";
   return fmt::format(
       "from log entry {} on, {} writes of the v2 API use prevIndex or POST, but the base backup before them "

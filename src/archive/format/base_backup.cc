@@ -1,4 +1,4 @@
-#include "archive/format/base_copy.h"
+#include "archive/format/base_backup.h"
 
 #include <optional>
 #include <utility>
@@ -55,7 +55,7 @@ absl::Status RemoveBase(Target& target, const std::string& folder) {
   KVORUM_RETURN_IF_ERROR(target.Remove(folder + "info"));
   KVORUM_ASSIGN_OR_RETURN(const std::vector<Target::Object> parts, target.List(folder));
   for (const Target::Object& part : parts) {
-    if (IsOurs(part.name)) KVORUM_RETURN_IF_ERROR(target.Remove(part.name));
+    if (IsArchiveObject(part.name)) KVORUM_RETURN_IF_ERROR(target.Remove(part.name));
   }
   return absl::OkStatus();
 }

@@ -12,9 +12,9 @@
 namespace kvorum::archive {
 namespace {
 
-class ImpatientTarget final : public Target {
+class TimeoutTarget final : public Target {
  public:
-  ImpatientTarget(std::unique_ptr<Target> inner, std::chrono::nanoseconds patience) : patience_(patience) {
+  TimeoutTarget(std::unique_ptr<Target> inner, std::chrono::nanoseconds timeout) : timeout_(timeout) {
     shared_->inner = std::move(inner);
   }
 
@@ -49,11 +49,11 @@ class ImpatientTarget final : public Target {
 
   template <typename Result>
   Result Call(std::function<Result(Target&)> call) {
-    const MonotonicTime deadline = SystemClock().Now() + patience_;
+    const MonotonicTime deadline = SystemClock().Now() + timeout_;
     const auto result = std::make_shared<Result>(absl::UnknownError(""));
     Shared& shared = *shared_;
     const absl::MutexLock lock(&shared.mutex);
-    if (shared.is_busy || SystemClock().Now() >= shared.latest) return Hangs();
+    if (shared.is_busy || SystemClock().Now() >= shared.latest) return TimeoutError();
     shared.is_busy = true;
     std::thread([kept = shared_, result, call = std::move(call)] {
       *result = call(*kept->inner);
@@ -63,24 +63,24 @@ class ImpatientTarget final : public Target {
     }).detach();
     while (shared.is_busy) {
       const MonotonicTime latest = std::min(deadline, shared.latest);
-      if (SystemClock().Now() >= latest) return Hangs();
+      if (SystemClock().Now() >= latest) return TimeoutError();
       shared.changed.WaitUntil(&shared.mutex, latest);
     }
     return std::move(*result);
   }
 
-  static absl::Status Hangs() {
+  static absl::Status TimeoutError() {
     return absl::UnavailableError("the archive's file system is not responding");
   }
 
-  const std::chrono::nanoseconds patience_;
+  const std::chrono::nanoseconds timeout_;
   const std::shared_ptr<Shared> shared_ = std::make_shared<Shared>();
 };
 
 }  // namespace
 
-std::unique_ptr<Target> NewImpatientTarget(std::unique_ptr<Target> inner, std::chrono::nanoseconds patience) {
-  return std::make_unique<ImpatientTarget>(std::move(inner), patience);
+std::unique_ptr<Target> NewTimeoutTarget(std::unique_ptr<Target> inner, std::chrono::nanoseconds timeout) {
+  return std::make_unique<TimeoutTarget>(std::move(inner), timeout);
 }
 
 }  // namespace kvorum::archive

@@ -1,4 +1,4 @@
-#include "backend/loose_tree.h"
+#include "backend/salvage_walker.h"
 
 #include <unistd.h>
 
@@ -58,7 +58,7 @@ bool CorrectOneBit(std::string& key, std::string& stored) {
   return false;
 }
 
-std::optional<std::string> LooseTrees::Read(uint64_t offset, size_t bytes) const {
+std::optional<std::string> SalvageWalker::Read(uint64_t offset, size_t bytes) const {
   if (offset > file_bytes_ || bytes > file_bytes_ - offset) return std::nullopt;
   std::string content(bytes, '\0');
   for (size_t done = 0; done < bytes;) {
@@ -70,7 +70,7 @@ std::optional<std::string> LooseTrees::Read(uint64_t offset, size_t bytes) const
   return content;
 }
 
-std::string LooseTrees::ReadPadded(uint64_t offset, size_t bytes) const {
+std::string SalvageWalker::ReadPadded(uint64_t offset, size_t bytes) const {
   std::string content;
   if (offset > file_bytes_ || bytes > file_bytes_ - offset) return content;
   while (content.size() < bytes) {
@@ -81,11 +81,11 @@ std::string LooseTrees::ReadPadded(uint64_t offset, size_t bytes) const {
   return content;
 }
 
-void LooseTrees::Walk(const lmdb::Tree& tree, absl::FunctionRef<void(const Node*)> visit) {
+void SalvageWalker::Walk(const lmdb::Tree& tree, absl::FunctionRef<void(const Node*)> visit) {
   if (tree.root != lmdb::kNoPage) WalkPage(tree.root, 0, {}, visit);
 }
 
-void LooseTrees::ExcludeFreePages(const lmdb::Tree& free_pages) {
+void SalvageWalker::ExcludeFreePages(const lmdb::Tree& free_pages) {
   uint64_t lists = 0;
   Walk(free_pages, [&](const Node* node) {
     if (node == nullptr) return;
@@ -93,25 +93,25 @@ void LooseTrees::ExcludeFreePages(const lmdb::Tree& free_pages) {
     const std::string list = Read(node->value_offset, node->value_bytes).value_or("");
     const uint64_t count = Load<uint64_t>(list).value_or(0);
     for (uint64_t i = 1; i <= count && i < list.size() / sizeof(uint64_t); ++i)
-      taken_.insert(Load<uint64_t>(list, i * sizeof(uint64_t)).value_or(0));
+      excluded_.insert(Load<uint64_t>(list, i * sizeof(uint64_t)).value_or(0));
     if (count > 0 && count < list.size() / sizeof(uint64_t)) ++lists;
   });
   knows_free_pages_ = lists == free_pages.entries && (lists > 0 || free_pages.root == lmdb::kNoPage);
 }
 
-void LooseTrees::WalkOrphans(uint64_t last_page, absl::FunctionRef<void(const Node*)> visit) {
+void SalvageWalker::WalkOrphans(uint64_t last_page, absl::FunctionRef<void(const Node*)> visit) {
   for (uint64_t number = 0; knows_free_pages_ && number <= last_page && number < file_bytes_ / page_bytes_;
        ++number) {
-    if (taken_.contains(number)) continue;
+    if (excluded_.contains(number)) continue;
     const auto head = Load<lmdb::PageHead>(Read(number * page_bytes_, sizeof(lmdb::PageHead)).value_or(""));
     if (head && head->number == number && head->flags == lmdb::kLeafPage) WalkPage(number, 0, {}, visit);
   }
 }
 
-void LooseTrees::WalkPage(uint64_t number, int depth, lmdb::KeyRange range,
-                          absl::FunctionRef<void(const Node*)> visit) {
+void SalvageWalker::WalkPage(uint64_t number, int depth, lmdb::KeyRange range,
+                             absl::FunctionRef<void(const Node*)> visit) {
   const bool is_new =
-      depth < lmdb::kMaxDepth && number < file_bytes_ / page_bytes_ && taken_.insert(number).second;
+      depth < lmdb::kMaxDepth && number < file_bytes_ / page_bytes_ && excluded_.insert(number).second;
   const std::string bytes = is_new ? Read(number * page_bytes_, page_bytes_).value_or("") : "";
   const lmdb::Page page(bytes);
   const lmdb::PageHead& head = page.head();
@@ -139,8 +139,8 @@ void LooseTrees::WalkPage(uint64_t number, int depth, lmdb::KeyRange range,
   }
 }
 
-std::optional<LooseTrees::Node> LooseTrees::LocateValue(const lmdb::Page::Node& stored,
-                                                        uint64_t page_number) const {
+std::optional<SalvageWalker::Node> SalvageWalker::LocateValue(const lmdb::Page::Node& stored,
+                                                              uint64_t page_number) const {
   if (stored.key.empty() || stored.key.size() != stored.head.key_bytes) return std::nullopt;
   Node node{.key = stored.key,
             .value_offset = page_number * page_bytes_ + stored.value_offset(),

@@ -29,7 +29,7 @@ struct BaseInfo {
   raft::Snapshot snapshot;
   uint64_t record_bytes = 0;
   Tip tip;                    ///< has the time of the last request, or else the time of the backup
-  bool has_v2_index = false;  ///< see V2Doubts
+  bool has_v2_index = false;  ///< see UncertainV2Writes
 };
 /// Errors: DataLoss if the backup is corrupt, does not match its name, or lacks a part; NotFound.
 absl::StatusOr<BaseInfo> ReadBaseInfo(Target& target, ClusterId cluster, const BaseCopy& base);

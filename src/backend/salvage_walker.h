@@ -14,10 +14,10 @@ namespace kvorum::backend {
 
 /// Walks over LMDB's trees in a corrupt file, and goes on past the pages that TreeCheck would reject.
 /// Whatever the bytes are, each page is visited at most once, and nothing outside of the file is read.
-class LooseTrees {
+class SalvageWalker {
  public:
   /// Borrows the descriptor.
-  LooseTrees(int descriptor, uint64_t file_bytes, size_t page_bytes)
+  SalvageWalker(int descriptor, uint64_t file_bytes, size_t page_bytes)
       : descriptor_(descriptor), file_bytes_(file_bytes), page_bytes_(page_bytes) {}
 
   struct Node {
@@ -46,7 +46,7 @@ class LooseTrees {
   const int descriptor_;
   const uint64_t file_bytes_;
   const size_t page_bytes_;
-  absl::flat_hash_set<uint64_t> taken_;  ///< pages that are free or were visited
+  absl::flat_hash_set<uint64_t> excluded_;  ///< pages that are free or were visited
   bool knows_free_pages_ = false;
 };
 

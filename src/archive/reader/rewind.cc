@@ -17,9 +17,9 @@ using backend::Bucket;
 constexpr int64_t kRevivedLeaseSeconds = 3600;
 
 /// A view of a database that hides all changes after a revision.
-class CutView final : public backend::ReadView {
+class RewoundView final : public backend::ReadView {
  public:
-  CutView(std::unique_ptr<ReadView> view, int64_t revision)
+  RewoundView(std::unique_ptr<ReadView> view, int64_t revision)
       : view_(std::move(view)), end_(mvcc::RevisionKey({.main = revision + 1}).view()) {}
 
   /// Determines which leases must be recreated.
@@ -35,8 +35,8 @@ class CutView final : public backend::ReadView {
     if (!parsed) return absl::DataLossError("a key-value record in the database is malformed");
     for (const int64_t id : used) {
       const std::string key(backend::BigEndian64(static_cast<uint64_t>(id)).view());
-      KVORUM_ASSIGN_OR_RETURN(const auto there, view_->Get(Bucket::kLease, key));
-      if (there) continue;
+      KVORUM_ASSIGN_OR_RETURN(const auto stored, view_->Get(Bucket::kLease, key));
+      if (stored) continue;
       leasepb::Lease lease;
       lease.set_id(id);
       lease.set_ttl(kRevivedLeaseSeconds);
@@ -58,16 +58,17 @@ class CutView final : public backend::ReadView {
     if (bucket == Bucket::kKey) return view_->Scan(bucket, from, to.empty() || to > end_ ? end_ : to, visit);
     if (bucket != Bucket::kLease || revived_.empty()) return view_->Scan(bucket, from, to, visit);
     auto revived = revived_.lower_bound(from);
-    bool goes_on = true;
+    bool wants_more = true;
     const auto visit_revived = [&](std::string_view before) {
-      for (; goes_on && revived != revived_.end() && (before.empty() || revived->first < before); ++revived) {
-        goes_on = visit(revived->first, revived->second);
+      for (; wants_more && revived != revived_.end() && (before.empty() || revived->first < before);
+           ++revived) {
+        wants_more = visit(revived->first, revived->second);
       }
     };
     KVORUM_RETURN_IF_ERROR(view_->Scan(bucket, from, to, [&](std::string_view key, std::string_view value) {
       visit_revived(key);
-      goes_on = goes_on && visit(key, value);
-      return goes_on;
+      wants_more = wants_more && visit(key, value);
+      return wants_more;
     }));
     visit_revived(to);
     return absl::OkStatus();
@@ -102,8 +103,8 @@ absl::StatusOr<int64_t> RevisionOf(backend::ReadView& view) {
   return low;
 }
 
-absl::StatusOr<std::unique_ptr<backend::ReadView>> CutBack(std::unique_ptr<backend::ReadView> view,
-                                                           int64_t revision) {
+absl::StatusOr<std::unique_ptr<backend::ReadView>> RewindToRevision(std::unique_ptr<backend::ReadView> view,
+                                                                    int64_t revision) {
   KVORUM_ASSIGN_OR_RETURN(const auto compacted, view->Get(Bucket::kMeta, mvcc::kScheduledCompactKey));
   if (compacted) {
     const std::optional<mvcc::ParsedRevision> at = mvcc::ParseRevisionKey(*compacted);
@@ -114,7 +115,7 @@ absl::StatusOr<std::unique_ptr<backend::ReadView>> CutBack(std::unique_ptr<backe
                       revision, at->revision.main));
     }
   }
-  auto cut = std::make_unique<CutView>(std::move(view), revision);
+  auto cut = std::make_unique<RewoundView>(std::move(view), revision);
   KVORUM_RETURN_IF_ERROR(cut->Prepare());
   return std::unique_ptr<backend::ReadView>(std::move(cut));
 }

@@ -4,7 +4,7 @@
 #include <set>
 #include <string>
 
-#include "archive/format/base_copy.h"
+#include "archive/format/base_backup.h"
 #include "raft/types.h"
 
 namespace kvorum::archive {
@@ -14,7 +14,7 @@ bool LacksV2Index(const BaseInfo& base);
 
 /// Collects the v2 writes whose effect depends on the v2 index. After a base backup that lacks that index, a
 /// restore cannot tell what these writes did.
-class V2Doubts {
+class UncertainV2Writes {
  public:
   void Note(const raft::Entry& entry);
   /// Names the affected keys for the user. Empty if there are none.
