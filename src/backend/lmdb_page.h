@@ -39,17 +39,23 @@ class Page {
   size_t node_count() const { return (offsets_end_ - sizeof(head_) + 1) / 2; }
 
   /// Null if the node's header is outside the page's body. The key of such a node is empty.
-  std::optional<Node> node(size_t i) const { return NodeAt(sizeof(head_) + 2 * i); }
-  std::string_view key(size_t i) const { return node(i).value_or(Node{}).key; }
+  [[gnu::always_inline]] std::optional<Node> node(size_t i) const {
+    const size_t offset = OffsetAt(SlotOf(i));
+    if (offset == 0) return std::nullopt;
+    Node found{.head = HeadAt(offset), .offset = offset, .key = KeyAt(offset)};
+    found.value = bytes_.substr(std::min(found.value_offset(), bytes_.size()), found.inline_bytes());
+    return found;
+  }
+  [[gnu::always_inline]] std::string_view key(size_t i) const { return KeyAt(OffsetAt(SlotOf(i))); }
   /// REQUIRES: node_count() > 0
-  std::string_view last_key() const { return NodeAt(offsets_end_ - 2).value_or(Node{}).key; }
+  std::string_view last_key() const { return KeyAt(OffsetAt(offsets_end_ - 2)); }
 
   // For branch pages.
 
   /// A page number; kNoPage if the node is malformed.
   uint64_t child(size_t i) const {
-    const std::optional<Node> found = node(i);
-    return found ? found->head.child() : kNoPage;
+    const size_t offset = OffsetAt(SlotOf(i));
+    return offset == 0 ? kNoPage : HeadAt(offset).child();
   }
   KeyRange ChildRange(size_t i, const KeyRange& own) const {
     return {.from = i == 0 ? own.from : key(i), .to = i + 1 < node_count() ? key(i + 1) : own.to};
@@ -65,15 +71,16 @@ class Page {
   }
 
  private:
-  /// `slot` is where the page stores the node's offset.
-  std::optional<Node> NodeAt(size_t slot) const {
+  /// Where the page stores the offset of node `i`.
+  static size_t SlotOf(size_t i) { return sizeof(PageHead) + 2 * i; }
+  /// Returns 0 for a malformed node.
+  size_t OffsetAt(size_t slot) const {
     const size_t offset = Load<uint16_t>(bytes_, slot).value_or(0);
-    const std::optional<NodeHead> header = Load<NodeHead>(bytes_, offset);
-    if (!header || offset < sizeof(head_)) return std::nullopt;
-    Node found{.head = *header, .offset = offset};
-    found.key = bytes_.substr(offset + sizeof(NodeHead), header->key_bytes);
-    found.value = bytes_.substr(std::min(found.value_offset(), bytes_.size()), found.inline_bytes());
-    return found;
+    return offset >= sizeof(PageHead) && offset + sizeof(NodeHead) <= bytes_.size() ? offset : 0;
+  }
+  NodeHead HeadAt(size_t offset) const { return Load<NodeHead>(bytes_, offset).value_or(NodeHead{}); }
+  [[gnu::always_inline]] std::string_view KeyAt(size_t offset) const {
+    return offset == 0 ? "" : bytes_.substr(offset + sizeof(NodeHead), HeadAt(offset).key_bytes);
   }
 
   const std::string_view bytes_;

@@ -40,11 +40,12 @@ absl::Status TreeCheck::CheckPage(const lmdb::Page& page, const PageRef& ref) co
     return error("has a bad header");
   size_t filled = head.nodes_begin;
   for (size_t i = 0; i < page.node_count(); ++i) {
-    const Record node = page.node(i).value_or(Record{});  // offset 0 is not inside
-    const size_t end = node.value_offset() + (is_leaf ? node.inline_bytes() : 0);
-    const bool inside = node.offset % 2 == 0 && node.offset >= head.nodes_begin && end <= page.size_bytes();
-    if (!inside || (is_leaf && node.head.flags > lmdb::kTableNode)) return error("has a bad node");
-    filled += end + end % 2 - node.offset;
+    const std::optional<Record> node = page.node(i);
+    const size_t end = node ? node->value_offset() + (is_leaf ? node->inline_bytes() : 0) : 0;
+    if (!node || node->offset % 2 != 0 || node->offset < head.nodes_begin || end > page.size_bytes() ||
+        (is_leaf && node->head.flags > lmdb::kTableNode))
+      return error("has a bad node");
+    filled += end + end % 2 - node->offset;
   }
   if (filled != page.size_bytes()) return error("has a record count that does not match its content");
   if (ref.has_order && !AreKeysInOrder(page, is_leaf ? 0 : 1, ref.range))
@@ -85,8 +86,7 @@ absl::Status TreeCheck::Walk(const PageRef& ref, Visit visit) {
   const lmdb::Page page(bytes);
   KVORUM_RETURN_IF_ERROR(CheckPage(page, ref));
   for (size_t i = 0; i < page.node_count(); ++i) {
-    KVORUM_RETURN_IF_ERROR(ref.is_leaf() ? visit(page.node(i).value_or(Record{}))
-                                         : Walk(ref.Child(page, i), visit));
+    KVORUM_RETURN_IF_ERROR(ref.is_leaf() ? visit(*page.node(i)) : Walk(ref.Child(page, i), visit));
   }
   return absl::OkStatus();
 }
