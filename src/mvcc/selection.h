@@ -35,8 +35,7 @@ struct Selection {
   bool operator==(const Selection&) const = default;
 };
 
-/// Filters, sorts and limits keys using only the index. With a limit, memory use does not grow with the
-/// range.
+/// Filters, sorts and limits keys using only the index. With a limit, memory use is bounded.
 class Selector {
  public:
   /// The maximum memory for each selected key.

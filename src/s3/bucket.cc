@@ -102,8 +102,7 @@ absl::StatusOr<Page> Bucket::ListPage(const std::string& prefix, const std::stri
       fmt::format("GET {}{}: {}", url_, query, std::string(page.status().message())));
 }
 
-/// Some servers report a missing object with 403, or with an unspecific 404. A listing resolves the
-/// ambiguity.
+/// Some servers report a missing object with 403, or with an unspecific 404. A listing decides.
 absl::StatusOr<std::string> Bucket::SendForObject(const std::string& key, const char* method) {
   absl::StatusOr<std::string> body = Send({.method = method, .url = PathOf(key)});
   if (body.ok() || absl::IsNotFound(body.status()) || (last_status_ != 403 && last_status_ != 404))

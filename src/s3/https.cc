@@ -53,8 +53,7 @@ absl::StatusCode CodeOf(CURLcode code) {
 
 }  // namespace
 
-/// libcurl is loaded on first use, because its thirty or so libraries would triple every program's startup
-/// time.
+/// libcurl is loaded on first use, because its thirty or so libraries would triple the startup time.
 struct Https::Library {
   decltype(&curl_easy_init) init = nullptr;
   decltype(&curl_easy_cleanup) cleanup = nullptr;

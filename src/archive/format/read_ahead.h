@@ -37,8 +37,7 @@ class ReadAhead {
  public:
   using Make = std::function<absl::StatusOr<Piece>(size_t number)>;
 
-  /// Prepares at most `max_pending` pieces at a time, which bounds memory use regardless of the number of
-  /// CPUs.
+  /// Prepares at most `max_pending` pieces at a time, which bounds memory use on any number of CPUs.
   ReadAhead(size_t count, size_t max_pending, Make make)
       : max_pending_(max_pending), count_(count), make_(std::move(make)) {
     Begin();
