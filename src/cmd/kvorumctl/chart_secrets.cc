@@ -292,7 +292,7 @@ class CertificatePass {
         absl::SimpleAtoi(secret.Annotation(kDayAnnotation), &day) && day > Today() - (wanted_.days + 1) / 2;
     if (is_usable && is_fresh && old_purpose == purpose) return purpose;
     KVORUM_ASSIGN_OR_RETURN(const PemPair ca, FindCa(leaf.kind, signer, /*needs_key=*/true));
-    absl::StatusOr<PemPair> pair = IssueCertificate(ca, "Kvorum " + leaf.kind, leaf.hosts, wanted_.days);
+    absl::StatusOr<PemPair> pair = IssueLeaf(ca, "Kvorum " + leaf.kind, leaf.hosts, wanted_.days);
     if (!is_usable && signer == kCaOfRelease02 && !clients_.Data("tls.key").empty())
       pair = PemPair{.certificate = clients_.Data("tls.crt"), .key = clients_.Data("tls.key")};
     if (pair.ok()) {
