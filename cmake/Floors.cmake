@@ -64,9 +64,10 @@ set(KVORUM_USES_server
 
 # floor 5
 set(KVORUM_USES_cmd_cli "base;config;http;grpc;dns;discovery;client")
+set(KVORUM_USES_cmd_chart "base;http;cmd_cli")
 set(KVORUM_USES_cmd_kvorum
     "base;config;wal;snap;backend;bbolt;cluster;health;http;grpc;apply;bootstrap;dns;discovery;api_admin;proxy_tcp;proxy_http;proxy_grpc;server;archive;restore;recovery")
-set(KVORUM_USES_cmd_kvorumctl "base;settings;config;http;grpc;lock;cluster;health;client;cmd_cli")
+set(KVORUM_USES_cmd_kvorumctl "base;settings;config;http;grpc;lock;cluster;health;client;cmd_cli;cmd_chart")
 set(KVORUM_USES_cmd_kvorumutl "base;settings;config;cmd_cli;snap;backend;bbolt;mvcc;cluster;archive;bootstrap;restore")
 set(KVORUM_USES_cmd_manual "base;config;cmd_cli;cmd_kvorumctl;cmd_kvorumutl")
 

@@ -8,7 +8,7 @@ foreach(folder
         proxy/tcp proxy/http proxy/grpc
         server/assembly server
         sim/check sim sim/scenarios sim/explorer
-        cmd/cli cmd/kvorumutl cmd/kvorum cmd/kvorumctl cmd/manual cmd/kvorum_sim)
+        cmd/cli cmd/chart cmd/kvorumutl cmd/kvorum cmd/kvorumctl cmd/manual cmd/kvorum_sim)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/CMakeLists.txt)
     add_subdirectory(${folder})
   endif()

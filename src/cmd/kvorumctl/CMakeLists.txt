@@ -2,8 +2,6 @@ kvorum_library(cmd_kvorumctl UNSANITIZED COLD
   SRCS
     autopilot_commands.cc batch.cc
     certificate_end.cc
-    certificate_issuer.cc
-    chart_secrets.cc
     check_commands.cc
     cluster_view.cc
     commands.cc
@@ -20,14 +18,12 @@ kvorum_library(cmd_kvorumctl UNSANITIZED COLD
     go_json.cc
     help.cc
     history_commands.cc
-    http_call.cc import_command.cc
+    import_command.cc
     importer.cc
     key_commands.cc
     key_output.cc
     key_requests.cc
     key_tree.cc
-    kubernetes_api.cc
-    kubernetes_secret.cc
     lease_commands.cc
     list_command.cc
     load_findings.cc
@@ -45,7 +41,6 @@ kvorum_library(cmd_kvorumctl UNSANITIZED COLD
     pager.cc
     patients.cc
     pod_commands.cc
-    pod_probes.cc
     process.cc
     role_commands.cc
     session.cc
@@ -56,7 +51,7 @@ kvorum_library(cmd_kvorumctl UNSANITIZED COLD
     txn_text.cc
     user_commands.cc
     watch_command.cc
-  USES base config http grpc lock health client cmd_cli
+  USES base config http grpc lock health client cmd_cli cmd_chart
   LIBS kvorum_proto OpenSSL::SSL OpenSSL::Crypto Boost::json
   TESTS
     differences_test.cc

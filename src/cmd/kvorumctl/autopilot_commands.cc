@@ -4,12 +4,12 @@
 #include "base/go_json.h"
 #include "base/status.h"
 #include "cmd/cli/ending.h"
+#include "cmd/cli/http_call.h"
 #include "cmd/cli/readable.h"
 #include "cmd/cli/terminal.h"
 #include "cmd/kvorumctl/cluster_view.h"
 #include "cmd/kvorumctl/command.h"
 #include "cmd/kvorumctl/findings.h"
-#include "cmd/kvorumctl/http_call.h"
 #include "cmd/kvorumctl/member_table.h"
 #include "config/time_text.h"
 #include "fmt/format.h"
@@ -133,11 +133,11 @@ absl::Status InitCluster(Session& session) {
   const MonotonicTime end =
       SystemClock().Now() + (settings->command_timeout_given ? settings->command_timeout : kInitTimeout);
   for (bool was_asked = false;; cli::Pause(std::chrono::milliseconds(100))) {
-    const absl::StatusOr<http::ClientResponse> asked = CallHttp(*settings, "POST", "/kvorum/init");
+    const absl::StatusOr<http::ClientResponse> asked = cli::CallHttp(*settings, "POST", "/kvorum/init");
     const bool waits = asked.ok() && asked->status == 202;
     was_asked = was_asked || waits;
     const absl::StatusOr<http::ClientResponse> health =
-        asked.ok() && !waits ? CallHttp(*settings, "GET", "/readyz") : asked;
+        asked.ok() && !waits ? cli::CallHttp(*settings, "GET", "/readyz") : asked;
     if (health.ok() && health->status == 200) {
       session.Say(was_asked ? "The cluster is running" : "The cluster already exists",
                   cli::JsonObject().Add("existed", !was_asked));

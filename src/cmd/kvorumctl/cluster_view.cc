@@ -8,8 +8,8 @@
 
 #include "absl/strings/ascii.h"
 #include "base/status.h"
+#include "cmd/cli/http_call.h"
 #include "cmd/kvorumctl/endpoints.h"
-#include "cmd/kvorumctl/http_call.h"
 #include "cmd/kvorumctl/patients.h"
 #include "fmt/format.h"
 #include "health/report_format.h"
@@ -84,7 +84,7 @@ std::vector<MaybeView> ViewsAt(Session& session, const cli::Settings& settings,
                                const std::vector<std::string>& endpoints) {
   return AskEach<MaybeView>(endpoints, [&](const std::string& endpoint) -> MaybeView {
     const absl::StatusOr<http::ClientResponse> probe =
-        CallHttp(OnlyAt(settings, endpoint), "GET", "/version");
+        cli::CallHttp(OnlyAt(settings, endpoint), "GET", "/version");
     if (!probe.ok()) return absl::CancelledError("");
     if (probe->status == 503)
       return cli::ExitWith(cli::kExitError, fmt::format("{} is not serving clients yet", endpoint));
@@ -160,7 +160,7 @@ absl::Status RefuseProxy(const ClusterView& view) {
 }
 
 std::string Excuse(const cli::Settings& settings) {
-  const absl::StatusOr<http::ClientResponse> response = CallHttp(settings, "GET", "/version");
+  const absl::StatusOr<http::ClientResponse> response = cli::CallHttp(settings, "GET", "/version");
   return response.ok() && response->status == 503 ? std::string(absl::StripAsciiWhitespace(response->body))
                                                   : "";
 }

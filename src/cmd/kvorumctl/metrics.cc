@@ -3,7 +3,7 @@
 #include <ctime>
 #include <memory>
 
-#include "cmd/kvorumctl/http_call.h"
+#include "cmd/cli/http_call.h"
 #include "fmt/format.h"
 
 namespace kvorum::ctl {
@@ -20,7 +20,7 @@ std::optional<std::chrono::seconds> ClockAhead(const http::ClientResponse& respo
 }  // namespace
 
 absl::StatusOr<Metrics> ReadMetrics(const cli::Settings& settings) {
-  const absl::StatusOr<http::ClientResponse> response = CallHttp(settings, "GET", "/metrics");
+  const absl::StatusOr<http::ClientResponse> response = cli::CallHttp(settings, "GET", "/metrics");
   if (!response.ok()) return response.status();
   if (response->status != 200) {
     return absl::UnavailableError(fmt::format("/metrics returned status {}", response->status));

@@ -7,12 +7,12 @@
 
 #include "base/random.h"
 #include "base/status.h"
+#include "cmd/chart/kubernetes.h"
+#include "cmd/chart/secrets.h"
 #include "cmd/cli/ending.h"
-#include "cmd/kvorumctl/chart_secrets.h"
+#include "cmd/cli/http_call.h"
 #include "cmd/kvorumctl/command.h"
-#include "cmd/kvorumctl/http_call.h"
-#include "cmd/kvorumctl/kubernetes_api.h"
-#include "cmd/kvorumctl/pod_probes.h"
+#include "cmd/kvorumctl/metrics.h"
 #include "config/go_text.h"
 #include "fmt/format.h"
 #include "http/io/host_lookup.h"
@@ -23,6 +23,9 @@
 namespace kvorum::ctl {
 namespace {
 
+using chart::CallKubernetes;
+using chart::TextAt;
+
 constexpr std::chrono::seconds kAskEvery(1);
 /// An election or a short stall is over by then. Afterwards, there is no majority to keep.
 constexpr std::chrono::seconds kOutagePatience(30);
@@ -31,16 +34,39 @@ constexpr std::chrono::seconds kLinger(2);
 /// The member waits for unreachable voters several times before it answers.
 constexpr std::chrono::seconds kTurnTimeout(15);
 constexpr const char* kOwnHost = "127.0.0.1";
+/// Of fewer voters, none can stop without an outage.
+constexpr int kMinVotersWithSpare = 3;
+
+/// A pod's member, by that member's own metrics.
+enum class PodState : uint8_t {
+  kNotVoting,  ///< the member is a learner, or is not running
+  kUnresponsive,
+  kWithoutQuorum,  ///< a voter that sees no working cluster
+  kSpare,          ///< the cluster keeps quorum without this voter, or is too small to tolerate any failure
+  kNeeded,         ///< quorum depends on this voter
+};
+
+/// Does not log in, because a pod's copy of root's password is stale while the password is being changed.
+PodState ReadPodState(const std::string& host) {
+  const absl::StatusOr<Metrics> metrics =
+      ReadMetrics(chart::SettingsForPod("http", host, chart::kPodMetricsPort));
+  if (absl::IsDeadlineExceeded(metrics.status())) return PodState::kUnresponsive;
+  if (!metrics.ok() || !metrics->Has("etcd_server_is_learner") || metrics->Sum("etcd_server_is_learner") != 0)
+    return PodState::kNotVoting;
+  const double tolerance = metrics->Sum("kvorum_cluster_failure_tolerance");
+  if (metrics->Sum("kvorum_cluster_voters") < kMinVotersWithSpare || tolerance > 0) return PodState::kSpare;
+  return tolerance < 0 ? PodState::kWithoutQuorum : PodState::kNeeded;
+}
 
 /// Asks this pod's member, which agrees on the turn with the other members (peer/stop_turn.h).
 absl::Status RequestTurn() {
-  cli::Settings settings = SettingsForPod("https", kOwnHost, kPodPeerPort);
+  cli::Settings settings = chart::SettingsForPod("https", kOwnHost, chart::kPodPeerPort);
   settings.command_timeout = kTurnTimeout;
   KVORUM_ASSIGN_OR_RETURN(settings.cluster.tls, http::TlsContext::ForClient({.cert_file = "/peer-tls/tls.crt",
                                                                              .key_file = "/peer-tls/tls.key",
                                                                              .skip_verify = true}));
   KVORUM_ASSIGN_OR_RETURN(const http::ClientResponse response,
-                          CallHttp(settings, "POST", "/kvorum/stop-turn"));
+                          cli::CallHttp(settings, "POST", "/kvorum/stop-turn"));
   return response.status == 200 ? absl::OkStatus() : absl::UnavailableError(response.body);
 }
 
@@ -89,7 +115,8 @@ absl::Status CheckRollback(Session& session) {
   for (size_t i = 1; i < pods.size(); ++i) {
     // One that has no vote may get it before it is stopped.
     const absl::Status answer =
-        CallHttp(SettingsForPod("http", pods[i], kPodMetricsPort), "GET", "/livez").status();
+        cli::CallHttp(chart::SettingsForPod("http", pods[i], chart::kPodMetricsPort), "GET", "/livez")
+            .status();
     if (!answer.ok() && !absl::IsDeadlineExceeded(answer)) continue;
     return refuse(fmt::format("the rollback would remove the running member {}", pods[i]),
                   "Then scale down with `helm upgrade`.");
@@ -159,22 +186,22 @@ absl::Status MakeSecrets(Session& session) {
         "pod make-secrets takes the names of a StatefulSet and its service, --within takes a duration, "
         "--days "
         "a number of days, and --metadata a JSON object");
-  const ChartSecrets wanted{.name = session.words()[0],
-                            .members_domain = session.words()[1],
-                            .has_root_password = session.IsOn("root-password"),
-                            .server_hosts = SplitList(session.Text("server-hosts")),
-                            .peer_hosts = SplitList(session.Text("peer-hosts")),
-                            .has_client_tls = !session.IsOn("plain-clients"),
-                            .authorities = SplitList(session.Text("authorities")),
-                            .days = static_cast<int>(days),
-                            .metadata = metadata.get_object(),
-                            .on_written = [&session](const std::string& secret) {
-                              session.Say("Wrote the secret " + secret,
-                                          cli::JsonObject().Text("wrote", secret));
-                            }};
+  const chart::ChartSecrets wanted{.name = session.words()[0],
+                                   .members_domain = session.words()[1],
+                                   .has_root_password = session.IsOn("root-password"),
+                                   .server_hosts = SplitList(session.Text("server-hosts")),
+                                   .peer_hosts = SplitList(session.Text("peer-hosts")),
+                                   .has_client_tls = !session.IsOn("plain-clients"),
+                                   .authorities = SplitList(session.Text("authorities")),
+                                   .days = static_cast<int>(days),
+                                   .metadata = metadata.get_object(),
+                                   .on_written = [&session](const std::string& secret) {
+                                     session.Say("Wrote the secret " + secret,
+                                                 cli::JsonObject().Text("wrote", secret));
+                                   }};
   const MonotonicTime end = SystemClock().Now() + *limit;
   for (absl::Status previous;; cli::Pause(2 * kAskEvery)) {
-    const absl::Status status = ReconcileSecrets(wanted);
+    const absl::Status status = chart::ReconcileSecrets(wanted, chart::InClusterKubernetes());
     if (status.ok()) break;
     const std::string why(status.message());
     // The chart does not repeat a job that ends with this status.

@@ -1,5 +1,5 @@
 {{- include "kvorum.defaults" . }}
-{{- /* A job creates the secrets in the cluster (src/cmd/kvorumctl/chart_secrets.cc). They are therefore in no rendered output
+{{- /* A job creates the secrets in the cluster (src/cmd/chart/secrets.cc). They are therefore in no rendered output
        and no revision, and outlast the release, like the volumes. The job is not a hook, because a hook that cannot start
        would block the upgrade that corrects the mistake. */}}
 {{- define "kvorum.secretsJob" -}}

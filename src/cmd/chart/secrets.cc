@@ -1,4 +1,4 @@
-#include "cmd/kvorumctl/chart_secrets.h"
+#include "cmd/chart/secrets.h"
 
 #include <openssl/rand.h>
 
@@ -12,10 +12,7 @@
 #include "base/arguments.h"
 #include "base/clock.h"
 #include "base/status.h"
-#include "cmd/kvorumctl/certificate_issuer.h"
-#include "cmd/kvorumctl/kubernetes_api.h"
-#include "cmd/kvorumctl/kubernetes_secret.h"
-#include "cmd/kvorumctl/pod_probes.h"
+#include "cmd/chart/ca.h"
 #include "fmt/format.h"
 #include "fmt/ranges.h"
 
@@ -29,12 +26,11 @@
 // secret is lost. NAME-tls is written last, and its numbers are the state of a rotation. Number 0 is the CA
 // of release 0.2, which has no key; the only certificate of that CA is in NAME-tls.
 
-namespace kvorum::ctl {
+namespace kvorum::chart {
 namespace {
 
 using CaNumbers = std::vector<std::string>;
 
-constexpr int kMaxPods = 7;
 constexpr int kCaDays = 7300;
 constexpr size_t kPasswordBytes = 16;
 constexpr const char* kCaOfRelease02 = "0";
@@ -58,16 +54,6 @@ int64_t Today() {
   return std::chrono::duration_cast<std::chrono::days>(SystemClock().WallNow().time_since_epoch()).count();
 }
 
-/// A mesh may have added containers to the pod.
-bool RunsMember(const boost::json::value& pod) {
-  for (int i = 0;; ++i) {
-    const std::string status = fmt::format("/status/containerStatuses/{}", i);
-    const std::string name = TextAt(pod, status + "/name");
-    if (name.empty()) return false;
-    if (name == "kvorum") return !TextAt(pod, status + "/state/running/startedAt").empty();
-  }
-}
-
 /// The secret with the server or the peer certificate.
 struct LeafSecret {
   std::string kind;
@@ -84,7 +70,8 @@ struct LeafSecret {
 /// One call of ReconcileSecrets, for the certificates.
 class CertificatePass {
  public:
-  explicit CertificatePass(const ChartSecrets& wanted) : wanted_(wanted) {}
+  CertificatePass(const ChartSecrets& wanted, Kubernetes& kubernetes)
+      : wanted_(wanted), kubernetes_(kubernetes) {}
 
   absl::Status Run() {
     KVORUM_RETURN_IF_ERROR(Read());
@@ -110,7 +97,7 @@ class CertificatePass {
 
  private:
   absl::Status Read() {
-    KVORUM_ASSIGN_OR_RETURN(clients_, ReadSecret(wanted_.name + "-tls"));
+    KVORUM_ASSIGN_OR_RETURN(clients_, kubernetes_.ReadSecret(wanted_.name + "-tls"));
     present_ = SplitList(clients_.Annotation(kNumbersAnnotation));
     if (present_.empty() && !clients_.Data("tls.key").empty()) present_ = {kCaOfRelease02};
     NoteBundle("server", present_, clients_);
@@ -118,7 +105,7 @@ class CertificatePass {
     if (!wanted_.peer_hosts.empty())
       leaves_.push_back({.kind = "peer", .hosts = wanted_.peer_hosts, .secret = {}});
     for (LeafSecret& leaf : leaves_) {
-      KVORUM_ASSIGN_OR_RETURN(leaf.secret, ReadSecret(wanted_.name + "-" + leaf.kind));
+      KVORUM_ASSIGN_OR_RETURN(leaf.secret, kubernetes_.ReadSecret(wanted_.name + "-" + leaf.kind));
       NoteBundle(leaf.kind, leaf.numbers(), leaf.secret);
       if (present_.empty()) present_ = leaf.numbers();
     }
@@ -157,7 +144,7 @@ class CertificatePass {
             "tls.authorities lists 0, the CA of release 0.2, which this release does not have: remove the 0");
       // After a rollback, the values may name a CA that was replaced because its key was stolen.
       if (!HasNumber(former_signers, number)) continue;
-      KVORUM_ASSIGN_OR_RETURN(const KubernetesSecret former, ReadSecret(CaSecretName(number)));
+      KVORUM_ASSIGN_OR_RETURN(const KubernetesSecret former, kubernetes_.ReadSecret(CaSecretName(number)));
       if (!former.exists()) continue;
       return absl::FailedPreconditionError(fmt::format(
           "CA {} was replaced, and is not trusted again: set tls.authorities to {{{}}}. To use that "
@@ -165,7 +152,7 @@ class CertificatePass {
           number, WithCommas(present_), former.name));
     }
     if (HasNumber(present_, goal.front())) return absl::OkStatus();
-    KVORUM_ASSIGN_OR_RETURN(const std::vector<std::string> running, RunningMembers());
+    KVORUM_ASSIGN_OR_RETURN(const std::vector<std::string> running, kubernetes_.RunningMembers(wanted_.name));
     const bool lacks_leaf =
         std::ranges::any_of(leaves_, [](const LeafSecret& leaf) { return !leaf.secret.exists(); });
     if (running.empty() && (lacks_leaf || present_.empty())) {
@@ -200,30 +187,16 @@ class CertificatePass {
            (present_.front() != step.front() || std::ranges::any_of(present_, is_dropped));
   }
 
-  /// Returns their addresses. Kubernetes is asked, because a member that this job cannot reach may be
-  /// running.
-  absl::StatusOr<std::vector<std::string>> RunningMembers() const {
-    std::vector<std::string> addresses;
-    for (int ordinal = 0; ordinal < kMaxPods; ++ordinal) {
-      const absl::StatusOr<boost::json::value> pod =
-          CallKubernetes("GET", "api/v1", fmt::format("pods/{}-{}", wanted_.name, ordinal));
-      if (absl::IsNotFound(pod.status())) continue;
-      if (!pod.ok()) return pod.status();
-      if (RunsMember(*pod)) addresses.push_back(TextAt(*pod, "/status/podIP"));
-    }
-    return addresses;
-  }
-
   /// The kubelet updates each pod's files at a different time. So every running member must already accept a
   /// connection from a member that has `next`.
   absl::Status CheckMembers(const KubernetesSecret& next) const {
     const bool is_peer = leaves_.back().kind == "peer";
     if (!is_peer && !wanted_.has_client_tls) return absl::OkStatus();
     const PemPair own = is_peer ? PemPair{next.Data("tls.crt"), next.Data("tls.key")} : PemPair();
-    KVORUM_ASSIGN_OR_RETURN(const std::vector<std::string> running, RunningMembers());
+    KVORUM_ASSIGN_OR_RETURN(const std::vector<std::string> running, kubernetes_.RunningMembers(wanted_.name));
     for (const std::string& pod : running) {
-      const absl::Status checked = CheckPodTls(pod, is_peer ? kPodPeerPort : kPodClientPort,
-                                               wanted_.members_domain, own, next.Data("ca.crt"));
+      const absl::Status checked = kubernetes_.CheckPodTls(pod, is_peer ? kPodPeerPort : kPodClientPort,
+                                                           wanted_.members_domain, own, next.Data("ca.crt"));
       if (checked.ok()) continue;
       return absl::UnavailableError(
           fmt::format("waiting for the member at {} to load its current secrets: {}", pod,
@@ -237,7 +210,7 @@ class CertificatePass {
     const auto known = trusted_.find({kind, number});
     if (known != trusted_.end() && (!needs_key || number == kCaOfRelease02))
       return PemPair{.certificate = known->second};
-    absl::StatusOr<KubernetesSecret> read = ReadSecret(CaSecretName(number));
+    absl::StatusOr<KubernetesSecret> read = kubernetes_.ReadSecret(CaSecretName(number));
     if (absl::IsPermissionDenied(read.status()) && !present_.empty() && wanted_.authorities.empty())
       return absl::FailedPreconditionError(
           fmt::format("cannot read the secret {}: set tls.authorities to {{{}}}", CaSecretName(number),
@@ -320,7 +293,7 @@ class CertificatePass {
     KubernetesSecret next = clients_;
     if (has_old_key && !HasNumber(numbers, kCaOfRelease02)) {
       // A secret's type cannot change, and the type kubernetes.io/tls requires a key.
-      KVORUM_RETURN_IF_ERROR(DeleteSecret(clients_));
+      KVORUM_RETURN_IF_ERROR(kubernetes_.DeleteSecret(clients_));
       next = {.name = clients_.name};
     }
     CaNumbers former_signers = SplitList(clients_.Annotation(kFormerSignersAnnotation));
@@ -335,12 +308,13 @@ class CertificatePass {
 
   absl::Status Write(const KubernetesSecret& old, const KubernetesSecret& next) const {
     if (old.data == next.data && old.annotations == next.annotations) return absl::OkStatus();
-    KVORUM_RETURN_IF_ERROR(WriteSecret(next, wanted_.metadata));
+    KVORUM_RETURN_IF_ERROR(kubernetes_.WriteSecret(next, wanted_.metadata));
     wanted_.on_written(next.name);
     return absl::OkStatus();
   }
 
   const ChartSecrets& wanted_;
+  Kubernetes& kubernetes_;
   KubernetesSecret clients_;
   std::vector<LeafSecret> leaves_;  // the server's first
   CaNumbers present_;
@@ -348,23 +322,23 @@ class CertificatePass {
   absl::Status cannot_renew_;
 };
 
-absl::Status EnsureRootPassword(const ChartSecrets& wanted) {
-  KVORUM_ASSIGN_OR_RETURN(KubernetesSecret secret, ReadSecret(wanted.name + "-root"));
+absl::Status EnsureRootPassword(const ChartSecrets& wanted, Kubernetes& kubernetes) {
+  KVORUM_ASSIGN_OR_RETURN(KubernetesSecret secret, kubernetes.ReadSecret(wanted.name + "-root"));
   if (secret.exists()) return absl::OkStatus();
   std::string bytes(kPasswordBytes, '\0');
   if (RAND_bytes(reinterpret_cast<unsigned char*>(bytes.data()), kPasswordBytes) != 1)
     return absl::InternalError("cannot generate a password");
   secret.data["password"] = absl::BytesToHexString(bytes);
-  KVORUM_RETURN_IF_ERROR(WriteSecret(secret, wanted.metadata));
+  KVORUM_RETURN_IF_ERROR(kubernetes.WriteSecret(secret, wanted.metadata));
   wanted.on_written(secret.name);
   return absl::OkStatus();
 }
 
 }  // namespace
 
-absl::Status ReconcileSecrets(const ChartSecrets& wanted) {
-  if (wanted.has_root_password) KVORUM_RETURN_IF_ERROR(EnsureRootPassword(wanted));
-  return wanted.server_hosts.empty() ? absl::OkStatus() : CertificatePass(wanted).Run();
+absl::Status ReconcileSecrets(const ChartSecrets& wanted, Kubernetes& kubernetes) {
+  if (wanted.has_root_password) KVORUM_RETURN_IF_ERROR(EnsureRootPassword(wanted, kubernetes));
+  return wanted.server_hosts.empty() ? absl::OkStatus() : CertificatePass(wanted, kubernetes).Run();
 }
 
-}  // namespace kvorum::ctl
+}  // namespace kvorum::chart

@@ -6,8 +6,9 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "cmd/chart/kubernetes.h"
 
-namespace kvorum::ctl {
+namespace kvorum::chart {
 
 /// The secrets that the Helm chart's values ask for (docs/helm.md, "Secrets").
 struct ChartSecrets {
@@ -28,6 +29,6 @@ struct ChartSecrets {
 /// Creates missing secrets, renews certificates, and takes the next step of a CA rotation. Can be interrupted
 /// and repeated at any point. Errors: FailedPrecondition if a person has to act, with the steps to take;
 /// after any other error, call again.
-absl::Status ReconcileSecrets(const ChartSecrets& wanted);
+absl::Status ReconcileSecrets(const ChartSecrets& wanted, Kubernetes& kubernetes);
 
-}  // namespace kvorum::ctl
+}  // namespace kvorum::chart

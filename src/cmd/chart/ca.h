@@ -7,7 +7,7 @@
 #include "absl/status/statusor.h"
 #include "http/tls/issuer.h"
 
-namespace kvorum::ctl {
+namespace kvorum::chart {
 
 using http::PemPair;
 
@@ -22,4 +22,4 @@ absl::StatusOr<PemPair> IssueLeaf(const PemPair& ca, const std::string& common_n
 /// The certificates of a PEM bundle, in order. Each ends with one newline.
 std::vector<std::string> SplitPemBundle(std::string_view bundle);
 
-}  // namespace kvorum::ctl
+}  // namespace kvorum::chart

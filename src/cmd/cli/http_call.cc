@@ -1,4 +1,4 @@
-#include "cmd/kvorumctl/http_call.h"
+#include "cmd/cli/http_call.h"
 
 #include <utility>
 
@@ -6,7 +6,7 @@
 #include "fmt/format.h"
 #include "http/io/system_loop.h"
 
-namespace kvorum::ctl {
+namespace kvorum::cli {
 namespace {
 
 /// The request for a path of an endpoint, whatever it is written as.
@@ -27,8 +27,8 @@ http::ClientRequest RequestFor(const std::string& endpoint, bool secure, std::st
 
 }  // namespace
 
-absl::StatusOr<http::ClientResponse> CallHttp(const cli::Settings& settings, std::string method,
-                                              std::string path, http::Headers headers, std::string body) {
+absl::StatusOr<http::ClientResponse> CallHttp(const Settings& settings, std::string method, std::string path,
+                                              http::Headers headers, std::string body) {
   http::SystemLoop loop("http");
   http::Client client(&loop, {.dial_timeout = settings.cluster.dial_timeout, .tls = settings.cluster.tls});
   http::ClientRequest request =
@@ -49,4 +49,4 @@ absl::StatusOr<http::ClientResponse> CallHttp(const cli::Settings& settings, std
   return response;
 }
 
-}  // namespace kvorum::ctl
+}  // namespace kvorum::cli

@@ -1,10 +1,10 @@
-#include "cmd/kvorumctl/certificate_issuer.h"
+#include "cmd/chart/ca.h"
 
 #include <openssl/obj_mac.h>
 
 #include "fmt/format.h"
 
-namespace kvorum::ctl {
+namespace kvorum::chart {
 namespace {
 
 /// Every TLS client supports RSA.
@@ -53,4 +53,4 @@ std::vector<std::string> SplitPemBundle(std::string_view bundle) {
   return certificates;
 }
 
-}  // namespace kvorum::ctl
+}  // namespace kvorum::chart
