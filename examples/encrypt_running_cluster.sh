@@ -5,13 +5,7 @@
 source "$(dirname "$0")/functions.sh"
 begin_example
 
-create_ca ca
-create_ca peer-ca
-for i in 1 2 3; do
-  issue ca "m$i-server" "IP:127.0.0.$i"
-  issue peer-ca "m$i-peer" "IP:127.0.0.$i,DNS:localhost"
-done
-issue ca client
+issue_for_three
 start_three
 
 # restart NUMBER FLAGS: restarts one member with its certificates, and waits until all members are healthy.

@@ -60,6 +60,18 @@ issue() {
   openssl x509 -req -in "$2.csr" -CA "$1.pem" -CAkey "$1.key" -CAcreateserial -copy_extensions copy -days 90 -out "$2.pem"
 }
 
+# issue_for_three: creates two CAs, the server and peer certificates of m1, m2 and m3, and a client certificate.
+issue_for_three() {
+  local i
+  create_ca ca
+  create_ca peer-ca
+  for i in 1 2 3; do
+    issue ca "m$i-server" "IP:127.0.0.$i"
+    issue peer-ca "m$i-peer" "IP:127.0.0.$i,DNS:localhost"
+  done
+  issue ca client
+}
+
 # begin_example: makes a script stop at the first error, work in a temporary directory, and end its members when it exits.
 begin_example() {
   set -euo pipefail

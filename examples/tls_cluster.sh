@@ -5,13 +5,7 @@
 source "$(dirname "$0")/functions.sh"
 begin_example
 
-create_ca ca
-create_ca peer-ca
-for i in 1 2 3; do
-  issue ca "m$i-server" "IP:127.0.0.$i"
-  issue peer-ca "m$i-peer" "IP:127.0.0.$i,DNS:localhost"
-done
-issue ca client
+issue_for_three
 export ETCDCTL_CACERT=ca.pem ETCDCTL_CERT=client.pem ETCDCTL_KEY=client.key
 export ETCDCTL_ENDPOINTS=https://127.0.0.1:2379,https://127.0.0.2:2379,https://127.0.0.3:2379
 
