@@ -1,4 +1,4 @@
-// Writes many keys as fast as the cluster takes them, with a bounded number of requests under way.
+// Writes many keys as fast as the cluster accepts them, with a bounded number of requests in flight.
 
 #include <atomic>
 #include <iostream>
@@ -22,6 +22,6 @@ int main(int argc, char** argv) {
           room.release();
         });
   }
-  for (int i = 0; i < kUnderWay; ++i) room.acquire();  // the last ones ended
+  for (int i = 0; i < kUnderWay; ++i) room.acquire();  // waits for the last requests
   std::cout << kKeys - failed << " keys written\n";
 }

@@ -1,11 +1,10 @@
-// When a connection breaks behind a write, nobody knows whether it happened. This one asks before it tries
-// again.
+// If the connection breaks during a write, the outcome is unknown. A condition makes the retry safe.
 
 #include <iostream>
 
 #include "kvorum/client.h"
 
-/// Makes an order, once, whatever fails in between.
+/// Places the order at most once, however many attempts fail.
 absl::Status PlaceOrder(kvorum::Client& client, const std::string& key, const std::string& order) {
   for (int attempt = 0; attempt < 10; ++attempt) {
     const auto placed = client

@@ -1,6 +1,5 @@
-// Keeps a copy of all keys under "config/", and says what changes. It reads once and then watches from the
-// next revision on, so that no change is missed in between; where the history that it needs is gone, it
-// begins anew.
+// Keeps a copy of all keys under "config/", and prints the changes. The program reads once and then watches
+// from the next revision, so no change is missed. If that revision is compacted, the program starts over.
 
 #include <iostream>
 #include <map>

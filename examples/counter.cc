@@ -1,5 +1,4 @@
-// Adds one to a number that others change, too: writes only what follows from what was read, else reads
-// again.
+// Increments a shared counter with compare-and-swap: if another client wrote first, reads again.
 
 #include <iostream>
 

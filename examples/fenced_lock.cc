@@ -1,6 +1,5 @@
-// A process may stand still while its lock passes on, and write afterwards. So each write says under which
-// lock it is made, and counts only as long as that is held: here by a condition, elsewhere by a number that
-// only grows.
+// A process may pause, lose its lock, and then write. Each write must therefore prove that the lock is still
+// held: with a condition in the cluster, or with a fencing token in other systems.
 
 #include <iostream>
 
@@ -20,6 +19,6 @@ int main(int argc, char** argv) {
           .Wait();
   if (!written.ok()) return 1;
   std::cout << (written->succeeded ? "written" : "too late") << '\n';
-  // For a system outside, which refuses a token that is less than one that it has seen:
+  // An external system should reject any token below the highest one seen so far.
   std::cout << "token " << (lock->fencing_token() > 0 ? "given" : "missing") << '\n';
 }

@@ -1,4 +1,4 @@
-// Waits until it leads, works, and lets the next one lead. Start it several times.
+// Waits to become the leader, works, and resigns. Start several copies of this program.
 
 #include <unistd.h>
 

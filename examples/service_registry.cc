@@ -1,5 +1,4 @@
-// Registers an instance of a service for as long as it lives: its key has a lease, which ends with the
-// process.
+// Registers an instance of a service. The key has a lease, which ends with the process.
 
 #include <unistd.h>
 

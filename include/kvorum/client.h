@@ -42,7 +42,7 @@ struct ClientOptions {
   std::string server_name;            ///< name in the servers' certificates; empty: the endpoint's host
   bool insecure_skip_verify = false;  ///< accepts any certificate: anyone can impersonate the server
 
-  /// The client logs in with these, and again whenever necessary.
+  /// The credentials for the login, which is repeated whenever necessary.
   std::string user;
   std::string password;
   /// An existing token, to use instead of a login.
@@ -63,7 +63,7 @@ struct ClientOptions {
   size_t max_response_bytes = INT32_MAX;
 
   /// Watches, leases and locks keep trying while no member serves them. After a few seconds of that, this is
-  /// called with the last error, and with OK when they work again. It runs on the client's thread.
+  /// called with the last error, and with OK when they work again. Runs on the client's thread.
   std::function<void(const absl::Status& why)> on_interruption = nullptr;
 };
 
@@ -130,7 +130,7 @@ struct PutOptions {
   bool keep_lease = false;
 };
 struct PutResult {
-  std::optional<KeyValue> previous;  ///< if it was requested and the key existed
+  std::optional<KeyValue> previous;  ///< if requested, and if the key existed
   int64_t revision = 0;              ///< revision of the put
 };
 
@@ -258,8 +258,8 @@ struct WatchBatch {
 /// PermissionDenied, that of a failed login, and Cancelled if the client is destroyed before the watch.
 using OnWatch = absl::AnyInvocable<void(absl::StatusOr<WatchBatch>)>;
 
-/// A running watch. It ends when this is destroyed. After that, the callback is not called again, but a call
-/// that is already running on the client's thread may still finish.
+/// A running watch, which the destructor ends. After that, the callback is not called again, but a call that
+/// is already running on the client's thread may still finish.
 class Watch {
  public:
   ~Watch();
@@ -294,7 +294,7 @@ class Lease {
   bool alive() const;
   /// `lost` runs once, on the client's thread, when the lease has ended or could not be renewed in time.
   void OnLost(absl::AnyInvocable<void()> lost);
-  /// Stops renewing the lease, and does not revoke it: it lives until it expires.
+  /// Stops the renewals without revoking the lease, which then expires.
   void Release();
 
  private:

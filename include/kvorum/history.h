@@ -9,12 +9,12 @@
 
 #include "kvorum/client.h"
 
-/// The history of keys since the last compaction, and how to go back to it. These functions send many
-/// requests and block until they are done. Do not call them from a callback of the client.
+/// Reads and restores the history of keys since the last compaction. These functions send many requests and
+/// block until they are done. Do not call them from a callback of the client.
 namespace kvorum {
 
-/// A change to a key. Only members of Kvorum know the time and the user. They tell the user only to
-/// administrators, and only if authentication is on.
+/// A change to a key. Only Kvorum members record the time and the user. Only administrators see the user, and
+/// only if authentication is on.
 struct Change {
   Event event;
   std::optional<std::chrono::system_clock::time_point> time;  ///< to the second
@@ -31,15 +31,13 @@ absl::StatusOr<int64_t> RevisionAt(Client& client, std::chrono::system_clock::ti
 struct RollbackOptions {
   bool dry_run = false;  ///< only reports what would change
   size_t max_ops = 64;   ///< maximum number of changes per transaction
-  /// Called for each key that differs, with its current and its earlier value; null if the key does not
-  /// exist.
+  /// Called for each key that differs, with the current and the earlier value; null for a missing key.
   std::function<void(const KeyValue* now, const KeyValue* then)> on_change;
-  /// Called for each key that is left out, because the lease that it had then has ended.
+  /// Called for each key that is skipped because its earlier lease has ended.
   std::function<void(const KeyValue& then)> on_left_out;
-  /// RollbackResult::as_of of a dry run, to do what that one has reported and no more. 0: the current state.
+  /// RollbackResult::as_of of a dry run, to make only the changes of that run. 0: the current state.
   int64_t as_of = 0;
-  /// Called for each key that is left out, because it may be a lock or an election although its lease is
-  /// alive.
+  /// Called for each key with a live lease that is skipped as a possible lock or election.
   std::function<void(const KeyValue& pair)> on_possible_lock{};
 };
 struct RollbackResult {
@@ -50,10 +48,10 @@ struct RollbackResult {
 };
 
 /// Gives keys the values and leases that they had at a revision, and deletes keys that did not exist then. A
-/// key with a lease may be a lock, or say that a service is alive. Such a key is therefore not deleted or
-/// moved to another lease, and not recreated if its lease has ended or it is a released lock. This uses
-/// transactions with conditions, so it never overwrites what others write during the call. Errors: OutOfRange
-/// if the revision was compacted; ResourceExhausted, before any change, if it is too large.
+/// key with a lease may be a lock, or show that a service is alive. Such a key is therefore not deleted or
+/// moved to another lease. Released locks and keys whose lease has ended are not recreated. Conditional
+/// transactions protect concurrent writes from being overwritten. Errors: OutOfRange if the revision was
+/// compacted; ResourceExhausted, before any change, if the rollback is too large.
 absl::StatusOr<RollbackResult> Rollback(Client& client, const KeyRange& keys, int64_t revision,
                                         const RollbackOptions& options = {});
 

@@ -26,8 +26,8 @@ namespace kvorum {
 class Lock {
  public:
   /// Waits until the lock is free, without a timeout. If this process dies, the lock is released after `ttl`.
-  /// Others can read `value`; in an election, it is the proposal. The call fails if the lease of that `ttl`
-  /// is lost meanwhile. On `stop`, it leaves the queue and then fails with Cancelled.
+  /// Others can read `value`, which is the proposal in an election. The call fails if the lease is lost
+  /// meanwhile. On `stop`, the call leaves the queue and then fails with Cancelled.
   static Call<Lock> Acquire(Client& client, const std::string& name, std::chrono::seconds ttl,
                             std::string value = "", std::stop_token stop = {});
 
@@ -36,7 +36,7 @@ class Lock {
   Lock& operator=(Lock&&) noexcept;
 
   const std::string& key() const;
-  int64_t lease() const;          ///< the key is deleted when it ends; other keys may use it, too
+  int64_t lease() const;          ///< the lease of key(), which other keys may share
   int64_t fencing_token() const;  ///< the revision at which this holder joined the queue
   /// A condition for transactions: the lock is still held.
   Condition IsHeld() const;

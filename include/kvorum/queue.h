@@ -16,8 +16,8 @@ class Queue {
   Queue(Client& client, std::string name) : client_(client), name_(std::move(name)) {}
 
   Call<std::monostate> Push(std::string value);
-  /// Waits until there is a value. If it fails with an error for which MayHaveHappened is true, a value may
-  /// have been removed without being returned.
+  /// Waits until there is a value. After an error for which MayHaveHappened is true, a value may have been
+  /// removed without being returned.
   Call<std::string> Pop();
 
  private:
@@ -25,7 +25,7 @@ class Queue {
   const std::string name_;
 };
 
-/// Blocks everyone who waits for it until it is released.
+/// Blocks all waiters until Release is called.
 class Barrier {
  public:
   /// `client` must outlive this object.

@@ -2,14 +2,14 @@ set(sources
   client.cc cluster.cc encoder.cc etcd_history.cc history.cc lease.cc lock.cc observer.cc pages.cc queue.cc renewer.cc
   reopened_stream.cc watch.cc watcher.cc)
 
-# For our own programs, which share its messages.
+# For our own programs, which share the library's messages.
 if(NOT KVORUM_CLIENT_ONLY)
   kvorum_library(client SRCS ${sources} USES base http grpc lock LIBS kvorum_proto)
   target_include_directories(kvorum_client PUBLIC ${PROJECT_SOURCE_DIR}/include)
 endif()
 
-# For the programs of others, which may have etcd's messages themselves: the same code on kvorum_hidden_proto, and of grpc/
-# only the client. Their functions may throw through it, and the precompiled headers were made without exceptions.
+# For external programs, which may link etcd's messages themselves: the same code on kvorum_hidden_proto, with only the client
+# part of grpc/. Their callbacks may throw, so this target cannot use the precompiled headers, which have no exceptions.
 set(borrowed grpc/channel.cc grpc/client.cc grpc/client_core.cc grpc/framing.cc grpc/metadata.cc lock/queue_place.cc)
 list(TRANSFORM borrowed PREPEND ${PROJECT_SOURCE_DIR}/src/)
 add_library(kvorum_public_client STATIC ${sources} ${borrowed})

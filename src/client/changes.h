@@ -7,7 +7,7 @@
 
 namespace kvorum::client {
 
-/// HistoryOf, one change at a time. On etcd, all are read before the first.
+/// HistoryOf, one change at a time. On etcd, all changes are read before the first visit.
 absl::Status ForEachChange(Client& client, const std::string& key, size_t most,
                            absl::FunctionRef<void(Change)> visit);
 

@@ -12,7 +12,7 @@ namespace {
 using client::Cluster;
 using client::Repeat;
 
-/// Whether keys that were compared or read decide what is written: only then a transaction writes.
+/// Whether either branch has a write, including in nested transactions.
 bool Writes(const etcdserverpb::TxnRequest& txn) {
   for (const auto* ops : {&txn.success(), &txn.failure()}) {
     for (const etcdserverpb::RequestOp& op : *ops) {

@@ -10,10 +10,10 @@
 
 namespace kvorum {
 
-/// What the parts of a client share. Thread-safe.
+/// The state that a client shares with calls, watches and leases. Thread-safe.
 class Client::Impl : public std::enable_shared_from_this<Impl> {
  public:
-  /// Whose connections the client uses, and whether they end with it.
+  /// Whether destroying the client stops the cluster connection.
   enum class Cluster : uint8_t { kOwn, kShared };
 
   Impl(std::shared_ptr<client::Cluster> to, const ClientOptions& options, Cluster whose = Cluster::kOwn)
@@ -22,13 +22,13 @@ class Client::Impl : public std::enable_shared_from_this<Impl> {
         timeout(options.timeout),
         owns_cluster(whose == Cluster::kOwn) {}
 
-  /// A client on a cluster that others use, too.
+  /// Creates a client on a shared connection.
   static std::unique_ptr<Client> On(std::shared_ptr<client::Cluster> cluster, const ClientOptions& options) {
     return std::unique_ptr<Client>(
         new Client(std::make_shared<Impl>(std::move(cluster), options, Cluster::kShared)));
   }
 
-  /// Tries to, until the timeout.
+  /// Retries until the timeout, and ignores errors.
   void Revoke(int64_t lease, absl::AnyInvocable<void()> done) const {
     etcdserverpb::LeaseRevokeRequest request;
     request.set_id(lease);
@@ -36,7 +36,7 @@ class Client::Impl : public std::enable_shared_from_this<Impl> {
                   [done = std::move(done)](const absl::StatusOr<std::string>&) mutable { done(); });
   }
 
-  /// A call of `method` whose response `decode(Response&)` turns into its result.
+  /// Builds a call of `method`. `decode(Response&)` produces the result.
   template <typename Result, typename Response, typename Request, typename Decode>
   kvorum::Call<Result> Make(std::string method, Request request, client::Repeat repeat, Decode decode) {
     return kvorum::Call<Result>([self = shared_from_this(), method = std::move(method),

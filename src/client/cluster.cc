@@ -17,7 +17,7 @@ namespace {
 constexpr std::chrono::milliseconds kFirstPause(25);
 constexpr std::chrono::milliseconds kLongestPause(1000);
 
-/// An election or a restart takes less, and is not worth a word.
+/// Shorter interruptions, such as an election or a restart, are not reported.
 constexpr std::chrono::seconds kInterruption(3);
 constexpr std::chrono::seconds kProbeInterval(3);
 /// Users and roles may change again between a login and the request.
@@ -28,16 +28,16 @@ constexpr std::string_view kLearner = "not supported for learner";
 constexpr char kAuthenticate[] = "/etcdserverpb.Auth/Authenticate";
 constexpr char kUncertain[] = "kvorum/may-have-happened";
 
-/// Streams and releases of etcd differ in the code, and in what stands before the text.
+/// Errors are matched by text, because their codes and prefixes vary between RPCs and etcd releases.
 bool Says(const absl::Status& status, std::string_view text) {
   return std::string_view(status.message().data(), status.message().size()).find(text) !=
          std::string_view::npos;
 }
 
-/// Whether another member, or this one later, may do better.
+/// Whether a retry may succeed, later or on another member.
 bool IsPassing(const absl::Status& status) {
   switch (status.code()) {
-    case absl::StatusCode::kOk:  // of a stream that the server has ended
+    case absl::StatusCode::kOk:  // the server has ended a stream
     case absl::StatusCode::kUnavailable:
     case absl::StatusCode::kDeadlineExceeded:
     case absl::StatusCode::kCancelled:
@@ -51,7 +51,7 @@ bool IsPassing(const absl::Status& status) {
   }
 }
 
-/// After these a member may have taken the request into the log.
+/// Whether the request may have entered the Raft log despite the error.
 bool IsUncertain(const absl::Status& status) {
   switch (status.code()) {
     case absl::StatusCode::kUnavailable:
@@ -81,7 +81,7 @@ bool IsForLogin(const absl::Status& status) {
 
 bool MayHaveHappened(const absl::Status& status) { return status.GetPayload(kUncertain).has_value(); }
 
-/// Everything but `loop` is the loop's own.
+/// All mutable state except `loop` belongs to the loop's thread.
 class Cluster::Impl final : public std::enable_shared_from_this<Impl> {
  public:
   using LoginDone = absl::AnyInvocable<void(const absl::Status&)>;
@@ -94,7 +94,7 @@ class Cluster::Impl final : public std::enable_shared_from_this<Impl> {
     return status;
   }
 
-  /// One request until its end, over all its tries. Whatever is dropped at a stop is told so.
+  /// One request across all attempts. A request that Stop drops completes with Cancelled.
   struct Request {
     ~Request() {
       if (done) done(Marked(Stopped(), sent && options.repeat == Repeat::kNo));
@@ -110,11 +110,11 @@ class Cluster::Impl final : public std::enable_shared_from_this<Impl> {
     MonotonicTime deadline{};
     std::chrono::nanoseconds pause = kFirstPause;
     int logins = 0;
-    size_t learners = 0;  ///< that have refused it
-    uint64_t moves = 0;   ///< of the client, before the last try
-    bool sent = false;    ///< by the last try, whose answer did not come
+    size_t learners = 0;  ///< refusals by learners
+    uint64_t moves = 0;   ///< the client's count before the last attempt
+    bool sent = false;    ///< the last attempt awaits a response
   };
-  using RequestPtr = std::shared_ptr<Request>;  // shared by the callbacks of its tries
+  using RequestPtr = std::shared_ptr<Request>;  // shared by the attempts' callbacks
 
   void Start() {
     runs_callbacks = true;
@@ -210,13 +210,13 @@ class Cluster::Impl final : public std::enable_shared_from_this<Impl> {
     return metadata;
   }
 
-  /// The next login asks the server: what there is was refused.
+  /// Makes the next request log in again.
   void ForgetToken() {
     token_.clear();
     auth_is_off_ = false;
   }
 
-  /// The member is of no use. Streams go along, so that whatever finds that out does so for all.
+  /// Switches to another member, and moves all streams too, so that one failure is detected only once.
   void Move() {
     if (options.endpoints.size() < 2 || channel_->connected_to().empty()) return;
     ++moves_;
@@ -262,7 +262,7 @@ class Cluster::Impl final : public std::enable_shared_from_this<Impl> {
     const bool uncertain = !by_learner && IsUncertain(status);
     const bool is_away = grpc::WasSent(status) && absl::IsUnavailable(status);
     if ((by_learner || is_away || absl::IsDeadlineExceeded(status)) && request->moves == moves_) Move();
-    // A member that was restored lets a token from before wait until its log is as long again.
+    // A restored member blocks on an older token until the Raft log reaches the token's index again.
     if (absl::IsDeadlineExceeded(status) && !options.user.empty()) token_.clear();
     const Repeat repeat = request->options.repeat;
     if (repeat == Repeat::kUntilAnswered) {
@@ -275,7 +275,7 @@ class Cluster::Impl final : public std::enable_shared_from_this<Impl> {
     Finish(*request, Marked(status, uncertain && repeat == Repeat::kNo));
   }
 
-  /// False if another try is of no use.
+  /// Returns false if a retry cannot help, or is no longer wanted.
   bool Insist(const RequestPtr& request, const absl::Status& status) {
     if (!IsPassing(status) || (request->options.is_wanted && !request->options.is_wanted())) return false;
     request->logins = 0;
@@ -297,7 +297,7 @@ class Cluster::Impl final : public std::enable_shared_from_this<Impl> {
     std::exchange(request.done, nullptr)(std::move(result));
   }
 
-  /// Goes on at once where there is a token, or none is needed.
+  /// Runs `done` immediately if there is a token, or none is needed.
   void WithLogin(LoginDone done) {
     if (options.user.empty() || !token_.empty() || auth_is_off_) return done(absl::OkStatus());
     for_login_.push_back(std::move(done));
@@ -317,7 +317,7 @@ class Cluster::Impl final : public std::enable_shared_from_this<Impl> {
     etcdserverpb::AuthenticateResponse response;
     absl::Status result = encoded.status();
     if (encoded.ok() && response.ParseFromString(*encoded)) token_ = response.token();
-    // Who gives a name to a server that asks for none is let in, as by etcd's client.
+    // As in etcd's client, credentials are ignored while authentication is off.
     if (Says(result, kAuthIsOff)) {
       auth_is_off_ = true;
       result = absl::OkStatus();
@@ -333,10 +333,10 @@ class Cluster::Impl final : public std::enable_shared_from_this<Impl> {
   uint64_t moves_ = 0;
   MonotonicTime next_probe_{};
   absl::Status trouble_;
-  Executor::TimerId trouble_timer_ = 0;  // runs until trouble is worth a word
+  Executor::TimerId trouble_timer_ = 0;  // delays on_interruption
   bool is_interrupted_ = false;
-  std::set<RequestPtr> paused_;       // between two tries
-  std::vector<LoginDone> for_login_;  // a login is under way while there are any
+  std::set<RequestPtr> paused_;       // waiting for a retry
+  std::vector<LoginDone> for_login_;  // not empty while a login is in flight
   std::unique_ptr<grpc::Channel> channel_;
 };
 
@@ -354,12 +354,12 @@ void Cluster::Stop() {
   if (stopped_.exchange(true)) return;
   if (impl_->loop.InThread()) {
     impl_->End();
-    // A thread cannot wait for its own end.
+    // A thread cannot join itself.
     std::thread([impl = impl_] { impl->loop.Stop(); }).detach();
     return;
   }
-  // A loop that stops takes no more tasks. A watch that an answer started meanwhile would never hear of its
-  // end.
+  // End must finish first: a stopping loop accepts no tasks, so a watch that a callback starts meanwhile
+  // would never be cancelled.
   absl::Notification ended;
   impl_->loop.Post([this, &ended] {
     impl_->End();

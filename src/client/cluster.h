@@ -22,11 +22,11 @@
 namespace kvorum::client {
 
 struct ClusterOptions {
-  std::vector<std::string> endpoints = {"127.0.0.1:2379"};  ///< as grpc::ChannelOptions'
-  std::shared_ptr<const http::TlsContext> tls;              ///< null: for https:// the system's authorities
-  std::string user;                                         ///< logs in where it is given
+  std::vector<std::string> endpoints = {"127.0.0.1:2379"};  ///< as in grpc::ChannelOptions
+  std::shared_ptr<const http::TlsContext> tls;              ///< null: https:// uses the system's CAs
+  std::string user;                                         ///< empty: no login
   std::string password;
-  std::string token;  ///< shown as it is, in place of a login
+  std::string token;  ///< sent instead of logging in
   std::chrono::nanoseconds dial_timeout = std::chrono::seconds(5);
   std::chrono::nanoseconds keepalive_time = std::chrono::seconds(10);
   std::chrono::nanoseconds keepalive_timeout = std::chrono::seconds(6);
@@ -37,43 +37,42 @@ struct ClusterOptions {
   std::function<void(const absl::Status& why)> on_interruption;
 };
 
-/// Whether a request is sent again after an error by which the server may have got it.
+/// Whether to resend a failed request that the server may have received.
 enum class Repeat : uint8_t {
-  kYes,            ///< of what changes nothing
-  kNo,             ///< it is then sent again only where it was certainly not taken
-  kUntilAnswered,  ///< however long the cluster is away; the timeout is that of each try
+  kYes,            ///< for idempotent requests
+  kNo,             ///< resends only a request that was certainly not accepted
+  kUntilAnswered,  ///< without a time limit; the timeout applies to each attempt
 };
 
 struct CallOptions {
   std::chrono::nanoseconds timeout = std::chrono::nanoseconds::max();
   Repeat repeat = Repeat::kYes;
   size_t max_response_bytes = SIZE_MAX;  ///< a longer response is not read: IsTooLong
-  /// Asked before each further try; false ends the call with its last error. May be null.
+  /// Called before each retry; false ends the call with the last error. May be null.
   std::function<bool()> is_wanted = nullptr;
 };
 
 bool IsTooLong(const absl::Status& status);
-/// Whether the member has refused a request for its token, before it did anything.
+/// Whether the member rejected the token, without executing the request.
 bool IsForLogin(const absl::Status& status);
 
 /// Whether a request that ended with this error may have been carried out, or may be yet.
 bool MayHaveHappened(const absl::Status& status);
 
-/// Whether this thread is some cluster's.
+/// Whether this is the thread of any Cluster.
 bool RunsCallbacks();
 
-/// Calls to a cluster by encoded messages, with everything that any client of one needs: a login that renews
-/// itself, another member where one is of no use, and repetitions of what may be repeated. It has one thread,
-/// on which all callbacks run; they must return at once. Thread-safe.
+/// Sends encoded messages to a cluster, with automatic login, failover and retries. All callbacks run on the
+/// object's single thread, and must not block. Thread-safe.
 class Cluster : public std::enable_shared_from_this<Cluster> {
  public:
   static std::shared_ptr<Cluster> Create(ClusterOptions options);
-  /// As Stop.
+  /// Calls Stop.
   ~Cluster();
 
   using Done = absl::AnyInvocable<void(absl::StatusOr<std::string> response)>;
-  /// Errors are the server's, or DeadlineExceeded, Unavailable, Cancelled after Stop. MayHaveHappened says
-  /// what a request that is not repeated may have done all the same. `done` runs once, never inside the call.
+  /// Errors: the server's; DeadlineExceeded; Unavailable; Cancelled after Stop. With Retry::kNo, check
+  /// MayHaveHappened. `done` runs once, never inside the call.
   void Call(std::string method, std::string request, CallOptions options, Done done);
   /// The same with messages: `done` takes an absl::StatusOr<Response>.
   template <typename Response, typename Request, typename Then>  // NOLINTNEXTLINE(*-value-param): they move
@@ -89,7 +88,7 @@ class Cluster : public std::enable_shared_from_this<Cluster> {
            done(std::move(response));
          });
   }
-  /// The same for a thread that waits. REQUIRES: it is not this cluster's
+  /// The blocking form. REQUIRES: not on the cluster's thread
   template <typename Response, typename Request>
   absl::StatusOr<Response> Await(std::string method, const Request& request, CallOptions options) {
     absl::Notification ended;
@@ -102,27 +101,26 @@ class Cluster : public std::enable_shared_from_this<Cluster> {
     return result;
   }
 
-  /// Logs in now, where a user is given, and not with the first call. Errors as Call's; dropped by Stop.
+  /// Logs in now instead of with the first call, if there is a user. Errors: as for Call. Stop drops `done`.
   void LogIn(absl::AnyInvocable<void(const absl::Status&)> done);
 
-  /// A stream to one member, which ends with it; whoever needs it opens another. The callbacks come on this
-  /// thread, on which the stream has to be used and destroyed. `on_open` gets it, or why there is none; after
-  /// Stop it is dropped.
+  /// Opens a stream to the current member, without failover. Use and destroy the stream on the cluster's
+  /// thread. `on_open` gets the stream or an error, and is dropped after Stop.
   using OnOpen = absl::AnyInvocable<void(absl::StatusOr<std::unique_ptr<grpc::ClientConnection::Stream>>)>;
   void OpenStream(std::string method, grpc::ClientConnection::StreamCallbacks callbacks, OnOpen on_open);
 
-  // For streams that outlive members. All of these on the cluster's thread.
+  // For streams that survive a failover. REQUIRES: on the cluster's thread
 
   struct Follower {
-    absl::AnyInvocable<void()> on_move;  ///< the client has left its member for another
-    absl::AnyInvocable<void()> on_stop;  ///< the last call; inside Follow, if the cluster is stopped
+    absl::AnyInvocable<void()> on_move;  ///< the client has switched to another member
+    absl::AnyInvocable<void()> on_stop;  ///< the last call; inside Subscribe, if the cluster is stopped
   };
   using FollowerId = uint64_t;
   FollowerId Follow(Follower follower);
   void Unfollow(FollowerId follower);
   size_t followers() const;
 
-  /// Does what may help after a stream's error: another login, or another member. False if nothing does.
+  /// Handles a stream's error with a new login or a failover. Returns false if neither can help.
   bool Recover(const absl::Status& status);
   /// A stream works, so an interruption is over.
   void NoteContact();
@@ -131,14 +129,14 @@ class Cluster : public std::enable_shared_from_this<Cluster> {
 
   http::Loop& loop();
   Logger& logger() const;
-  /// Ends what is under way with Cancelled, without waiting for any server. Waits for a callback that runs,
-  /// but where it is called by one.
+  /// Cancels the calls in flight, without waiting for a server. Waits for a running callback, unless called
+  /// from that callback.
   void Stop();
 
  private:
   class Impl;
   explicit Cluster(ClusterOptions options);
-  const std::shared_ptr<Impl> impl_;  // shared with what is under way
+  const std::shared_ptr<Impl> impl_;  // shared with the calls in flight
   std::atomic<bool> stopped_{false};
 };
 

@@ -48,7 +48,7 @@ Op Op::Txn(TxnSpec txn) { return Op(std::make_shared<const TxnSpec>(std::move(tx
 
 template <typename Request>
 void Encoder::SetRange(const KeyRange& keys, Request* request) const {
-  // "\0" alone begins a range of all keys; behind a prefix that is every key that has it.
+  // With a prefix, the range of all keys starts at the prefix itself, not at prefix + "\0".
   const bool all = !prefix_.empty() && keys.begin() == kOpenEnd && keys.end() == kOpenEnd;
   request->set_key(all ? prefix_ : Key(keys.begin()));
   if (keys.end().empty()) return;

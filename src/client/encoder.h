@@ -9,8 +9,8 @@
 
 namespace kvorum {
 
-/// Between the library's types and etcd's messages. The client's prefix goes before every key, and is taken
-/// off what comes back.
+/// Converts between the library's types and etcd's messages. Adds the client's prefix to the keys of
+/// requests, and removes the prefix in responses.
 class Encoder {
  public:
   explicit Encoder(std::string prefix) : prefix_(std::move(prefix)) {}
@@ -27,7 +27,6 @@ class Encoder {
   TxnResult Decode(etcdserverpb::TxnResponse& response) const;
   Event Decode(mvccpb::Event& event) const;
   KeyValue Decode(mvccpb::KeyValue& pair) const;
-  /// A key with the prefix, and without it.
   std::string Key(std::string_view key) const { return prefix_ + std::string(key); }
   bool HasPrefix(std::string_view key) const { return key.starts_with(prefix_); }
   std::string Bare(std::string_view key) const { return std::string(key.substr(prefix_.size())); }

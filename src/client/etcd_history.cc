@@ -19,8 +19,9 @@ struct Replayed {
   int64_t compacted = 0;     ///< if this is set, the watch began too early
 };
 
-/// The last events of a key up to a revision. Nothing marks the end of old events but progress, which old
-/// releases tell at once. So the end is where it is told twice, a round apart, with no event between.
+/// Collects the last events of a key up to a revision. Only a progress response marks the end of past events,
+/// and old etcd releases send progress too early. The replay therefore ends after two progress responses, a
+/// round apart, with no event between them.
 class Replay : public std::enable_shared_from_this<Replay> {
  public:
   Replay(std::shared_ptr<Client::Impl> client, int64_t last, size_t most, Call<Replayed>::Done done)
@@ -89,7 +90,7 @@ absl::StatusOr<Replayed> ReplayKey(Client& client, const std::string& key, int64
       .Wait();
 }
 
-/// Adds the changes up to `last`, which has no value of the key, as far as they are not compacted.
+/// Adds the uncompacted changes up to `last`, a revision at which the key does not exist.
 absl::Status AddEarlier(Client& client, const std::string& key, int64_t last, size_t most,
                         std::vector<Change>* changes) {
   Replayed replayed{.events = {}, .compacted = 1};

@@ -18,7 +18,7 @@ namespace kvorum {
 namespace {
 
 constexpr size_t kMaxBytes = size_t{1} << 20;
-/// Of the changes that are kept in memory, where history cannot be held.
+/// Limits the changes that are buffered when compaction cannot be postponed.
 constexpr int64_t kMostReadAhead = int64_t{512} << 20;
 
 /// Whether the change could take a lock or an election from its holder, or revive one that was released.
@@ -29,7 +29,7 @@ bool MayDisturbLock(const KeyValue* now, const KeyValue* then) {
   return then->lease != 0 && then->key.ends_with(fmt::format("/{:x}", then->lease));
 }
 
-/// Writes changes that hold only if nobody was quicker.
+/// Writes the changes of a rollback, except to keys that have changed concurrently.
 class Restorer {
  public:
   Restorer(Client& client, const RollbackOptions& options, RollbackResult* result)
@@ -79,7 +79,7 @@ class Restorer {
  private:
   struct Step {
     std::string key;
-    int64_t revision = 0;  ///< of its last change that is known; 0: it does not exist
+    int64_t revision = 0;  ///< the expected mod revision; 0 for a missing key
     std::optional<KeyValue> then;
   };
 
@@ -111,8 +111,8 @@ class Restorer {
     return found.pairs.empty() ? std::nullopt : std::optional(std::move(found.pairs.front()));
   }
 
-  /// For a value that fits only into a put. It looks before and after, and puts back a change that came
-  /// between.
+  /// For a value that is too large for a transaction. Reads the key before and after the put, and restores a
+  /// concurrent change that the put overwrote.
   absl::StatusOr<bool> PutWithoutGuard(const Step& step, const KeyValue& then) {
     KVORUM_ASSIGN_OR_RETURN(const std::optional<KeyValue> now, Read(step.key, 0));
     if ((now ? now->mod_revision : 0) != step.revision) return false;
@@ -157,12 +157,12 @@ std::shared_ptr<client::Pages> PagesAt(const Client::Impl& impl, const KeyRange&
                                          client::Pages::Options{.call = {.timeout = impl.timeout}});
 }
 
-/// A key as it is and as it was; null where it does not exist.
+/// The current and the earlier version of a key; null for a missing key.
 struct Difference {
   std::unique_ptr<KeyValue> now;
   std::unique_ptr<KeyValue> then;
 
-  /// What restoring it adds to the database.
+  /// How much the database grows when the key is restored.
   int64_t bytes() const {
     constexpr int64_t kOtherFields = 48;
     return RoomFor(kOtherFields +
@@ -170,7 +170,7 @@ struct Difference {
   }
 };
 
-/// Holds both revisions meanwhile. Returns the one that `as_of` stands for.
+/// Protects both revisions from compaction while reading. Returns the revision that `as_of` resolves to.
 absl::StatusOr<int64_t> ForEachDifference(const Client::Impl& impl, const KeyRange& keys, int64_t revision,
                                           int64_t as_of, absl::FunctionRef<absl::Status(Difference)> visit) {
   const auto decode = [&impl](mvccpb::KeyValue* pair) {
@@ -199,7 +199,7 @@ absl::Status CheckRoom(const Client::Impl& impl, const KeyRange& keys, int64_t r
                            bytes = bytes + one.bytes();
                            return absl::OkStatus();
                          }).status());
-  // A few keys are worth a try, also in the last tenth of the quota.
+  // A small rollback is attempted even in the last tenth of the quota.
   if (IfUncompressed(bytes) <= StoredBytes(std::max<int64_t>(terms.room_bytes(), kMaxBytes)))
     return absl::OkStatus();
   return absl::ResourceExhaustedError(
@@ -270,14 +270,14 @@ absl::StatusOr<RollbackResult> Rollback(Client& client, const KeyRange& keys, in
   const Client::Impl& impl = *client.impl();
   bool reads_ahead = false;
   if (!options.dry_run) {
-    // The reader's own hold follows this one in the log, and so any compaction that was on its way.
+    // The reader's own hold enters the Raft log after this one, and so after any pending compaction.
     const absl::StatusOr<kvorumpb::HoldResponse> terms =
         PagesAt(impl, keys, revision)->Hold(kvorumpb::HoldRequest::BEGUN);
     if (!terms.ok() && !absl::IsUnimplemented(terms.status())) return terms.status();
     if (terms.ok()) KVORUM_RETURN_IF_ERROR(CheckRoom(impl, keys, revision, options.as_of, *terms));
     reads_ahead = !terms.ok() || terms->may_be_ignored();
   }
-  // History that is not held may be compacted at any time, so all of it is read before the first write.
+  // History that is not held may be compacted at any time, so everything is read before the first write.
   std::vector<Difference> ahead;
   int64_t bytes = 0;
   const auto take = [&](Difference one) {
@@ -293,7 +293,7 @@ absl::StatusOr<RollbackResult> Rollback(Client& client, const KeyRange& keys, in
   KVORUM_ASSIGN_OR_RETURN(result.as_of, ForEachDifference(impl, keys, revision, options.as_of, take));
   for (const Difference& one : ahead) KVORUM_RETURN_IF_ERROR(restorer.Add(one.now.get(), one.then.get()));
   KVORUM_RETURN_IF_ERROR(restorer.Flush());
-  // Otherwise it ends by itself.
+  // After an error, the hold expires instead.
   if (!options.dry_run) PagesAt(impl, keys, revision)->Hold(kvorumpb::HoldRequest::DONE).IgnoreError();
   return result;
 }

@@ -50,7 +50,7 @@ void Lease::OnLost(absl::AnyInvocable<void()> lost) { impl_->loss->Notify(std::m
 void Lease::Release() { std::exchange(impl_, nullptr)->End(false); }
 
 Call<Lease> Client::GrantLease(std::chrono::seconds ttl) {
-  // An id of our own: a grant that is repeated finds what the first one made.
+  // Choosing the ID here makes the grant idempotent.
   const auto id = static_cast<int64_t>(Random(SystemEntropy()).Next() >> 1 | 1);
   return Call<Lease>([impl = impl_, ttl, id](Call<Lease>::Done done) {
     etcdserverpb::LeaseGrantRequest request;

@@ -12,7 +12,7 @@
 namespace kvorum {
 namespace {
 
-/// The requests of one place in a queue. They go on for as long as the place waits.
+/// Sends the requests of a lock::QueuePlace, and retries them until they are cancelled.
 class ClientKeyCalls final : public lock::KeyCalls {
  public:
   explicit ClientKeyCalls(std::shared_ptr<Client::Impl> client) : client_(std::move(client)) {}
@@ -25,7 +25,7 @@ class ClientKeyCalls final : public lock::KeyCalls {
   void Range(const etcdserverpb::RangeRequest& request, Done<etcdserverpb::RangeResponse> done) override {
     Start("/etcdserverpb.KV/Range", request, std::move(done));
   }
-  /// Each of a queue's transactions may be repeated: it says at which revision the key has to have been made.
+  /// A queue's transactions are idempotent, because each compares the key's create revision.
   void Txn(const etcdserverpb::TxnRequest& request, Done<etcdserverpb::TxnResponse> done) override {
     Start("/etcdserverpb.KV/Txn", request, std::move(done));
   }
@@ -39,7 +39,7 @@ class ClientKeyCalls final : public lock::KeyCalls {
     };
     callbacks.on_error = [shared](const absl::Status& status) {
       if (!absl::IsOutOfRange(status)) return (*shared)(status);
-      // After a restore, as after a compaction, the queue is looked at again.
+      // After a restore, as after a compaction, the queue is read again.
       etcdserverpb::WatchResponse compacted;
       compacted.set_canceled(true);
       compacted.set_compact_revision(1);
@@ -71,7 +71,7 @@ class ClientKeyCalls final : public lock::KeyCalls {
   Alive alive_;
 };
 
-/// From the grant of the lease until its turn has come. On the client's thread. Kept by its place.
+/// Waits for a lock once the lease is granted. On the client's thread. The place's callback owns this object.
 class Waiter : public std::enable_shared_from_this<Waiter> {
  public:
   struct Turn {
@@ -110,7 +110,7 @@ class Waiter : public std::enable_shared_from_this<Waiter> {
     done(status);
   }
 
-  /// The caller hears of it when its key has gone, with the lease.
+  /// Completes the call only after revoking the lease, which deletes the key.
   void Stop() {
     if (!done_) return;
     place_->Leave();
@@ -146,7 +146,7 @@ class Lock::Impl {
   ~Impl() {
     loss_->Dismiss();
     observer_->End();
-    // The lease's end would do it too; this is one step less for who waits.
+    // Revoking the lease would also delete the key, but this wakes the next waiter sooner.
     client_->cluster->loop().Post([place = std::move(place_)] { place->Release(); });
   }
 
@@ -157,7 +157,7 @@ class Lock::Impl {
   client::Loss& loss() const { return *loss_; }
 
  private:
-  /// Somebody may delete it while the lease lives.
+  /// Another client may delete the key while the lease is alive.
   void ObserveKey() {
     etcdserverpb::RangeRequest request;
     request.set_key(key_);

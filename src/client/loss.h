@@ -8,22 +8,22 @@
 
 namespace kvorum::client {
 
-/// Tells the owner of a lease or lock once, on the cluster's thread, that it is lost. Shared with whatever
-/// may find that out. Thread-safe, but for Tell.
+/// Notifies the owner once, on the cluster's thread, that a lease or lock is lost. Shared with the objects
+/// that detect the loss. Thread-safe, except for Report.
 class Loss : public std::enable_shared_from_this<Loss> {
  public:
   explicit Loss(std::shared_ptr<Cluster> cluster) : cluster_(std::move(cluster)) {}
 
   bool has_happened() const { return has_happened_; }
 
-  /// `lost` takes the place of an earlier one. It also runs if the loss has happened before.
+  /// Replaces any earlier callback. `lost` also runs if the loss has already happened.
   void Notify(absl::AnyInvocable<void()> lost) {
     cluster_->loop().Post([self = shared_from_this(), lost = std::move(lost)]() mutable {
       self->on_lost_ = std::move(lost);
       if (self->has_happened_) self->Tell();
     });
   }
-  /// The owner lets go, and hears nothing more.
+  /// Suppresses the callback.
   void Dismiss() { is_dismissed_ = true; }
 
   /// On the cluster's thread.

@@ -8,8 +8,8 @@
 
 namespace kvorum::client {
 
-/// Reads some keys, and again whenever they have changed. It needs no history, so it also outlives
-/// compactions and restores. Callbacks run on the cluster's thread. Shared with the callbacks under way.
+/// Reads a range, and reads again after each change. Needs no history, and so survives compactions and
+/// restores. Callbacks run on the cluster's thread. Shared with pending callbacks.
 class Observer : public std::enable_shared_from_this<Observer> {
  public:
   struct Callbacks {
@@ -18,7 +18,7 @@ class Observer : public std::enable_shared_from_this<Observer> {
     /// For each change that is seen; several may lead to one state. May be null.
     absl::AnyInvocable<void(const etcdserverpb::ResponseHeader& header, const mvccpb::Event& event)> on_event;
   };
-  /// `timeout` is that of one try to read.
+  /// `timeout` applies to each attempt to read.
   Observer(std::shared_ptr<Cluster> cluster, etcdserverpb::RangeRequest request,
            std::chrono::nanoseconds timeout, Callbacks callbacks)
       : cluster_(std::move(cluster)),
@@ -26,7 +26,7 @@ class Observer : public std::enable_shared_from_this<Observer> {
         timeout_(timeout),
         callbacks_(std::move(callbacks)) {}
 
-  /// Both on any thread. After End no callback comes, but for one that runs.
+  /// Both are thread-safe. No callback starts after End.
   void Begin();
   void End();
 
@@ -42,7 +42,7 @@ class Observer : public std::enable_shared_from_this<Observer> {
   Callbacks callbacks_;
   std::atomic<bool> ended_{false};
   bool is_looking_ = false;
-  bool is_stale_ = false;  // something has changed since the look began
+  bool is_stale_ = false;  // a key has changed since the read began
   std::shared_ptr<Watcher> watcher_;
 };
 

@@ -12,7 +12,7 @@ namespace {
 
 constexpr int64_t kPageBytes = 2 << 20;
 constexpr size_t kMaxPageBytes = 8 << 20;
-/// By how much the number of keys changes at most from one page to the next.
+/// The maximum ratio between the key limits of consecutive pages.
 constexpr int64_t kPageFactor = 16;
 constexpr std::chrono::seconds kHoldInterval(5);
 
@@ -60,14 +60,14 @@ absl::StatusOr<kvorumpb::HoldResponse> Pages::Hold(kvorumpb::HoldRequest::Rollba
 
 void Pages::SkipTo(const std::string& key) {
   if (key > request_.key()) request_.set_key(key);
-  // The next keys may well be left out, too.
+  // The next keys are likely to be skipped too.
   request_.set_limit(std::min(request_.limit(), kPageFactor));
 }
 
 absl::StatusOr<mvccpb::KeyValue*> PairReader::Next() {
   if (next_hold_ != MonotonicTime::max() && pages_->more() && pages_->revision() > 0 &&
       SystemClock().Now() >= next_hold_) {
-    // If it fails and the revision is compacted, the next page says so.
+    // If the hold fails and the revision is compacted, the next page reports the error.
     const bool is_unknown = absl::IsUnimplemented(pages_->Hold().status());
     next_hold_ = is_unknown ? MonotonicTime::max() : SystemClock().Now() + kHoldInterval;
   }

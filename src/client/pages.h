@@ -12,9 +12,9 @@
 
 namespace kvorum::client {
 
-/// A range as it was at one revision, in pages of a few megabytes at most, or of one key. The protocol limits
-/// only the number of keys, so that is chosen by the last page, and a response that is still too long is
-/// dropped unread. One page at a time. Shared with the callbacks under way.
+/// Reads a range at one revision, one page at a time. A page has a few megabytes at most, or a single key.
+/// The protocol limits only the number of keys, so that limit is derived from the previous page, and an
+/// oversized response is dropped unread. Shared with pending callbacks.
 class Pages : public std::enable_shared_from_this<Pages> {
  public:
   struct Options {
@@ -30,8 +30,8 @@ class Pages : public std::enable_shared_from_this<Pages> {
   /// The next page begins at `key` or later.
   void SkipTo(const std::string& key);
 
-  /// Keeps the cluster from compacting revision() by itself for a while. Blocks. Errors: Unimplemented from
-  /// etcd and earlier releases.
+  /// Postpones automatic compaction of revision(). Blocks. Errors: Unimplemented from etcd and earlier
+  /// releases.
   absl::StatusOr<kvorumpb::HoldResponse> Hold(kvorumpb::HoldRequest::Rollback rollback = {}) const;
 
   bool more() const { return more_; }
@@ -47,7 +47,7 @@ class Pages : public std::enable_shared_from_this<Pages> {
   bool more_ = true;
 };
 
-/// The keys of Pages one after the other, for a thread that waits.
+/// A blocking iterator over the keys of Pages.
 class PairReader {
  public:
   /// Errors pass through `explain`, if there is one.
@@ -55,13 +55,13 @@ class PairReader {
                       std::function<absl::Status(const absl::Status&)> explain = nullptr)
       : pages_(std::move(pages)), explain_(std::move(explain)) {}
 
-  /// From now on it holds its revision while it reads, where the cluster can do that.
+  /// Protects the revision from automatic compaction during further reads, if the cluster supports holds.
   void HoldHistory() { next_hold_ = MonotonicTime::min(); }
   /// Null at the end. The pair lives until the next call.
   absl::StatusOr<mvccpb::KeyValue*> Next();
   /// Leaves out the other keys that begin with `prefix`.
   void SkipPrefix(const std::string& prefix);
-  /// An error of `visit` ends it.
+  /// Stops at the first error from `visit`.
   absl::Status ForEach(absl::FunctionRef<absl::Status(mvccpb::KeyValue& pair)> visit);
 
   /// REQUIRES: Next was OK
@@ -75,7 +75,7 @@ class PairReader {
   MonotonicTime next_hold_ = MonotonicTime::max();
 };
 
-/// Calls `visit` for each key that either has, in order, with null for the one that does not have it.
+/// Calls `visit` for each key of either reader, in order, with null for a reader that lacks the key.
 absl::Status ForEachOfBoth(PairReader& a, PairReader& b,
                            absl::FunctionRef<absl::Status(mvccpb::KeyValue* a, mvccpb::KeyValue* b)> visit);
 

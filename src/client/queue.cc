@@ -11,8 +11,8 @@ namespace {
 
 using Done = Call<std::monostate>::Done;
 
-/// Waits for the first event of a watch. On the client's thread, where no event comes before the watch is
-/// kept.
+/// Waits for the first event. REQUIRES: on the client's thread, so that no event arrives before `watch` is
+/// set
 void WaitForEvent(Client& client, const KeyRange& keys, const WatchOptions& options, Done done) {
   const auto watch = std::make_shared<std::optional<Watch>>();
   *watch = client.StartWatch(
@@ -67,7 +67,7 @@ class Popping : public std::enable_shared_from_this<Popping> {
   Call<std::string>::Done done_;
 };
 
-/// Makes a key that is not there yet; it does not succeed where it is.
+/// The transaction does not succeed if the key exists.
 Call<TxnResult> Make(Client& client, const std::string& key, std::string value) {
   TxnSpec txn;
   txn.when.push_back(Version(key) == 0);
@@ -76,7 +76,7 @@ Call<TxnResult> Make(Client& client, const std::string& key, std::string value) 
 }
 
 void Push(Client& client, const std::string& name, const std::string& value, Done done) {
-  // The order is that of the revisions; the time only makes the name.
+  // Revisions order the queue. The time only makes the key unique.
   const std::string key = name + "/" + std::to_string(SystemClock().WallNow().time_since_epoch().count());
   Make(client, key, value)
       .Then([&client, name, value, done = std::move(done)](const absl::StatusOr<TxnResult>& made) mutable {
@@ -86,7 +86,7 @@ void Push(Client& client, const std::string& name, const std::string& value, Don
       });
 }
 
-/// `made`: the revision at which the barrier was put up; 0 at the first look.
+/// `created` is the barrier's create revision, or 0 before the first read.
 void AwaitRelease(Client& client, const std::string& name, int64_t made, Done done) {
   client.Get(name).Then([&client, name, made,
                          done = std::move(done)](const absl::StatusOr<GetResult>& held) mutable {

@@ -78,7 +78,7 @@ void Renewer::Schedule(MonotonicTime time, void (Renewer::*step)()) {
 void Renewer::Renew() { stream_->Send(Ask()); }
 
 void Renewer::OnSilence() {
-  // All members may be slow, or none may be there.
+  // Back off: all members may be slow or down.
   patience_ = std::min(2 * patience_, 4 * PatienceFor(until_.load() - asked_));
   stream_->Break(absl::DeadlineExceededError("the member did not respond to a lease renewal"));
 }

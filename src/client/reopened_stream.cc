@@ -71,7 +71,7 @@ void ReopenedStream::Reopen() {
 
 void ReopenedStream::Drop() {
   ++attempt_;
-  // It may be on the stack.
+  // The caller may be one of the stream's callbacks.
   if (stream_ != nullptr) cluster_->loop().Post([old = std::move(stream_)] {});
 }
 

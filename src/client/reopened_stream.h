@@ -11,12 +11,12 @@
 
 namespace kvorum::client {
 
-/// A stream that is opened again, with a new login or on another member, for as long as that may help: what a
-/// watch and a kept lease stand on. On the cluster's thread only. Shared with the callbacks under way.
+/// The stream of a watch or of lease renewals. After a transient error, the stream is reopened with a new
+/// login or on another member. On the cluster's thread only. Shared with pending callbacks.
 class ReopenedStream : public std::enable_shared_from_this<ReopenedStream> {
  public:
   struct Callbacks {
-    /// There is a stream: gives its first message. What went over earlier ones may have been lost.
+    /// Returns the first message for a new stream. Messages on earlier streams may have been lost.
     absl::AnyInvocable<std::string()> on_open;
     absl::AnyInvocable<void(std::string_view message)> on_message;
     /// The last call: an error that every member would give, or Cancelled if the client is closed.
@@ -26,13 +26,12 @@ class ReopenedStream : public std::enable_shared_from_this<ReopenedStream> {
       : cluster_(std::move(cluster)), method_(std::move(method)), callbacks_(std::move(callbacks)) {}
 
   void Begin();
-  /// Nothing where there is no stream just now.
+  /// Drops the message while no stream is open.
   void Send(std::string_view message);
   /// Goes on as if the stream had ended with this error.
   void Break(const absl::Status& status);
-  /// Begins with a new stream.
   void Reopen();
-  /// No callback comes any more.
+  /// No callback runs afterwards.
   void End();
 
  private:
@@ -46,7 +45,7 @@ class ReopenedStream : public std::enable_shared_from_this<ReopenedStream> {
   const std::string method_;
   Callbacks callbacks_;
   bool ended_ = false;
-  uint64_t attempt_ = 0;  // what belongs to an earlier one says nothing
+  uint64_t attempt_ = 0;  // callbacks of earlier attempts are ignored
   MonotonicTime opened_{};
   std::chrono::nanoseconds pause_{0};
   Cluster::FollowerId follower_ = 0;

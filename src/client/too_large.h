@@ -5,7 +5,7 @@
 
 namespace kvorum::client {
 
-/// Whether a request was refused for its size. etcd's protocol tells that by the text alone.
+/// Whether a request was refused as too large. etcd's protocol has no separate code for that.
 inline bool IsTooLarge(const absl::Status& status) {
   return absl::StrContains(status.message(), "request is too large") ||
          (absl::IsResourceExhausted(status) &&

@@ -12,10 +12,10 @@ constexpr std::chrono::milliseconds kTick(1000);
 /// With many watches, ticks are slower, so that a client asks a hundred times a second at most.
 constexpr std::chrono::milliseconds kTickPerStream(10);
 constexpr int kLongestBackOffTicks = 8;
-/// Old releases of etcd tell their progress while they still owe a backlog, or the news of a compaction.
+/// Old etcd releases report progress even while past events or a compaction error are still pending.
 constexpr int kTicksToSettle = 2;
 constexpr std::chrono::seconds kProbeTimeout(3);
-/// Of the answer to a progress request.
+/// The watch ID in the response to a progress request.
 constexpr int64_t kAllWatches = -1;
 
 }  // namespace
@@ -93,7 +93,7 @@ void Watcher::OnMessage(std::string_view message) {
   was_refused_ = false;
   is_created_ = true;
   quiet_ticks_ = 0;
-  // From here on, also on the next member: what happens meanwhile belongs to it.
+  // Pins the start revision, so that a failover loses no event.
   if (next_ == 0) next_ = response.header().revision() + 1;
 }
 
@@ -103,7 +103,7 @@ void Watcher::OnCanceled(etcdserverpb::WatchResponse& response) {
     return stream_->Reopen();
   }
   absl::Status refusal = RefusalOf(response);
-  // So etcd 3.4 calls a token that has ended.
+  // etcd 3.4 reports an expired token as "permission denied".
   if (absl::IsPermissionDenied(refusal) && !std::exchange(was_refused_, true))
     refusal = absl::UnauthenticatedError("etcdserver: invalid auth token");
   if (cluster_->Recover(refusal)) return stream_->Reopen();
@@ -122,14 +122,13 @@ void Watcher::OnProgress(etcdserverpb::WatchResponse& response) {
 
 void Watcher::OnEvents(etcdserverpb::WatchResponse& response) {
   quiet_ticks_ = 0;
-  // A member that is asked again may begin with what was told.
+  // A reopened stream may repeat events that were already delivered.
   auto* events = response.mutable_events();
   events->erase(events->begin(), std::ranges::find_if(*events, [this](const mvccpb::Event& event) {
                   return event.kv().mod_revision() > told_;
                 }));
   if (events->empty()) return;
-  // Beside events the header says nothing: etcd puts its newest revision there while older events are to
-  // come.
+  // The header is no use here: etcd sends the store's revision even while older events are pending.
   told_ = events->rbegin()->kv().mod_revision();
   next_ = told_ + 1;
   progress_ = 0;
@@ -172,7 +171,7 @@ Watcher::Put Watcher::Put::Of(const mvccpb::KeyValue& pair) {
           .value_hash = std::hash<std::string>()(pair.value())};
 }
 
-/// A cluster that was restored may have come as far again, by other changes.
+/// A restored cluster may have reached the same revision through different changes.
 void Watcher::CheckLastPut() {
   etcdserverpb::RangeRequest request;
   request.set_key(last_put_->key);

@@ -13,23 +13,22 @@
 
 namespace kvorum::client {
 
-/// A watch in etcd's messages, which goes on at another member where one fails: no event comes twice, and
-/// none is missing. On the cluster's thread, but for Start and End. Shared with the callbacks under way.
+/// A watch in etcd's messages that survives failovers, without lost or duplicate events. On the cluster's
+/// thread, except for Start and End. Shared with pending callbacks.
 ///
-/// While no events come, it asks how far the store is, so that a compaction of other keys' history does not
-/// overtake the revision from which it would go on. And it reads its key now and then, to find out if the
-/// member is frozen or stalled, or the cluster was restored.
+/// An idle watcher requests progress, so that compaction does not overtake the resume revision. The watcher
+/// also reads the key periodically, to detect a frozen or stalled member, or a restored cluster.
 class Watcher : public std::enable_shared_from_this<Watcher> {
  public:
   struct Callbacks {
-    /// For each response with events or progress, and as the last call for one that says why the server ended
-    /// the watch (`canceled`): a revision that was compacted, or a permission.
+    /// Called for each response with events or progress. The last call has `canceled` set if the server ends
+    /// the watch, because of a compaction or a missing permission.
     absl::AnyInvocable<void(etcdserverpb::WatchResponse& response)> on_response;
-    /// The last call, where no server takes the watch, the cluster has been restored to an earlier state
+    /// The last call, if no server accepts the watch, the cluster has been restored to an earlier state
     /// (OutOfRange), or the client is closed (Cancelled).
     absl::AnyInvocable<void(const absl::Status& status)> on_error;
   };
-  /// `request`: its start revision is where the watch begins, 0 for now. The caller has to End it.
+  /// A start revision of 0 means now. The caller must call End.
   static std::shared_ptr<Watcher> Start(std::shared_ptr<Cluster> cluster,
                                         etcdserverpb::WatchCreateRequest request, Callbacks callbacks);
   Watcher(std::shared_ptr<Cluster> cluster, etcdserverpb::WatchCreateRequest request, Callbacks callbacks)
@@ -38,9 +37,9 @@ class Watcher : public std::enable_shared_from_this<Watcher> {
         callbacks_(std::move(callbacks)),
         next_(request_.start_revision()) {}
 
-  /// Asks the server how far it is: a response without events.
+  /// The server's progress arrives as a response without events.
   void RequestProgress();
-  /// No callback comes any more, but for one that runs.
+  /// No callback starts afterwards.
   void End();
 
  private:
@@ -65,7 +64,7 @@ class Watcher : public std::enable_shared_from_this<Watcher> {
   CallOptions ProbeOptions();
   void Probe();
   void CheckLastPut();
-  /// Fails the watch if it is not. `least`: a revision that the cluster had before it answered.
+  /// Fails the watch if the history differs. The cluster had reached `min_revision` before the request.
   bool IsSameHistory(const etcdserverpb::ResponseHeader& header, int64_t least);
   void FailAsRestored(std::string_view sign);
   void Fail(const absl::Status& status);
@@ -78,12 +77,12 @@ class Watcher : public std::enable_shared_from_this<Watcher> {
 
   int64_t next_;      // where the next stream begins; 0: from now on
   int64_t told_ = 0;  // the revision of the last event
-  /// Up to here there are no more events, the server has said once. Old releases of etcd may say so too
-  /// early, so it counts only when it is said again, or when a compaction leaves no choice.
+  /// The highest progress that the server has reported. Old etcd releases may report progress too early, so
+  /// the value is trusted only after a second report, or when a compaction leaves no choice.
   int64_t progress_ = 0;
-  std::optional<Put> last_put_;  // that was told; nothing while it is being checked
+  std::optional<Put> last_put_;  // the last delivered put; empty during CheckLastPut
   uint64_t cluster_id_ = 0;
-  int64_t newest_ = 0;  // revision that a member was seen to have
+  int64_t newest_ = 0;  // the highest revision in any response
 
   int quiet_ticks_ = 0;
   int unanswered_ticks_ = 0;  // since the last response of any kind

@@ -1,5 +1,5 @@
-// What becomes of a configuration file is what etcd makes of it: the rows of testdata/rows.json, which
-// tests/interop/etcd_config_test.py asks etcd itself about.
+// Checks that configuration files have the same effect as in etcd. tests/interop/etcd_config_test.py runs the
+// same rows of testdata/rows.json against etcd.
 
 #include <fstream>
 #include <map>
@@ -51,7 +51,7 @@ std::string TextOf(const Value& value) {
   return std::visit(Printer(), value);
 }
 
-/// What the file sets that is no default, by the keys of the file.
+/// The file's settings that differ from the defaults, by key.
 Settings SettingsOf(const std::string& content) {
   const absl::StatusOr<ConfigFile> file = ParseConfigFile(content);
   EXPECT_TRUE(file.ok()) << file.status();
@@ -73,7 +73,7 @@ absl::Status LoadFile(const std::string& content) {
   return Load(ParseCommandLine(std::vector<std::string>{"--config-file=x"}).value(), sources).status;
 }
 
-/// UTF-16, or the first 256 characters in a byte each.
+/// Encodes as UTF-16 or Latin-1.
 std::string Encode(std::string_view text, std::string_view encoding) {
   if (encoding.empty()) return std::string(text);
   std::string out;
@@ -116,7 +116,6 @@ TEST(ConfigRows, FilesHaveTheEffectThatTheyHaveInEtcd) {
   }
 }
 
-/// The value in JSON.
 std::string Json(const YamlValue& value) {
   struct Printer {
     std::string operator()(std::monostate) const { return "null"; }

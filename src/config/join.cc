@@ -24,7 +24,7 @@ bool IsLoopback(const Url& url) {
          (IsAddress(url) && (host == "localhost" || host == "::1" || host.starts_with("127.")));
 }
 
-/// Those of the list that are this machine; or else its addresses on the way to them.
+/// The entries of `list` that are this machine, or else the local source addresses for reaching the entries.
 absl::StatusOr<std::vector<Url>> OwnPeerUrls(const Sources& sources, const Config& config, const Url& like,
                                              const JoinList& list) {
   std::vector<Url> own = list.fixed;
@@ -49,7 +49,7 @@ absl::StatusOr<std::vector<Url>> OwnPeerUrls(const Sources& sources, const Confi
   return own;
 }
 
-/// `present` stays if it is as good as any.
+/// Keeps `present` if that URL is still a candidate.
 absl::StatusOr<Url> OwnPeerUrl(const Sources& sources, const Config& config, const Url* present) {
   KVORUM_ASSIGN_OR_RETURN(const JoinList list, ParseJoin(config));
   const Url& like = config.listen_peer_urls_given ? config.listen_peer_urls.front()
@@ -60,7 +60,7 @@ absl::StatusOr<Url> OwnPeerUrl(const Sources& sources, const Config& config, con
       (own.empty() ? sources.is_local(present->Hostname()) : std::ranges::count(own, *present) != 0))
     return *present;
   const std::string host = sources.default_host();
-  // Of several ways, nothing says which of the others work.
+  // Any candidate may be unreachable for the other members, so prefer the default host, and then IPv4.
   if (!own.empty() && std::ranges::count(own, At(like, host)) == 0)
     return *std::ranges::min_element(own, {}, [](const Url& url) { return url.host.starts_with('['); });
   if (host.empty())
@@ -139,7 +139,7 @@ Url At(const Url& like, std::string host) {
 
 std::optional<Url> BetterPeerUrl(const Sources& sources, const Config& config) {
   const Url& present = config.initial_advertise_peer_urls.front();
-  // A name follows its address by itself.
+  // A DNS name stays valid when the address changes.
   if (present.IsSocket() || !IsAddress(present)) return std::nullopt;
   const Url own = OwnPeerUrl(sources, config, &present).value_or(present);
   return own == present ? std::nullopt : std::optional(own);

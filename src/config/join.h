@@ -9,11 +9,10 @@
 
 namespace kvorum::config {
 
-/// What --join says.
+/// The parsed value of --join.
 struct JoinList {
   std::vector<Url> fixed;
-  std::vector<Url>
-      names;  ///< each stands for its SRV records, or for its addresses with this scheme and port
+  std::vector<Url> names;  ///< resolved through SRV records, or to addresses with this scheme and port
 };
 /// An entry with a scheme, or with an IP address, is fixed. Scheme and port default to those of this member.
 /// Errors: InvalidArgument.
@@ -21,15 +20,15 @@ absl::StatusOr<JoinList> ParseJoin(const Config& config);
 
 bool IsAddress(const Url& url);
 bool IsWildcard(const Url& url);
-/// The same scheme and port.
+/// A URL for `host` with the scheme and port of `like`.
 Url At(const Url& like, std::string host);
 
-/// The peer URL that a start would choose now, if the present one is no longer as good.
+/// The peer URL that a restart would choose, if the current one is no longer suitable.
 /// REQUIRES: Config::finds_own_address
 std::optional<Url> BetterPeerUrl(const Sources& sources, const Config& config);
 
-/// Checks the flags around --join, and fills in what follows from it: this member's URLs and name, so that
-/// all machines can have the same command. Errors: InvalidArgument.
+/// Validates the flags around --join, and derives this member's URLs and name, so that all machines can use
+/// the same command line. Errors: InvalidArgument.
 absl::Status SettleJoin(const Sources& sources, absl::FunctionRef<bool(std::string_view flag)> given,
                         Config& config);
 

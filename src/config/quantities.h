@@ -13,7 +13,7 @@ namespace kvorum::config {
 
 /// In lower case, and without white space.
 std::string Normalized(std::string_view text);
-/// A positive number with nothing but one of `suffixes` behind it.
+/// Parses a positive number followed by one of `suffixes`.
 std::optional<int64_t> ParseCount(std::string_view text, std::initializer_list<std::string_view> suffixes);
 /// "8GiB", "1.5 MB" or "8G", in bytes; -1 for "unlimited". Nothing for a number without a unit.
 std::optional<int64_t> ParseSize(std::string_view written);

@@ -84,7 +84,7 @@ absl::StatusOr<absl::Time> ParseMoment(const std::string& text, absl::Time now) 
   std::smatch found;
   if (!std::regex_match(text, found, form)) return NoTime();
   if (!found[kDayWord].matched && !found[kYear].matched && !found[kHour].matched) return NoTime();
-  // As `date +%F-%H:%M` prints it, this is a time of day, and no offset.
+  // In the output of `date +%F-%H:%M`, the part after the date is a time of day, not an offset.
   if (!found[kHour].matched && found[kSign] == "-" &&
       found[kSign].first == found[found[kDay].matched ? kDay : kDayWord].second) {
     const std::string spaced = std::string(text).replace(static_cast<size_t>(found.position(kSign)), 1, " ");
@@ -109,7 +109,7 @@ absl::StatusOr<absl::Time> ParseMoment(const std::string& text, absl::Time now) 
       "falls in a daylight saving time change: add the UTC offset, such as +02:00");
 }
 
-/// As `date`, `date -R` and `date +@%s` print it.
+/// Parses the output of `date`, `date -R` and `date +@%s`.
 std::optional<absl::Time> ParseOfDate(const std::string& text) {
   absl::Time time;
   for (const char* form : {"@%s", "%a %b %e %H:%M:%S utc %Y", "%a, %d %b %Y %H:%M:%S %z"}) {

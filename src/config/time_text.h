@@ -8,12 +8,12 @@
 
 namespace kvorum::config {
 
-/// A past moment as people write it, to the second: "2026-05-01T10:30:00Z", "10:30:15", "yesterday 23:50
-/// UTC", "1d", "7 min ago". Without a zone it is in the time of the place. Errors: InvalidArgument, also for
-/// the future, and for a time that the clocks of the place skip or repeat.
+/// Parses a past time, to the second: "2026-05-01T10:30:00Z", "10:30:15", "yesterday 23:50 UTC", "1d", "7 min
+/// ago". The default zone is the local one. Errors: InvalidArgument, also for a future time, and for a local
+/// time that daylight saving skips or repeats.
 absl::StatusOr<WallTime> ParseTime(std::string_view text, WallTime now);
 
-/// "2026-05-01 10:30:15", in the time of the place.
+/// "2026-05-01 10:30:15", in local time.
 std::string TimeText(WallTime time);
 /// "2026-05-01 10:30:15+02:00".
 std::string TimeTextWithZone(WallTime time);

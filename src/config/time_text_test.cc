@@ -33,7 +33,7 @@ TEST(TimeText, SaysAMomentInManyWays) {
   EXPECT_EQ(ParseTime("1d", now).value(), At("2026-04-30T12:00:00Z"));
   EXPECT_EQ(ParseTime("2 weeks ago", now).value(), At("2026-04-17T12:00:00Z"));
   EXPECT_EQ(ParseTime(TimeTextWithZone(now), now).value(), now);
-  // In the time of the place, whatever that is.
+  // Local time round-trips in any zone.
   const std::string shown = TimeText(now);
   EXPECT_EQ(ParseTime(shown, now).value(), now);
   EXPECT_EQ(ParseTime(shown.substr(11), now).value(), now);

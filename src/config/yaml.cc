@@ -18,12 +18,12 @@
 namespace kvorum::config {
 namespace {
 
-/// Depth at which a value's own conversion, a recursion, would need too much of the stack.
+/// Limits the stack that the recursive conversion uses.
 constexpr int kMaxDepth = 200;
-/// Values and merges that aliases may stand for, in all, and their text: a few lines can name billions.
+/// Limit the total nodes and text that aliases expand to. A few lines can expand to billions of nodes.
 constexpr int kMaxAliased = 200'000;
 constexpr size_t kMaxAliasedBytes = size_t{128} << 20;
-/// The prefix of a %TAG directive is copied into each value that names it.
+/// The prefix of a %TAG directive is copied into each tagged value.
 constexpr size_t kMaxTagPrefixBytes = 256;
 
 constexpr std::string_view kTagPrefix = "tag:yaml.org,2002:";
@@ -33,19 +33,19 @@ absl::Status ErrorAt(int line, std::string_view cause) {
       fmt::format("error converting YAML to JSON: yaml: line {}: {}", line, cause));
 }
 
-/// A part of the file as it is written.
+/// A node of the syntax tree, before aliases and merges are expanded.
 struct Node {
   enum class Kind : uint8_t { kScalar, kList, kMap, kAlias };
 
   Kind kind = Kind::kScalar;
   int line = 0;
   bool plain = false;                 ///< a scalar without quotes and tag
-  std::string tag;                    ///< a scalar's: "str" for `!!str`, else as it is
+  std::string tag;                    ///< a scalar's tag, without kTagPrefix
   std::string text;                   ///< of a scalar; the name of an alias
-  std::vector<const Node*> children;  ///< keys and values in turns; what an alias stands for
+  std::vector<const Node*> children;  ///< items, alternating keys and values, or an alias's target
 };
 
-/// What a parse error means, where its text does not say so.
+/// The parser's error, with a hint for encoding problems.
 std::string Explained(const yaml_parser_t& parser) {
   std::string problem = parser.problem == nullptr ? "unknown problem" : parser.problem;
   if (problem.find("UTF-8") != std::string::npos) {
@@ -58,7 +58,7 @@ std::string Explained(const yaml_parser_t& parser) {
   return problem;
 }
 
-/// Makes nodes of libyaml's events.
+/// Builds nodes from libyaml's events.
 class Parser {
  public:
   explicit Parser(std::string_view content) : content_(content.empty() ? "\n" : content) {
@@ -73,7 +73,7 @@ class Parser {
   Parser(const Parser&) = delete;
   Parser& operator=(const Parser&) = delete;
 
-  /// The first document's root; nullptr where the file has none. It lives as long as the parser.
+  /// Returns the first document's root, which the parser owns, or null if the file has no document.
   absl::StatusOr<const Node*> ReadDocument() {
     KVORUM_RETURN_IF_ERROR(Next());  // the stream's start
     KVORUM_RETURN_IF_ERROR(Next());
@@ -85,7 +85,7 @@ class Parser {
     return root;
   }
 
-  /// Where something stands behind the document that was read; 0 where nothing does.
+  /// The line of any content after the first document, or 0.
   int LineBehind() {
     if (!Next().ok()) return static_cast<int>(parser_.problem_mark.line) + 1;
     return event_.type == YAML_DOCUMENT_START_EVENT ? Line() : 0;
@@ -101,7 +101,7 @@ class Parser {
     return ErrorAt(line, key.empty() ? Explained(parser_) : fmt::format("{} ({})", Explained(parser_), key));
   }
 
-  /// REQUIRES: the event at hand is a document's start
+  /// REQUIRES: the current event is a document's start
   absl::Status CheckTagPrefixes() const {
     const auto& directives = event_.data.document_start.tag_directives;
     for (const yaml_tag_directive_t* directive = directives.start; directive != directives.end; ++directive) {
@@ -123,7 +123,7 @@ class Parser {
     return line;
   }
 
-  /// The key that a line begins with, if it is one of a configuration.
+  /// The configuration key at the start of a line; empty if there is none.
   std::string KeyOn(int wanted) const {
     size_t start = 0;
     for (int line = 1; line < wanted && start < content_.size(); ++line) {
@@ -139,7 +139,7 @@ class Parser {
     return std::string(content_.substr(begin, end - begin));
   }
 
-  /// The node that begins with the event at hand.
+  /// Reads the node that begins with the current event.
   absl::StatusOr<const Node*> ReadNode(int depth) {
     if (depth > kMaxDepth) return ErrorAt(Line(), "nested too deeply");
     Node& node = nodes_.emplace_back();
@@ -223,7 +223,7 @@ std::optional<double> NamedReal(std::string_view word) {
   return std::nullopt;
 }
 
-/// Digits with a point and an exponent; nothing where it is too large.
+/// Parses a decimal floating-point number. Returns nullopt on overflow.
 std::optional<double> DecimalReal(std::string_view word) {
   const std::string_view magnitude = word.substr(word.starts_with('-') || word.starts_with('+') ? 1 : 0);
   if (magnitude.empty() || std::string_view(".0123456789").find(magnitude[0]) == std::string_view::npos) {
@@ -233,13 +233,13 @@ std::optional<double> DecimalReal(std::string_view word) {
   double value = 0;
   const auto [end, error] = std::from_chars(word.data(), word.data() + word.size(), value);
   if (end != word.data() + word.size()) return std::nullopt;
-  // What is too small for a double is 0, as elsewhere.
+  // An underflow yields 0.
   if (error == std::errc::result_out_of_range && word.find('-', 1) == std::string_view::npos)
     return std::nullopt;
   return value;
 }
 
-/// A plain scalar that begins with a digit, a sign or a point, if it is a number.
+/// Parses a plain scalar as a number, if possible.
 std::optional<YamlValue> Number(std::string_view word) {
   if (const std::optional<double> named = NamedReal(word)) return YamlValue{*named};
   if (word.empty() || std::string_view("+-.0123456789").find(word[0]) == std::string_view::npos) {
@@ -262,7 +262,7 @@ std::string_view TagOf(const YamlValue& value) {
   return kTags[value.data.index()];
 }
 
-/// What a scalar is: its tag says so, or for a plain one its look.
+/// Determines a scalar's type from the tag, or from the text of a plain scalar.
 absl::StatusOr<YamlValue> Resolve(const Node& node) {
   const std::string& tag = node.tag;
   if (tag == "binary") {
@@ -289,7 +289,7 @@ absl::StatusOr<YamlValue> Resolve(const Node& node) {
   return ErrorAt(node.line, fmt::format("cannot decode !!{} `{}` as a !!{}", TagOf(value), node.text, tag));
 }
 
-/// Makes values of nodes: aliases and merges are what they stand for.
+/// Converts nodes to values, and expands aliases and merges.
 class Converter {
  public:
   absl::StatusOr<YamlValue> Convert(const Node& node, int depth) {
@@ -335,7 +335,7 @@ class Converter {
  private:
   using Entries = std::map<std::string, YamlEntry>;
 
-  /// Keeps the work within its bounds. Called for every node each time it is used.
+  /// Enforces the limits. Called for every use of a node.
   absl::Status Visit(const Node& node, int depth) {
     if (depth > kMaxDepth) return ErrorAt(node.line, "nested too deeply");
     if (open_.empty()) return absl::OkStatus();
@@ -355,8 +355,7 @@ class Converter {
     return status;
   }
 
-  /// Puts the map's entries in, in their order: the last one of a key counts, merged ones as well.
-  /// `depth` is that of the entries.
+  /// Adds the map's entries in order. The last value of a key wins, even if merged. `depth` is the entries'.
   absl::Status Fill(const Node& map, int depth, Entries* entries) {
     for (size_t i = 0; i + 1 < map.children.size(); i += 2) {
       const Node& key = *map.children[i];

@@ -13,7 +13,7 @@ namespace kvorum::config {
 
 struct YamlEntry;
 
-/// A value of a YAML file as JSON has it, which is what etcd makes of the file before it looks at any key.
+/// A YAML value in JSON's data model, because etcd converts the file to JSON before reading any key.
 struct YamlValue {
   using List = std::vector<YamlValue>;
   using Map = std::vector<YamlEntry>;  ///< sorted by key, each key once
@@ -30,7 +30,7 @@ struct YamlEntry {
 
 struct YamlFile {
   YamlValue root;
-  int rest_line = 0;  ///< where something stands behind the first document, without effect; 0: nothing does
+  int rest_line = 0;  ///< the line of ignored content after the first document, or 0
 };
 
 /// Reads the first document of a file by YAML 1.1's rules, as etcd does: UTF-8, or UTF-16 with a byte order

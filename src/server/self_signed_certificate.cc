@@ -38,18 +38,18 @@ absl::StatusOr<http::PemPair> Sign(const std::vector<std::string>& hosts, uint64
   return http::IssueCertificate(wanted);
 }
 
-/// Both files are there, and the certificate is not over.
+/// Whether both files exist, and the certificate has not expired.
 bool AreGood(const CertificateFiles& files) {
   const absl::StatusOr<std::string> content = PosixEnv().ReadFile(files.cert_file);
   // A crash may have left a file without its content.
   if (!content.ok() || content->empty() || PosixEnv().FileSize(files.key_file).value_or(0) == 0) return false;
   const Buffer buffer(BIO_new_mem_buf(content->data(), static_cast<int>(content->size())));
   const Certificate certificate(PEM_read_bio_X509(buffer.get(), nullptr, nullptr, nullptr));
-  // One that cannot be read is not ours to replace: what uses it says why.
+  // An unreadable certificate is kept, and the TLS context reports the error.
   return certificate == nullptr || X509_cmp_current_time(X509_get0_notAfter(certificate.get())) > 0;
 }
 
-/// Writes a file of that mode, which is there as a whole or not at all.
+/// Replaces the file atomically.
 absl::Status WritePem(const std::string& path, mode_t mode, std::string_view content) {
   const std::string part = path + ".part";
   KVORUM_ASSIGN_OR_RETURN(auto file, PosixEnv().OpenForWriting(part, Env::Create::kTruncate, mode));
@@ -78,7 +78,7 @@ absl::StatusOr<CertificateFiles> SelfSignedCertificate(const std::string& folder
   const absl::StatusOr<http::PemPair> pair = Sign(hosts, std::min(years, kMaxYears));
   if (!pair.ok()) return absl::InternalError("failed to create a certificate: signing failed");
   KVORUM_LOG(logger, kWarn, "automatically generate certificates", {"years", years}, {"hosts", hosts});
-  // The certificate last: where it is, its key is too.
+  // The certificate is written last, so that a crash never leaves a certificate without a key.
   KVORUM_RETURN_IF_ERROR(WritePem(files.key_file, 0600, pair->key));
   KVORUM_LOG(logger, kInfo, "created key file", {"path", files.key_file});
   KVORUM_RETURN_IF_ERROR(WritePem(files.cert_file, 0644, pair->certificate));

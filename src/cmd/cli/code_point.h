@@ -8,7 +8,7 @@
 
 namespace kvorum::cli {
 
-/// With its length in bytes. A byte that is no UTF-8 stands for itself. REQUIRES: the text is not empty
+/// Also returns the length in bytes. An invalid byte is returned as is. REQUIRES: `text` is not empty
 inline std::pair<uint32_t, size_t> FirstCodePoint(std::string_view text) {
   const auto first = static_cast<unsigned char>(text[0]);
   const size_t length = first < 0x80 ? 0 : Utf8SequenceLength(text);

@@ -8,11 +8,11 @@
 
 namespace kvorum::cli {
 
-/// Takes the next word of a command's name out of `*words`; empty if there is none. Flags may stand before
-/// it: `flags` are those of all commands, and tell which take a value.
+/// Removes and returns the next word of a command's name; empty if there is none. Flags and their values are
+/// skipped, so `flags` must list the flags of all commands.
 std::string TakeCommandName(std::vector<std::string>* words, std::span<const CommandFlag> flags);
 
-/// Whether the word behind this one is its value.
+/// Whether `word` is a flag whose value is the next word.
 bool TakesValue(const std::string& word, std::span<const CommandFlag> flags);
 
 }  // namespace kvorum::cli

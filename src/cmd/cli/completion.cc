@@ -12,8 +12,8 @@
 namespace kvorum::cli {
 namespace {
 
-// Bash gives the line and the piece of it that it will replace, and gets that piece, quoted. The others give
-// words, and quote what they get.
+// Bash passes the line and the piece to replace, and expects a quoted replacement. The other shells pass
+// words, and quote the candidates themselves.
 
 constexpr std::string_view kBashScript = R"(_NAME_complete() {
   mapfile -t COMPREPLY < <("PROGRAM" __complete @bash "${COMP_LINE:0:COMP_POINT}" "$2" </dev/null 2>/dev/null)

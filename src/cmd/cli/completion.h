@@ -11,11 +11,10 @@
 
 namespace kvorum::cli {
 
-/// What makes a shell run `PROGRAM __complete` when Tab is pressed. Errors: kExitError for other shells.
+/// A script that runs `PROGRAM __complete` when Tab is pressed. Errors: kExitError for an unknown shell.
 absl::StatusOr<std::string> CompletionScript(std::string_view program, std::string_view shell);
 
-/// What the word that is being typed may become, behind the words before it. Those that do not begin with it
-/// are dropped.
+/// Returns completions for the word after `before`. Candidates that do not begin with `typed` are dropped.
 using FindCandidates =
     absl::FunctionRef<std::vector<std::string>(std::vector<std::string> before, const std::string& typed)>;
 

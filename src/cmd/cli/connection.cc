@@ -12,14 +12,14 @@
 namespace kvorum::cli {
 namespace {
 
-/// Those that a client gives by itself.
+/// Covers only the codes that the client itself produces.
 std::string_view NameOf(absl::StatusCode code) {
   return code == absl::StatusCode::kResourceExhausted ? "ResourceExhausted" : "Internal";
 }
 
 client::ClusterOptions WithNotices(client::ClusterOptions options) {
   options.on_interruption = [endpoints = absl::StrJoin(options.endpoints, ", ")](const absl::Status& why) {
-    // A pipe that nobody reads must not hold up renewals. Nor the end of the process, so it is never joined.
+    // A blocked pipe must delay neither renewals nor the exit, so a thread prints and is never joined.
     static auto* const printer = new ThreadExecutor("notices");
     printer->Post([text = why.ok() ? fmt::format("{} is available again\n", endpoints)
                                    : fmt::format("Warning: {} is unavailable; still trying ({})\n", endpoints,
@@ -65,7 +65,7 @@ client::PairReader Connection::ReadPairs(etcdserverpb::RangeRequest range, Withi
 absl::Status Connection::Explain(const absl::Status& status) const {
   if (HasExitStatus(status)) return status;
   std::string text(status.message());
-  // What the client itself refuses, in the words of Go's.
+  // Client-side errors are worded as in the Go client.
   if (text.starts_with("grpc: ")) {
     text = fmt::format("rpc error: code = {} desc = {}", NameOf(status.code()), text.substr(6));
   }

@@ -16,20 +16,20 @@ namespace kvorum::cli {
 /// How long a request may take.
 enum class Within : uint8_t {
   kCommandTimeout,  ///< --command-timeout
-  kItsTime,         ///< as long as a member works on it
-  kAnyTime,         ///< it is repeated until the cluster answers, also if it is a write
+  kItsTime,         ///< as long as the member takes
+  kAnyTime,         ///< even a write is retried until the cluster responds
 };
 
-/// Calls that wait for their end, to a cluster or to one member. Errors are cli::ExitWith's, in the words of
-/// etcdctl, and say besides who was asked. While something keeps trying, it says so on standard error.
+/// Blocking calls to a cluster or to one member. Errors come from ExitWith, use etcdctl's wording, and name
+/// the endpoints after a timeout. Lasting retries are reported on standard error.
 class Connection {
  public:
-  /// Logs in where a user is given. Errors: kExitBadConnection.
+  /// Logs in if there is a user. Errors: kExitBadConnection.
   static absl::StatusOr<std::unique_ptr<Connection>> Open(const Settings& settings);
   /// The same to one member.
   static absl::StatusOr<std::unique_ptr<Connection>> OpenTo(Settings settings, std::string endpoint);
 
-  /// A call that changes nothing, and is repeated on another member where one fails.
+  /// An idempotent call, which is retried on another member after a failure.
   template <typename Response>
   absl::StatusOr<Response> Read(std::string method, const google::protobuf::MessageLite& request,
                                 Within within = Within::kCommandTimeout) {
@@ -40,12 +40,12 @@ class Connection {
                                  Within within = Within::kCommandTimeout) {
     return Call<Response>(std::move(method), request, OptionsFor(within, client::Repeat::kNo));
   }
-  /// The keys of a range as they were at one revision. The connection outlives the reader.
+  /// Reads a range at one revision. The connection must outlive the reader.
   client::PairReader ReadPairs(etcdserverpb::RangeRequest range, Within within = Within::kCommandTimeout);
 
   client::CallOptions OptionsFor(Within within, client::Repeat repeat) const;
 
-  /// What a call's error is to be said as.
+  /// Converts a call's error into a message and advice for the user.
   absl::Status Explain(const absl::Status& status) const;
 
   const std::shared_ptr<client::Cluster>& cluster() const { return cluster_; }

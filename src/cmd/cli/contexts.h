@@ -9,8 +9,7 @@
 
 namespace kvorum::cli {
 
-/// Flags that are saved under a name (docs/kvorumctl.md, "Contexts"): a file for each, which only its owner
-/// can read. Errors are cli::ExitWith's.
+/// Named sets of flags (docs/kvorumctl.md, "Contexts"), each in a private file. Errors come from ExitWith.
 class Contexts {
  public:
   using Flags = std::map<std::string, std::string, std::less<>>;
@@ -22,7 +21,7 @@ class Contexts {
   absl::Status Write(const std::string& name, const Flags& flags) const;
   absl::Status Remove(const std::string& name) const;
 
-  /// The one that counts where no cluster is named; empty: none.
+  /// The context for commands that name no cluster; empty if there is none.
   absl::StatusOr<std::string> Current() const;
   absl::Status SetCurrent(const std::string& name) const;
 

@@ -9,7 +9,7 @@
 
 namespace kvorum::cli {
 
-/// How something ended: said once, waited for by others. Thread-safe.
+/// A status that one thread sets and others wait for. Thread-safe.
 class Ending {
  public:
   /// Only the first call counts.
@@ -30,7 +30,7 @@ class Ending {
     while (!set_) changed_.Wait(&mutex_);
     return status_;
   }
-  /// False where nobody said anything in that time.
+  /// Returns false on timeout.
   bool WaitFor(std::chrono::nanoseconds time) {
     const MonotonicTime deadline = SystemClock().Now() + time;
     const absl::MutexLock lock(&mutex_);
@@ -46,7 +46,7 @@ class Ending {
   absl::Status status_ ABSL_GUARDED_BY(mutex_);
 };
 
-/// Lets a person read, or time go by between two looks.
+/// Blocks the calling thread.
 inline void Pause(std::chrono::nanoseconds time) { Ending().WaitFor(time); }
 
 }  // namespace kvorum::cli

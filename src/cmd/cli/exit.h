@@ -17,18 +17,18 @@ enum ExitStatus : int {
   kExitBadArguments = 128,
 };
 
-/// An error that ends the program with `status` and "Error: TEXT"; an empty text: everything was said.
-/// `advice`: what the text leaves open, on a line of its own.
+/// An error that ends the program with `status`. The program prints "Error: TEXT" unless `text` is empty, and
+/// then `advice` on a separate line.
 absl::Status ExitWith(int status, std::string_view text, std::string_view advice = "");
 
-/// 0 for OK, kExitError for errors that are not of ExitWith.
+/// 0 for OK, kExitError for errors that do not come from ExitWith.
 int ExitStatusOf(const absl::Status& status);
-/// Whether it is of ExitWith.
+/// Whether `status` comes from ExitWith.
 bool HasExitStatus(const absl::Status& status);
 /// The same error, with one more line of advice.
 absl::Status WithAdvice(const absl::Status& status, std::string_view advice);
 std::string AdviceOf(const absl::Status& status);
-/// What goes to standard error for it.
+/// The text for standard error.
 std::string ErrorText(const absl::Status& status);
 
 }  // namespace kvorum::cli

@@ -9,7 +9,7 @@
 namespace kvorum::cli {
 namespace {
 
-/// The request for a path of an endpoint, whatever it is written as.
+/// `endpoint` may be a URL, "host:port" or a Unix socket.
 http::ClientRequest RequestFor(const std::string& endpoint, bool secure, std::string path) {
   http::ClientRequest request;
   const bool is_socket = endpoint.starts_with("unix");

@@ -8,7 +8,7 @@
 
 namespace kvorum::cli {
 
-/// Asks the first endpoint over plain HTTP or HTTPS, within the command's time-out. It does not log in.
+/// Sends an HTTP or HTTPS request to the first endpoint, within the command's timeout. Does not log in.
 absl::StatusOr<http::ClientResponse> CallHttp(const Settings& settings, std::string method, std::string path,
                                               http::Headers headers = {}, std::string body = {});
 

@@ -11,8 +11,8 @@
 
 namespace kvorum::cli {
 
-/// A file or standard input that can be read twice. What comes from a pipe is kept: in memory while it is
-/// small, and then in a temporary file without a name. Errors are cli::ExitWith's.
+/// A file or standard input that can be read twice. Piped input is buffered, first in memory and then in an
+/// unlinked temporary file. Errors come from ExitWith.
 class InputFile {
  public:
   /// "-" is standard input.
@@ -20,10 +20,10 @@ class InputFile {
 
   /// The next bytes, which live until the next call. Empty at the end. A file that changes is an error.
   absl::StatusOr<std::string_view> Read();
-  /// From now on, Read gives the same again. REQUIRES: Read came to the end
+  /// REQUIRES: Read has reached the end
   absl::Status Rewind();
 
-  /// A pipe that gives more is taken to have no end.
+  /// Longer piped input is assumed to be endless, and refused.
   static constexpr uint64_t kMaxPipedBytes = uint64_t{8} << 30;
 
  private:
@@ -31,7 +31,7 @@ class InputFile {
 
   InputFile(std::string name, File file) : name_(std::move(name)), file_(std::move(file)) {}
   absl::Status Keep(std::string_view bytes);
-  /// Of a regular file: changes when it is written. Else empty.
+  /// The size and modification time of a regular file; otherwise empty.
   std::string Stamp() const;
 
   std::string name_;
@@ -41,7 +41,7 @@ class InputFile {
   std::string buffer_;
   bool is_rewound_ = false;
   uint64_t piped_bytes_ = 0;
-  std::string kept_;  // until there is a copy
+  std::string kept_;  // piped bytes that are not in `copy_`
   File copy_;
 };
 

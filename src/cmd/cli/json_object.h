@@ -11,7 +11,7 @@ namespace kvorum::cli {
 /// A JSON object on one line, with its fields in the order in which they are added.
 class JsonObject {
  public:
-  /// Bytes that are no UTF-8 stand in base64, as "NAME_base64".
+  /// Invalid UTF-8 is written in base64, as "NAME_base64".
   JsonObject& Text(std::string_view name, std::string_view bytes);
   /// A number or a bool.
   JsonObject& Add(std::string_view name, std::integral auto value) {

@@ -7,7 +7,7 @@
 
 namespace kvorum::cli {
 
-/// Writes each line to standard error at once: for programs that say little, and have no time for a thread.
+/// Writes each line to standard error synchronously, for short-lived programs that log little.
 class LineLogger final : public Logger {
  public:
   bool Enabled(LogLevel level) const override { return level >= LogLevel::kInfo; }

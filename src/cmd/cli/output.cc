@@ -19,7 +19,7 @@ std::optional<Format> FormatFrom(std::string_view name) {
 
 namespace {
 
-/// How many cells of a terminal it takes. Chinese characters take two, which fmt knows when it pads.
+/// The width in terminal cells, measured through fmt's padding. A Chinese character takes two cells.
 size_t Width(std::string_view text) {
   const size_t padded = 2 * text.size() + 1;
   return padded - (fmt::formatted_size("{:<{}}", text, padded) - text.size());
@@ -38,7 +38,6 @@ std::string Blocks(const std::vector<std::string>& names, const std::vector<std:
   return text;
 }
 
-/// What a table is drawn with.
 struct Drawing {
   std::string_view line;
   std::string_view bar;

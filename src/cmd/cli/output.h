@@ -13,17 +13,17 @@ namespace kvorum::cli {
 // How results are printed (docs/reference/ctl.md, "Output formats").
 
 enum class Format : uint8_t { kSimple, kFields, kJson, kProtobuf, kTable };
-/// Nothing for a name that is none.
+/// Returns nullopt for an unknown name.
 std::optional<Format> FormatFrom(std::string_view name);
 
 using kvorum::HumanBytes;
 
 enum class Border : uint8_t {
-  kAscii,  ///< as of etcd's tools up to 3.6
-  kLines,  ///< as of those of 3.7
+  kAscii,  ///< as in etcd's tools up to 3.6
+  kLines,  ///< as in those of 3.7
 };
-/// A table with a head of upper-case names, cells to the right. If it would be wider than `max_width`, unless
-/// that is 0, each row is a block instead, with a line for each cell.
+/// A table with upper-case headings and right-aligned cells. If the table would exceed a nonzero `max_width`,
+/// each row becomes a block with one line per cell.
 std::string TableText(const std::vector<std::string>& names,
                       const std::vector<std::vector<std::string>>& rows, Border border, size_t max_width = 0);
 

@@ -22,7 +22,7 @@ constexpr size_t kShownNameBytes = 60;
 constexpr int64_t kMaxTtl = 9'000'000'000;
 constexpr std::string_view kOfPairs[] = {"key", "value", "key_base64",      "value_base64", "lease",
                                          "ttl", "flags", "create_revision", "mod_revision", "version"};
-/// Of the whole output of `etcdctl get -w json`.
+/// The top-level fields of `etcdctl get -w json`.
 constexpr std::string_view kOfResponses[] = {"header", "kvs", "count", "more"};
 
 bool IsAmong(std::span<const std::string_view> names, std::string_view name) {
@@ -177,7 +177,7 @@ absl::StatusOr<Pair> PairBuilder::PairOf(Frame& frame) {
   KVORUM_ASSIGN_OR_RETURN(pair.key, take("key", is_of_etcd));
   if (pair.key.empty()) return InvalidLine(frame.line, "the key is empty");
   if (is_of_etcd && !fields.contains("value") && !fields.contains("value_base64")) {
-    ++without_value_;  // so etcdctl writes an empty one
+    ++without_value_;  // etcdctl omits an empty value
   } else {
     KVORUM_ASSIGN_OR_RETURN(pair.value, take("value", is_of_etcd || is_of_consul));
   }

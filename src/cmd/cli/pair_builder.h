@@ -11,14 +11,14 @@
 
 namespace kvorum::cli {
 
-/// A step through a file, in JSON or YAML alike. In a map, names and values take turns.
+/// A token of JSON or YAML. In a map, names and values alternate.
 struct Token {
   enum class Kind : uint8_t {
     kMap,
     kList,
     kEnd,
     kString,
-    kPlain,    ///< YAML without quotes: text or a number, as the field has it
+    kPlain,    ///< unquoted YAML: text or a number, depending on the field
     kLiteral,  ///< a number or bool of JSON
     kNull,
   };
@@ -27,14 +27,14 @@ struct Token {
   int64_t line = 0;
 };
 
-/// Makes pairs of tokens, and knows the forms that they come in. Errors: InvalidLine; those of `on_pair`.
+/// Builds pairs from the tokens of any supported format. Errors: InvalidLine; those of `on_pair`.
 class PairBuilder {
  public:
   /// Borrows both.
   PairBuilder(const PairOptions& options, OnPair on_pair) : options_(options), on_pair_(on_pair) {}
 
   absl::Status Take(Token token);
-  /// At the end of the file; Take calls it at the end of each response of etcdctl.
+  /// Call at the end of the file. Take also calls Finish after each etcdctl response.
   absl::Status Finish();
 
   uint64_t pairs() const { return pairs_; }
@@ -42,7 +42,7 @@ class PairBuilder {
  private:
   struct Field {
     Token value;
-    size_t position = 0;  ///< in its map
+    size_t position = 0;  ///< within the map
   };
   using Fields = std::map<std::string, Field, std::less<>>;
   struct Frame {
@@ -68,7 +68,7 @@ class PairBuilder {
   std::vector<Frame> frames_;
   uint64_t pairs_ = 0;
   uint64_t recent_pairs_ = 0;   // since Finish
-  uint64_t without_value_ = 0;  // of these
+  uint64_t without_value_ = 0;  // among the recent pairs
 };
 
 }  // namespace kvorum::cli

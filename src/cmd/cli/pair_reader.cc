@@ -21,7 +21,7 @@ namespace {
 
 constexpr std::string_view kByteOrderMark = "\xef\xbb\xbf";
 
-/// The text, for as long as pairs come of it.
+/// Supplies the text, and fails if too many bytes pass without a complete pair.
 class PairSource {
  public:
   PairSource(ReadBytes read, const PairOptions& options, OnPair on_pair)
@@ -49,7 +49,7 @@ class PairSource {
   int64_t since_line_ = 1;
 };
 
-/// What boost::json::basic_parser calls, by the names that it wants.
+/// The handler for boost::json::basic_parser, which dictates the names.
 // NOLINTBEGIN(readability-identifier-naming, readability-convert-member-functions-to-static)
 class JsonTokens {
  public:
@@ -156,7 +156,7 @@ class YamlTokens {
   }
 
  private:
-  /// What aliases may stand for, in all.
+  /// Limits the total size of all anchored values.
   static constexpr size_t kMaxAnchoredBytes = 64 << 20;
 
   struct Recording {

@@ -10,17 +10,17 @@
 namespace kvorum::cli {
 
 struct PairOptions {
-  /// Of "key" and "value", where the file does not say.
+  /// The encoding of "key" and "value", if the file does not specify one.
   enum class Encoding : uint8_t { kByForm, kText, kBase64 };
   Encoding encoding = Encoding::kByForm;
   bool ignore_leases = false;
   bool ignore_flags = false;
-  size_t max_bytes = size_t{2} << 20;  ///< of a key with its value
+  size_t max_bytes = size_t{2} << 20;  ///< for a key and value together
 };
 
 using OnPair = absl::FunctionRef<absl::Status(Pair pair, int64_t line)>;
 
-/// Reads a file of keys in any of the forms of docs/formats.md, "Exported keys". It holds one pair at a time.
+/// Streams the pairs from a file in any format of docs/formats.md, "Exported keys".
 /// Errors: kExitInvalidInput with the line; those of `read` and `on_pair`.
 absl::Status ReadPairs(ReadBytes read, const PairOptions& options, OnPair on_pair);
 

@@ -1,4 +1,4 @@
-// Whatever is read as keys can be written in either form, and comes back the same.
+// Every pair that can be parsed survives a round trip through JSON and YAML.
 
 #include <algorithm>
 #include <cstdint>

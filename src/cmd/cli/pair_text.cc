@@ -10,7 +10,7 @@
 namespace kvorum::cli {
 namespace {
 
-/// JSON's string is YAML's, but for some characters that YAML does not allow, or takes for the end of a line.
+/// A JSON string, with further escapes for characters that YAML forbids or treats as line breaks.
 std::string YamlString(std::string_view text) {
   std::string json;
   AppendJsonString(json, text);

@@ -11,7 +11,7 @@ struct Pair {
   std::string key;
   std::string value;
   int64_t lease = 0;
-  std::optional<int64_t> ttl{};  ///< the seconds that the lease was granted for; 0: it had ended
+  std::optional<int64_t> ttl{};  ///< the granted TTL in seconds; 0 if the lease had ended
 
   bool operator==(const Pair&) const = default;
 };

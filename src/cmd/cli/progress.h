@@ -7,8 +7,7 @@
 
 namespace kvorum::cli {
 
-/// A line on standard error, where that is a terminal, that says how far long work is and how long it may
-/// still take.
+/// A progress line with the estimated remaining time. Shown only if standard error is a terminal.
 class Progress {
  public:
   enum class Unit : uint8_t { kBytes, kKeys };
@@ -18,7 +17,7 @@ class Progress {
   Progress(const Progress&) = delete;
   Progress& operator=(const Progress&) = delete;
 
-  /// `total` 0: nobody knows.
+  /// `total` is 0 if unknown.
   void Set(uint64_t done, uint64_t total);
 
  private:

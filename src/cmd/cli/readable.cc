@@ -20,7 +20,7 @@ enum class Lines : uint8_t { kEscaped, kKept };
 
 bool IsControl(unsigned char c) { return c < 0x20 || c == 0x7f; }
 
-/// U+0080 to U+009F steer some terminals; U+202A to U+202E and U+2066 to U+2069 turn text around.
+/// U+0080 to U+009F control some terminals; U+202A to U+202E and U+2066 to U+2069 change the text direction.
 bool IsHidden(std::string_view character) {
   if (character.size() == 2) return character[0] == '\xc2' && static_cast<unsigned char>(character[1]) < 0xa0;
   if (character.size() != 3 || character[0] != '\xe2') return false;
@@ -47,14 +47,14 @@ std::string Escaped(std::string_view text, Lines lines) {
   return out;
 }
 
-/// Text that people wrote: UTF-8 without control characters but those of lines.
+/// UTF-8 without control characters other than tabs and line ends.
 bool IsText(std::string_view value) {
   return IsUtf8(value) && std::ranges::none_of(value, [](char c) {
            return IsControl(static_cast<unsigned char>(c)) && c != '\n' && c != '\t' && c != '\r';
          });
 }
 
-/// A well-formed JSON text, with two spaces a level and the order of its fields.
+/// Indents well-formed JSON by two spaces per level, keeping the order of the fields.
 class Indented {
  public:
   Indented(std::string_view json, Colors colors) : rest_(json), colors_(colors) {}
@@ -102,7 +102,7 @@ class Indented {
     rest_.remove_prefix(1);
     SkipSpace();
   }
-  /// What is nested deeper stays on its line, or the spaces could be a thousand times the value.
+  /// Deep levels get no line breaks, or the indentation could be a thousand times as large as the value.
   void NewLine(int depth) {
     constexpr int kDeepestLine = 16;
     if (depth <= kDeepestLine) text_ += "\n" + std::string(static_cast<size_t>(depth) * 2, ' ');
@@ -132,8 +132,7 @@ class Indented {
   std::string text_;
 };
 
-/// What a protobuf message has, by number, for those who do not have its declaration. Nothing where the bytes
-/// are none.
+/// Prints a protobuf message by field number, without a schema. Returns nullopt for a malformed message.
 class FieldsOfMessage {
  public:
   static std::optional<std::string> Text(std::string_view bytes, int depth) {
@@ -171,8 +170,8 @@ class FieldsOfMessage {
   }
 };
 
-/// An object as Kubernetes stores it: "k8s\0" and a message runtime.Unknown, with the object inside. Its
-/// metadata are the first field of every object; in them 1 is the name and 3 the namespace.
+/// Kubernetes stores "k8s\0" and a runtime.Unknown message that wraps the object. Field 1 of every object is
+/// the metadata, in which field 1 is the name and field 3 the namespace.
 std::optional<std::string> KubernetesObject(std::string_view value) {
   static constexpr std::string_view kMagic("k8s\0", 4);
   if (!value.starts_with(kMagic)) return std::nullopt;

@@ -8,7 +8,7 @@ namespace kvorum::cli {
 
 enum class Colors : uint8_t { kNo, kYes };
 
-/// A key or a line of text for a terminal: what would not be seen, or would steer the terminal, is escaped.
+/// Escapes invisible and control characters in a key or a line, for a terminal.
 std::string ReadableKey(std::string_view key);
 
 /// The same for text of several lines.
@@ -17,8 +17,8 @@ std::string ReadableText(std::string_view text);
 /// The same for JSON, which stays valid.
 std::string ReadableJson(std::string_view json);
 
-/// A value for people: text as it is, JSON indented, an object of Kubernetes with its kind, name and fields,
-/// other bytes escaped, with their number. Long ones that are no text are cut, and say so.
+/// Formats a value for people: text unchanged, JSON indented, and a Kubernetes object by kind, name and
+/// fields. Binary values are escaped, truncated if long, and followed by their size.
 std::string ReadableValue(std::string_view value, Colors colors);
 
 }  // namespace kvorum::cli

@@ -28,7 +28,7 @@ std::string VariableOf(std::string_view flag) {
   return name;
 }
 
-/// The value of each flag: the command line's, the context's, the environment's, the default.
+/// Resolves each flag from the command line, the context, the environment or the default, in that order.
 class Values {
  public:
   Values(const Arguments& arguments, const Environment& environment, Logger& logger)
@@ -41,7 +41,7 @@ class Values {
     }
   }
 
-  /// The current context is only for those who name no cluster: another one must not get its credentials.
+  /// The current context applies only if no cluster is named, so that no other cluster gets the credentials.
   absl::Status ChooseContext(const Contexts& contexts) {
     std::string name = Text("context");
     if (name.empty() && arguments_.IsGiven("context"))
@@ -109,7 +109,6 @@ class Values {
                     "invalid syntax",
                     text, flag, text));
   }
-  /// The name of a file.
   absl::StatusOr<std::string> File(std::string_view flag) {
     if (arguments_.IsGiven(flag) && arguments_.Text(flag).empty()) {
       return ExitWith(kExitBadArguments, fmt::format("empty string is passed to --{} option", flag));
@@ -117,7 +116,7 @@ class Values {
     return Text(flag);
   }
 
-  /// Once every flag was asked for.
+  /// REQUIRES: every flag has been read
   void WarnOfOthers() const {
     for (const auto& [name, value] : variables_) {
       if (name == "ETCDCTL_WATCH_KEY" || name == "ETCDCTL_WATCH_RANGE_END") continue;
@@ -127,7 +126,7 @@ class Values {
   }
 
  private:
-  /// As etcdctl, goes on with the default where the environment has something else than a value.
+  /// Like etcdctl, falls back to the default if an environment variable is invalid.
   template <typename T, typename Parse>
   std::optional<T> Parsed(std::string_view flag, Parse parse) {
     const std::string text = Text(flag);
@@ -141,7 +140,7 @@ class Values {
   const Arguments& arguments_;
   Logger& logger_;
   Contexts::Flags context_;
-  std::map<std::string, std::string> variables_;  // that were not asked for yet
+  std::map<std::string, std::string> variables_;  // not read yet
 };
 
 absl::StatusOr<std::vector<std::string>> Endpoints(const std::string& listed,
@@ -164,7 +163,7 @@ absl::StatusOr<std::vector<std::string>> Endpoints(const std::string& listed,
   return endpoints;
 }
 
-/// Who asks: a token, or a name and a password.
+/// Sets the credentials: a token, or a name and a password.
 absl::Status SetUser(Values& values, client::ClusterOptions* cluster) {
   cluster->token = values.Text("auth-jwt-token");
   const std::string user = values.Text("user");
@@ -218,7 +217,7 @@ const std::vector<CommandFlag>& GlobalFlags() {
 std::vector<std::string> EndpointsIn(std::string_view list) {
   std::vector<std::string> endpoints;
   for (const std::string& part : SplitList(list)) {
-    // Quotes are CSV's to etcdctl, and come from files of variables that no shell has read.
+    // etcdctl strips quotes as CSV. They come from environment files that no shell has parsed.
     constexpr std::string_view kAround = " \t\r\n\"'";
     const size_t begin = part.find_first_not_of(kAround);
     if (begin != std::string::npos)
@@ -235,7 +234,7 @@ Environment ProcessEnvironment() {
 
 size_t MaxRequestBytes(const Arguments& arguments, const Environment& environment) {
   Values values(arguments, environment, NullLogger());
-  values.ChooseContext(Contexts(environment)).IgnoreError();  // ReadSettings tells
+  values.ChooseContext(Contexts(environment)).IgnoreError();  // ReadSettings reports the error
   const int64_t bytes = values.Integer("max-request-bytes").value_or(0);
   return bytes > 0 ? static_cast<size_t>(bytes) : client::ClusterOptions().max_send_bytes;
 }

@@ -38,13 +38,13 @@ std::string ShellLine::Continue(std::string_view text) const {
   for (const char c : text) {
     const bool is_plain = static_cast<unsigned char>(c) >= 0x80 || IsPlainWord({&c, 1});
     if (quote_ == '\'' ? c == '\'' : quote_ == '"' && c == '!') {
-      typed += {quote_, '\\', c, quote_};  // it can only be escaped outside
+      typed += {quote_, '\\', c, quote_};  // the escape works only outside the quotes
     } else {
       if (quote_ == 0 ? !is_plain : quote_ == '"' && IsSpecialInQuotes(c)) typed += '\\';
       typed += c;
     }
   }
-  // Bash has put in what all candidates begin with, which was a backslash.
+  // Bash has already inserted the backslash, as the common prefix of all candidates.
   if (is_escaping_ && typed.starts_with('\\')) typed.erase(0, 1);
   return typed;
 }

@@ -31,7 +31,7 @@ constexpr uint32_t kVersion = 4;
 
 constexpr size_t kSumBytes = 32;
 
-/// The file that the messages of one stream fill: a database, and its SHA-256 behind it. On the connection's
+/// Writes and verifies a snapshot stream: a database followed by a SHA-256 checksum. Used on the connection's
 /// thread, then on the caller's.
 class Receiver {
  public:
@@ -88,7 +88,7 @@ class Receiver {
     status_ = file_ != nullptr ? file_->Append(bytes)
                                : StreamStatus(stream_->write(bytes.data(), std::ssize(bytes)));
     size_ += bytes.size();
-    // The last bytes of all are the sum, and not in it.
+    // The last bytes are the checksum, which is not hashed.
     tail_ += bytes;
     if (tail_.size() <= kSumBytes) return;
     EVP_DigestUpdate(digest_.get(), tail_.data(), tail_.size() - kSumBytes);
@@ -105,7 +105,6 @@ class Receiver {
   std::string version_;
 };
 
-/// A stream from its beginning to its end, or to the deadline.
 struct Download {
   std::unique_ptr<Receiver> receiver;
   std::unique_ptr<grpc::ClientConnection::Stream> stream;
@@ -136,7 +135,7 @@ absl::Status Receive(Connection& connection, const std::shared_ptr<Download>& do
   return download->receiver->Finish();
 }
 
-/// A finished file takes the place of what has its name: that must not be a device such as /dev/null.
+/// The finished file is renamed over `path`, which must not be a device such as /dev/null.
 absl::Status CheckReplaceable(const std::string& path) {
   std::error_code error;
   const std::filesystem::file_status found = std::filesystem::status(path, error);
@@ -174,7 +173,7 @@ absl::StatusOr<std::string> Save(Connection& connection, const std::string& path
   return receiver.version();
 }
 
-/// To the endpoint that has applied most: a member that is cut off answers too, with old data.
+/// Chooses the endpoint with the highest applied index, because a partitioned member serves stale data.
 absl::StatusOr<std::unique_ptr<Connection>> ConnectToFurthest(const Settings& settings, Logger& logger) {
   if (settings.cluster.endpoints.size() <= 1) return Connection::Open(settings);
   absl::Status failure;

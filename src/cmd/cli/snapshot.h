@@ -10,10 +10,10 @@
 
 namespace kvorum::cli {
 
-/// `snapshot save`: writes the snapshot that the furthest member among the endpoints streams to `path`.part,
-/// checks its sum, renames it when it is durable, and says so. On a terminal it shows how far it is. Without
-/// --command-timeout it takes its time. Errors: kExitInterrupted, and the file is as it was.
-/// If `path` is "-", `out` gets the snapshot and nothing else.
+/// `snapshot save`: downloads a snapshot from the most up-to-date endpoint to `path`.part, then verifies,
+/// syncs and renames that file. Shows progress on a terminal. Only an explicit --command-timeout limits the
+/// time. If `path` is "-", `out` gets the snapshot and nothing else. Errors: kExitInterrupted, with `path`
+/// unchanged.
 absl::Status SaveSnapshot(const Settings& settings, const std::string& path, Env& env, Logger& logger,
                           std::ostream& out);
 

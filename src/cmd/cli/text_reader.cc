@@ -12,7 +12,7 @@ namespace {
 
 using namespace std::string_view_literals;
 
-/// Stands for what cannot be decoded, until its line is known.
+/// Marks undecodable input, which Next reports with the line number.
 constexpr char kNoUtf8 = '\xff';
 
 void AppendUtf8(uint32_t code, std::string* text) {
@@ -38,7 +38,7 @@ absl::Status TextReader::Detect() {
   for (const auto& [begin, what] : kOthers) {
     if (raw_.starts_with(begin)) return InvalidLine(1, fmt::format("the file {}", what));
   }
-  // Without a mark, the first character tells: it is ASCII in any file of keys.
+  // Without a byte order mark, the first character shows the encoding: a file of keys begins with ASCII.
   const bool is_wide = raw_.size() >= 2 && (raw_[0] == 0) != (raw_[1] == 0);
   encoding_ = Encoding::kUtf8;
   if (raw_.starts_with("\xff\xfe") || (is_wide && raw_[1] == 0)) encoding_ = Encoding::kUtf16Little;
@@ -74,7 +74,7 @@ void TextReader::DecodeUtf16() {
       at += 2;
       code = 0x10000 + ((code & 0x3ff) << 10 | (unit(at) & 0x3ff));
     }
-    AppendUtf8(code, &text_);  // half of a pair is no UTF-8 either
+    AppendUtf8(code, &text_);  // a lone surrogate becomes invalid UTF-8
   }
   raw_.erase(0, at);
   if (has_ended_ && !raw_.empty()) text_ += kNoUtf8;

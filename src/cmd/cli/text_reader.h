@@ -21,12 +21,12 @@ class TextReader {
   /// `read` is borrowed.
   explicit TextReader(ReadBytes read) : read_(read) {}
 
-  /// A line with its end, or a part of a long one; it lives until the next call. Empty at the end. Errors:
-  /// InvalidLine for what is no text; those of `read`.
+  /// Returns a line with the line end, or a part of a long line, valid until the next call. Empty at the end.
+  /// Errors: InvalidLine for binary or undecodable input; those of `read`.
   absl::StatusOr<std::string_view> Next();
-  /// What Next will give, as far as it is decoded, which is `bytes` at least unless the file ends before.
+  /// Returns at least `bytes` of upcoming text, unless the file ends first.
   absl::StatusOr<std::string_view> Peek(size_t bytes);
-  /// Of what Next gave last.
+  /// The line number of the last result of Next.
   int64_t line() const { return line_; }
 
  private:
@@ -43,7 +43,7 @@ class TextReader {
   std::string text_;  // ends between two characters
   size_t at_ = 0;
   int64_t line_ = 1;
-  char last_ = 0;  // that Next gave
+  char last_ = 0;  // the last character that Next returned
 };
 
 }  // namespace kvorum::cli

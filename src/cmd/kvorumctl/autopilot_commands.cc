@@ -41,7 +41,7 @@ cli::JsonObject JsonOf(const ClusterHealth& health, const MemberHealth& member) 
   return object;
 }
 
-/// Null unless the observer tells how far back its history reaches.
+/// Null unless the observing member reports the start of the history.
 const health::Report* HistoryIn(const ClusterHealth& health) {
   const MemberHealth* const own = health.Find(health.local.id);
   return own != nullptr && own->report && (own->report->compact_revision > 0 || own->report->history_from)
@@ -53,7 +53,7 @@ const health::Report* HistoryIn(const ClusterHealth& health) {
 std::string Remarks(const ClusterHealth& health, const std::vector<Problem>& problems) {
   std::string text;
   const auto add = [&text](const std::string& line) { text += "\n" + cli::Shown(line); };
-  // The summary has these.
+  // The summary already covers these problems.
   constexpr Code kSummarized[] = {Code::kQuorumLost, Code::kNoLeader, Code::kLowTolerance, Code::kPaused,
                                   Code::kHistoryConflict};
   for (const Problem& problem : problems) {
@@ -92,7 +92,7 @@ absl::Status ShowCluster(Session& session, const ClusterHealth& health) {
   return Works(health) ? absl::OkStatus() : cli::ExitWith(cli::kExitError, "");
 }
 
-/// While a machine is being replaced, two members have its name.
+/// While a machine is being replaced, two members have the same name.
 absl::Status ShowMember(Session& session, const ClusterHealth& health, const std::string& name) {
   std::optional<bool> may_stop;
   for (const MemberHealth& member : health.members) {
@@ -156,7 +156,7 @@ absl::Status SetPaused(Session& session, bool is_paused) {
   if (!session.words().empty()) return BadArguments("this command takes no arguments");
   kvorumpb::PauseRequest request;
   request.set_pause(is_paused);
-  // It can be repeated like a read.
+  // The request is idempotent.
   KVORUM_RETURN_IF_ERROR(session.Read<kvorumpb::PauseResponse>("/kvorumpb.Console/Pause", request).status());
   session.Say(is_paused ? "Autopilot is paused" : "Autopilot is resumed",
               cli::JsonObject().Add("paused", is_paused));

@@ -12,7 +12,7 @@ namespace {
 
 constexpr std::chrono::hours kGhostLife(1);
 constexpr std::chrono::milliseconds kQuickestRestore(100);
-/// So many revisions between two of our writes come from --bump-revision.
+/// A gap of this many revisions between two of our writes indicates --bump-revision.
 constexpr int64_t kLeap = 100'000'000;
 
 const std::string& KeyOf(const etcdserverpb::RequestOp& op) {
@@ -43,7 +43,7 @@ absl::Status Batch::Delete(std::string key) {
   return absl::OkStatus();
 }
 
-/// A try that has timed out may still be applied, long after the next one. It must not undo what came since.
+/// An attempt that timed out may be applied much later, and must not overwrite newer writes.
 void Batch::SetGuards() {
   request_.clear_compare();
   if (!guards_) return;
@@ -79,7 +79,7 @@ absl::Status Batch::DeleteGhosts() {
   return status;
 }
 
-/// A restore can give the same ID, and move the revision ahead. Then the last key that was put tells.
+/// A restore can keep the cluster ID and advance the revision. Reading back the last put detects that case.
 absl::StatusOr<bool> Batch::HasSameHistory(const etcdserverpb::ResponseHeader& header) {
   if (revision_ == 0) return true;
   if (header.cluster_id() != cluster_ || header.revision() < revision_) return false;
@@ -94,7 +94,7 @@ absl::StatusOr<bool> Batch::HasSameHistory(const etcdserverpb::ResponseHeader& h
     range.set_revision(header.revision() - 1);
     found = to_.cluster()->Await<etcdserverpb::RangeResponse>("/etcdserverpb.KV/Range", range, call);
     if (absl::IsOutOfRange(found.status())) return true;
-    // Others may have deleted it.
+    // Another client may have deleted the key.
     if (found.ok() && found->kvs().empty()) return header.revision() - revision_ < kLeap;
   }
   if (!found.ok()) return to_.Explain(found.status());

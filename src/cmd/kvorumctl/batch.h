@@ -12,8 +12,8 @@ namespace kvorum::ctl {
 
 inline constexpr size_t kMaxBatchBytes = size_t{1} << 20;
 
-/// Writes many keys by few transactions: each has at most `max_ops` operations and a megabyte, but for a
-/// value that is larger alone. What is in one happens at once; a key may be written once between two flushes.
+/// Groups writes into transactions of at most `max_ops` operations and a megabyte. A larger value gets a
+/// separate transaction. A key may be written only once between two flushes.
 class Batch {
  public:
   Batch(cli::Connection& to, size_t max_ops, cli::Within within = cli::Within::kCommandTimeout)
@@ -21,10 +21,10 @@ class Batch {
 
   absl::Status Put(std::string key, std::string value);
   absl::Status Delete(std::string key);
-  /// Writes what waits. To be called at the end, too.
+  /// Writes the pending operations. Also call this at the end.
   absl::Status Flush();
-  /// A put that had to be repeated may still be applied after the key was deleted, and no guard can see that.
-  /// This deletes such keys again. To be called now and then, after a flush.
+  /// A retried put may still be applied after the key was deleted, and no guard can detect that. Deletes such
+  /// keys again. Call this periodically, after a flush.
   absl::Status DeleteGhosts();
 
   uint64_t written() const { return written_; }
@@ -45,11 +45,11 @@ class Batch {
   const size_t max_ops_;
   const cli::Within within_;
   bool guards_;
-  // Of the last response.
+  // From the last response.
   uint64_t cluster_ = 0;
   int64_t revision_ = 0;
   MonotonicTime answered_{};
-  etcdserverpb::RangeRequest last_put_;  // finds it
+  etcdserverpb::RangeRequest last_put_;  // reads back the last put
   bool is_last_put_deleted_ = false;
   etcdserverpb::TxnRequest request_;
   std::map<std::string, Ghost> ghosts_;

@@ -20,7 +20,7 @@ http::ExpiryTime ServerCertificateEnd(const std::string& url) {
   const std::string address =
       url.substr(kSecureScheme.size(), url.find('/', kSecureScheme.size()) - kSecureScheme.size());
   const std::unique_ptr<SSL_CTX, FreeWith<SSL_CTX_free>> context(SSL_CTX_new(TLS_client_method()));
-  // It is only looked at; nothing is said to the server.
+  // The certificate is only inspected, and no data is sent.
   SSL_CTX_set_verify(context.get(), SSL_VERIFY_NONE, nullptr);
   const std::unique_ptr<BIO, FreeWith<BIO_free_all>> connection(BIO_new_ssl_connect(context.get()));
   if (connection == nullptr || BIO_set_conn_hostname(connection.get(), address.c_str()) != 1)
@@ -28,7 +28,7 @@ http::ExpiryTime ServerCertificateEnd(const std::string& url) {
   SSL* ssl = nullptr;
   BIO_get_ssl(connection.get(), &ssl);
   if (ssl == nullptr) return std::nullopt;
-  // A server that wants our certificate has shown its own before.
+  // The server's certificate arrives even if the handshake then fails for lack of a client certificate.
   BIO_do_connect_retry(connection.get(), kTimeout, /*nap_milliseconds=*/10);
   return http::ExpiryOfChain(nullptr, SSL_get_peer_cert_chain(ssl));
 }

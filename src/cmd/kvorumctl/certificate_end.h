@@ -7,11 +7,11 @@
 
 namespace kvorum::ctl {
 
-/// When the first certificate of the chain ends that the server at "https://host:port" shows; nothing for
-/// other URLs, or where it shows none in time.
+/// The earliest expiry in the certificate chain of the server at "https://host:port". Returns nullopt for
+/// other URLs, or if no certificate arrives in time.
 http::ExpiryTime ServerCertificateEnd(const std::string& url);
 
-/// Negative if it is over.
+/// Negative if `end` has passed.
 inline std::chrono::seconds TimeUntil(std::chrono::sys_seconds end) {
   return end - std::chrono::floor<std::chrono::seconds>(std::chrono::system_clock::now());
 }

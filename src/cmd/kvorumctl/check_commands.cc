@@ -22,11 +22,11 @@ using std::chrono::seconds;
 
 constexpr seconds kDuration(60);
 constexpr seconds kCleanUpTimeout(30);
-// What a cluster has to bear (docs/reference/ctl.md, "Load checks").
+// The thresholds for passing (docs/reference/ctl.md, "Load checks").
 constexpr double kMaxSlowest = 0.5;    // seconds
 constexpr double kMaxDeviation = 0.1;  // seconds
 
-/// How hard a check is. Names are etcdctl's.
+/// The size of a check, with etcdctl's names.
 struct Load {
   const char* names[2];
   int clients;
@@ -46,7 +46,7 @@ absl::StatusOr<const Load*> LoadOf(Session& session) {
   return cli::ExitWith(cli::kExitBadFeature, "unknown load option " + name);
 }
 
-/// Puts of random keys, each client's one after another. On the connection's thread.
+/// Concurrent clients that each put random keys sequentially. On the connection's thread.
 class Writers : public std::enable_shared_from_this<Writers> {
  public:
   struct Plan {
@@ -54,8 +54,8 @@ class Writers : public std::enable_shared_from_this<Writers> {
     size_t key_bytes = 0;
     size_t value_bytes = 0;
     int clients = 0;
-    uint64_t rate = 0;            ///< a second; 0: as many as go
-    uint64_t count = UINT64_MAX;  ///< the end, or:
+    uint64_t rate = 0;            ///< puts per second; 0: unlimited
+    uint64_t count = UINT64_MAX;  ///< the run stops after this many puts, or at `end`
     MonotonicTime end = MonotonicTime::max();
   };
   Writers(cli::Connection& connection, Plan plan)
@@ -131,7 +131,7 @@ class Writers : public std::enable_shared_from_this<Writers> {
   uint64_t begun_ = 0;
   int running_ = 0;
   std::atomic<uint64_t> done_{0};
-  // Read once it ended:
+  // Read by the caller only after the run.
   double took_ = 0;
   double slowest_ = 0;
   double sum_ = 0;
@@ -151,7 +151,7 @@ absl::Status CheckIsEmpty(cli::Connection& connection, const std::string& prefix
                                    Quoted(prefix), prefix));
 }
 
-/// Removes what was written, and where it is wanted compacts and defragments.
+/// Deletes the test keys, and compacts and defragments on request.
 absl::Status CleanUp(Session& session, const std::string& prefix) {
   const etcdserverpb::RangeRequest range = PrefixRange(prefix);
   etcdserverpb::DeleteRangeRequest request;

@@ -21,7 +21,7 @@ namespace {
 using health::ClusterHealth;
 using MaybeView = absl::StatusOr<ClusterView>;
 
-/// Members of etcd have no view, so one is put together from outside.
+/// etcd members have no cluster view, so this builds one by probing each member.
 ClusterHealth ViewOfEtcd(Session& session, cli::Connection& connection,
                          const etcdserverpb::MemberListResponse& list) {
   const std::vector<Patient> patients = LookAtAll(session, list, connection.settings().cluster.endpoints[0]);
@@ -29,8 +29,8 @@ ClusterHealth ViewOfEtcd(Session& session, cli::Connection& connection,
   view.local.id = MemberId(list.header().member_id());
   view.local.report.cluster = ClusterId(list.header().cluster_id());
   if (std::ranges::all_of(view.members, &health::MemberHealth::answers)) return view;
-  // Those whose client URLs lead elsewhere. Not the silent: etcd goes on counting a peer without power as
-  // active.
+  // The peer metrics cover members whose client URL leads to another member. They are not used for
+  // unreachable members, because etcd keeps counting a powered-off peer as active.
   const absl::StatusOr<Metrics> metrics = ReadMetrics(connection.settings());
   for (size_t i = 0; i < patients.size(); ++i) {
     if (!patients[i].is_elsewhere) continue;
@@ -42,7 +42,7 @@ ClusterHealth ViewOfEtcd(Session& session, cli::Connection& connection,
   return view;
 }
 
-/// A member of etcd tells its peers nothing of its state, and a leader of etcd nothing of its followers.
+/// etcd members send no reports to their peers, and an etcd leader reports nothing about followers.
 ClusterHealth WithWordOfEtcd(Session& session, const std::string& endpoint, ClusterHealth view,
                              const etcdserverpb::MemberListResponse& list) {
   etcdserverpb::MemberListResponse untold;
@@ -79,7 +79,7 @@ cli::Settings OnlyAt(cli::Settings settings, const std::string& endpoint) {
   return settings;
 }
 
-/// Cancelled where nothing serves, which a call would take its whole time to find out.
+/// Returns Cancelled for an unreachable endpoint, on which a gRPC call would wait for the whole timeout.
 std::vector<MaybeView> ViewsAt(Session& session, const cli::Settings& settings,
                                const std::vector<std::string>& endpoints) {
   return AskEach<MaybeView>(endpoints, [&](const std::string& endpoint) -> MaybeView {
@@ -103,7 +103,7 @@ void KeepBest(const std::vector<MaybeView>& views, MaybeView& best) {
   }
 }
 
-/// Members that cannot reach each other may all answer here. Then it is known that none of them leads.
+/// Members that cannot reach each other may all respond here. Their own reports then show that none leads.
 void AddOwnWords(const std::vector<MaybeView>& views, ClusterHealth& best) {
   for (const MaybeView& view : views) {
     if (!view.ok() || view->health.local.report.cluster != best.local.report.cluster) continue;
@@ -115,7 +115,7 @@ void AddOwnWords(const std::vector<MaybeView>& views, ClusterHealth& best) {
   }
 }
 
-/// By their IDs: names and addresses need a login, and that needs a majority.
+/// Lists IDs, because names and addresses need a login, which needs a quorum.
 std::string MissingPeers(const Metrics& metrics) {
   const std::vector<std::string> own = metrics.LabelsOf("etcd_network_known_peers", "Local");
   const std::vector<std::string> active = metrics.LabelsOf("etcd_network_active_peers", "Remote");

@@ -8,19 +8,19 @@
 
 namespace kvorum::ctl {
 
-/// What `status`, `doctor` and `endpoint health --cluster` judge by.
+/// The input of `status`, `doctor` and `endpoint health --cluster`.
 struct ClusterView {
   health::ClusterHealth health;
-  std::string endpoint;  ///< where it is from
+  std::string endpoint;  ///< the source of the view
 };
 
-/// Asks all endpoints and takes the best view. If that does not show a cluster that works, it also asks the
-/// other members at their client URLs. Errors: those of a call to the cluster.
+/// Returns the best view among all endpoints. If that view shows no working cluster, also queries the other
+/// members' client URLs. Errors: those of a call to the cluster.
 absl::StatusOr<ClusterView> ReadView(Session& session);
 /// Fails if `view` came through a gRPC proxy, which lists itself instead of the members.
 absl::Status RefuseProxy(const ClusterView& view);
 
-/// What the endpoints tell without a login, or before they serve.
+/// The status that is available without a login, or before a member serves clients.
 struct Glimpse {
   health::Code code = health::Code::kNotChecked;
   bool works = false;
@@ -28,10 +28,10 @@ struct Glimpse {
   std::string what;  ///< "10.0.0.1:2379 has no leader: …"
   std::string advice;
 };
-/// For when ReadView has failed. Nothing if that was for another reason, such as a wrong password.
+/// The fallback after ReadView has failed. Returns nullopt for other failures, such as a wrong password.
 std::optional<Glimpse> ReadGlimpse(const cli::Settings& settings);
 
-/// What the first endpoint is waiting for before it serves clients; empty if it is not waiting.
+/// Why the first endpoint is not serving clients yet; empty if the endpoint gives no reason.
 std::string Excuse(const cli::Settings& settings);
 
 }  // namespace kvorum::ctl

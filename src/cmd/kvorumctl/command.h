@@ -15,26 +15,23 @@ enum class Group : uint8_t { kKeys, kCluster, kConcurrency, kUsers, kUtility, kH
 
 /// What a command does with --write-out.
 enum class Output : uint8_t {
-  kOfEtcdctl,  ///< what etcdctl does; where that is nothing, a warning says so
+  kOfEtcdctl,  ///< as in etcdctl, with a warning if the flag has no effect
   kText,       ///< simple or json; others are refused
   kTable,      ///< the same, and table for simple
 };
 
-/// One command of the program.
 struct Command {
   std::string_view name;   ///< "get", "lease grant"
-  std::string_view usage;  ///< what follows it
+  std::string_view usage;  ///< the arguments
   std::string_view summary;
   std::string_view example;  ///< without the program's name
   Group group = Group::kUtility;
   std::vector<CommandFlag> flags;  ///< besides cli::GlobalFlags
-  bool is_long = false;            ///< what it prints may be more than a terminal shows
+  bool is_long = false;            ///< the output may need a pager
   Output output = Output::kOfEtcdctl;
-  int error_status = cli::kExitError;  ///< in place of that one, where 1 is an answer
+  int error_status = cli::kExitError;  ///< replaces kExitError, for commands whose result can be 1
   absl::Status (*run)(Session& session) = nullptr;
 };
-
-// Each file of commands has its list.
 
 std::vector<Command> KeyCommands();
 std::vector<Command> TxnCommands();

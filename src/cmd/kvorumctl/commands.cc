@@ -27,7 +27,7 @@ using Words = std::span<const std::string>;
 
 std::string_view FirstWord(std::string_view name) { return name.substr(0, name.find(' ')); }
 
-/// The one name that is `word`, or else the one that begins with it.
+/// Returns the exact match for `word`, or the only name with that prefix; otherwise empty.
 std::string Match(const std::set<std::string>& names, const std::string& word) {
   if (names.contains(word)) return word;
   std::string match;
@@ -39,7 +39,7 @@ std::string Match(const std::set<std::string>& names, const std::string& word) {
   return match;
 }
 
-/// How many letters are to be changed, added or left out to make one of the other.
+/// The Levenshtein distance.
 size_t Distance(std::string_view a, std::string_view b) {
   std::vector<size_t> row(b.size() + 1);
   for (size_t j = 0; j <= b.size(); ++j) row[j] = j;
@@ -64,14 +64,13 @@ absl::Status Unknown(std::string_view program, const std::string& word, const st
                        fmt::format("Run '{} --help' for usage.", program));
 }
 
-/// Those that need no cluster.
 absl::Status Version(std::string_view program, std::ostream& out) {
   fmt::print(out, "{} version: {}\nAPI version: {}\nKvorum version: {}\n", program, kApiVersion,
              kApiVersion.substr(0, kApiVersion.rfind('.')), kKvorumVersion);
   return absl::OkStatus();
 }
 
-/// Known to Commands for the help, and run by RunCommand.
+/// The commands that need no cluster. RunBuiltin runs them.
 std::vector<Command> OwnCommands() {
   return {
       {.name = "completion",

@@ -13,18 +13,18 @@ namespace kvorum::ctl {
 
 /// Every command, in the order of the help.
 const std::vector<Command>& Commands();
-/// Those of all commands.
+/// The flags of all commands.
 const std::vector<CommandFlag>& AllFlags();
 
 struct Found {
-  const Command* command = nullptr;  ///< null where the words name a group, or nothing
+  const Command* command = nullptr;  ///< null if the words name a group, or nothing
   std::string group;
 };
-/// The command that the words name, which are taken out.
+/// Finds a command, and removes the name from `words`.
 absl::StatusOr<Found> FindCommand(std::string_view program, std::vector<std::string>* words);
 
-/// Runs one command line. `words[0]` is the program's name, by which it calls itself: a link named etcdctl is
-/// etcdctl. Errors are cli::ExitWith's.
+/// Runs one command line. Messages use `words[0]` as the program's name, so a link named etcdctl acts as
+/// etcdctl. Errors come from cli::ExitWith.
 absl::Status RunCommand(std::span<const std::string> words, std::ostream& out, Logger& logger);
 
 }  // namespace kvorum::ctl

@@ -25,7 +25,7 @@ absl::StatusOr<Candidates> KeysFor(Session& session, const std::string& typed) {
     names.push_back(name);
     return names.size() < kMostKeys;
   }));
-  // The shell would put in what these have in common, which the others may not have.
+  // Keeps the shell from inserting a common prefix that the unlisted keys may not share.
   if (names.size() == kMostKeys) names.push_back(typed.empty() ? "…" : typed);
   return names;
 }

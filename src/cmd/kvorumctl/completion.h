@@ -7,8 +7,8 @@
 
 namespace kvorum::ctl {
 
-/// See cli::FindCandidates: commands, flags, contexts, and by asking the cluster keys, members, users, roles
-/// and leases. Nothing where the cluster does not answer soon.
+/// A cli::FindCandidates for commands, flags and contexts. Also completes keys, members, users, roles and
+/// leases, if the cluster responds quickly.
 std::vector<std::string> Complete(Logger& logger, std::vector<std::string> before, const std::string& typed);
 
 }  // namespace kvorum::ctl

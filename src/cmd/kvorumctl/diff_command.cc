@@ -10,7 +10,7 @@
 namespace kvorum::ctl {
 namespace {
 
-/// One of them may be null.
+/// Either `before` or `after` may be null.
 void PrintDifference(Session& session, const mvccpb::KeyValue* before, const mvccpb::KeyValue* after,
                      bool by_line) {
   const std::string& key = (before != nullptr ? before : after)->key();

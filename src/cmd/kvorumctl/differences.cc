@@ -16,7 +16,7 @@ namespace {
 using TextLines = std::span<const std::string>;
 
 constexpr size_t kContextLines = 2;
-/// Beyond so many pairs of lines, all of a changed part is shown as replaced.
+/// Above this many pairs of lines, the whole changed part is shown as replaced.
 constexpr size_t kMostComparisons = 16 << 20;
 
 struct Edit {

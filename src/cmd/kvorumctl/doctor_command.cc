@@ -19,7 +19,7 @@
 namespace kvorum::ctl {
 namespace {
 
-/// Members of etcd and of earlier releases show their certificates only to those who connect.
+/// etcd and earlier releases have no certificate metrics, so this reads the certificates from a handshake.
 void AddCertificates(Patient* patient) {
   if (!patient->error.empty() ||
       (patient->metrics && patient->metrics->Sum("kvorum_certificate_expiry_timestamp_seconds") > 0))
@@ -56,7 +56,7 @@ void NoteUnmeasuredDisks(const health::ClusterHealth& health, std::vector<Proble
        "Run `kvorumctl doctor` again after five writes."});
 }
 
-/// Members of etcd have no view with the alarms, and releases up to 0.3 do not say whose they are.
+/// etcd has no cluster view, and the view of releases up to 0.3 omits which member raised an alarm.
 absl::Status ReadAlarms(cli::Connection& connection, health::ClusterHealth& health) {
   KVORUM_ASSIGN_OR_RETURN(const auto raised,
                           connection.Read<etcdserverpb::AlarmResponse>("/etcdserverpb.Maintenance/Alarm",
@@ -70,7 +70,7 @@ absl::Status ReadAlarms(cli::Connection& connection, health::ClusterHealth& heal
 
 struct KeyCount {
   int64_t keys = 0;
-  Ranking most;  ///< empty if there are too many keys to look at
+  Ranking most;  ///< empty if there are too many keys to list
 };
 
 absl::StatusOr<KeyCount> CountKeys(cli::Connection& connection) {
@@ -91,7 +91,7 @@ absl::StatusOr<KeyCount> CountKeys(cli::Connection& connection) {
   return KeyCount{all.count(), Highest(keys, 5)};
 }
 
-/// Adds up the keys of now, until it is clear that they are what fills the database.
+/// Subtracts the live data from the size of a full database. Stops early if history is not the main cause.
 std::optional<History> MeasureHistory(cli::Connection& connection, const std::vector<Patient>& patients,
                                       const std::vector<Problem>& problems) {
   constexpr int64_t kRecordOverhead = 60;
@@ -165,7 +165,7 @@ cli::JsonObject JsonReport(const std::vector<Patient>& patients, const absl::Sta
   return report.Raw("findings", ProblemsJson(findings));
 }
 
-/// Where there is no view.
+/// The report when no cluster view is available.
 absl::Status ShowGlimpse(Session& session, const Glimpse& glimpse) {
   const std::vector<Problem> findings = {
       {glimpse.code, glimpse.works ? Severity::kWarning : Severity::kCritical, MemberId(0),

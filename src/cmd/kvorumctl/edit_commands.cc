@@ -15,7 +15,7 @@
 namespace kvorum::ctl {
 namespace {
 
-/// That a key is as it was read: made and changed by nobody since. 0: there is none.
+/// Adds the condition that the key's mod revision is still `revision`, which is 0 for a missing key.
 void ExpectUnchanged(const std::string& key, int64_t revision, etcdserverpb::TxnRequest* txn) {
   etcdserverpb::Compare* compare = txn->add_compare();
   compare->set_target(etcdserverpb::Compare::MOD);
@@ -24,7 +24,7 @@ void ExpectUnchanged(const std::string& key, int64_t revision, etcdserverpb::Txn
   compare->set_mod_revision(revision);
 }
 
-/// A file that only its owner reads. Errors: as of Env.
+/// Creates a private file, and returns the path.
 absl::StatusOr<std::string> WriteTemporary(const std::string& text) {
   std::error_code none;
   std::string path = std::filesystem::temp_directory_path(none) / "kvorumctl-edit-XXXXXX";
@@ -56,7 +56,7 @@ absl::Status Edit(Session& session) {
   KVORUM_ASSIGN_OR_RETURN(const std::string path, WriteTemporary(old));
   KVORUM_RETURN_IF_ERROR(RunProgram({"sh", "-c", Editor() + " \"$1\"", "sh", path}, {.with_input = true}));
   KVORUM_ASSIGN_OR_RETURN(std::string text, PosixEnv().ReadFile(path));
-  // Editors end a last line that had no end.
+  // Editors add a final newline.
   if (!old.ends_with('\n') && text.ends_with('\n')) text.pop_back();
   if (text == old) {
     PosixEnv().RemoveFile(path).IgnoreError();
@@ -82,7 +82,7 @@ absl::Status Edit(Session& session) {
   return absl::OkStatus();
 }
 
-/// From one key, or prefix, to another.
+/// The source and destination keys or prefixes.
 struct Names {
   std::string from;
   std::string to;
@@ -131,7 +131,7 @@ absl::Status Copy(Session& session) {
   return SayCount(session, names, status, batch.written(), "copied");
 }
 
-/// Each key moves in one step, where nobody changed it meanwhile; so several may be moved when one is not.
+/// Each key moves atomically, unless changed concurrently. After an error, earlier keys stay moved.
 absl::Status Move(Session& session) {
   KVORUM_ASSIGN_OR_RETURN(const Names names, NamesOf(session));
   if (session.IsOn("prefix") && (names.to.starts_with(names.from) || names.from.starts_with(names.to))) {

@@ -30,7 +30,6 @@ std::string JsonList(const Items& items, Json json) {
   return list.empty() ? "null" : "[" + list + "]";
 }
 
-/// What one endpoint answered; those that did not are told on standard error.
 template <typename Response>
 struct Answer {
   std::string endpoint;
@@ -75,14 +74,14 @@ Health HealthOf(Session& session, const std::string& endpoint) {
                                                                etcdserverpb::StatusRequest());
   if (status.ok()) health.error = TroubleOf(*status);
   if (status.ok()) health.answered_by = MemberId(status->header().member_id());
-  // Nobody answers, and the read would only wait as long again.
+  // The endpoint is unreachable, so the read would time out too.
   if (status.status().message() == "context deadline exceeded")
     health.error = std::string(status.status().message());
   if (!health.error.empty()) {
     health.took = FormatDuration(SystemClock().Now() - asked);
     return health;
   }
-  // Any key: what counts is that it is answered after a round of consensus.
+  // Any key will do: a linearizable read needs a round of consensus.
   etcdserverpb::RangeRequest request;
   request.set_key("health");
   const MonotonicTime begin = SystemClock().Now();
@@ -105,17 +104,17 @@ Health HealthOf(Session& session, const std::string& endpoint) {
   return health;
 }
 
-/// An endpoint may answer as another member, or serve reads for one that confirms nothing.
+/// A different member may respond at the URL, or a member may serve reads without acknowledging entries.
 absl::Status CompareWithView(Session& session, std::vector<Health>& all) {
   KVORUM_ASSIGN_OR_RETURN(const ClusterView view, ReadView(session));
-  // Members that have the same URL stand in the same order in both.
+  // Members with the same URL are in the same order in both lists.
   auto line = all.begin();
   for (const health::MemberHealth& member : view.health.members) {
     for (const std::string& url : member.client_urls) {
       const auto found = std::ranges::find(line, all.end(), url, &Health::endpoint);
       if (found == all.end()) continue;
       line = std::next(found);
-      // etcd has no view of its own that could know better.
+      // etcd has no cluster view that could overrule a successful check.
       const bool is_known = member.progress || found->answered_by != member.id;
       if (found->error.empty() && is_known && !view.health.IsWell(member))
         found->error =

@@ -11,10 +11,10 @@ namespace kvorum::ctl {
 
 inline constexpr CommandFlag kAllOfCluster = {"cluster", "false", "Ask all members of the cluster", true};
 
-/// --endpoints, or with --cluster where all members say that clients reach them.
+/// --endpoints, or with --cluster the advertised client URLs of all members.
 absl::StatusOr<std::vector<std::string>> EndpointsOf(Session& session);
 
-/// Runs `ask` for each endpoint at once, in threads of their own; the results are in the endpoints' order.
+/// Runs `call` for all endpoints, each on a separate thread. The results are in the endpoints' order.
 template <typename Result, typename Endpoint, typename Ask>
 std::vector<Result> AskEach(const std::vector<Endpoint>& endpoints, const Ask& ask) {
   std::vector<Result> results(endpoints.size());
@@ -26,7 +26,6 @@ std::vector<Result> AskEach(const std::vector<Endpoint>& endpoints, const Ask& a
   return results;
 }
 
-/// A member's Status.
 absl::StatusOr<etcdserverpb::StatusResponse> StatusOf(Session& session, const std::string& endpoint);
 
 }  // namespace kvorum::ctl

@@ -9,7 +9,7 @@
 namespace kvorum::ctl {
 namespace {
 
-/// 0 if it has ended.
+/// Returns 0 if the lease has ended.
 absl::StatusOr<int64_t> GrantedSeconds(cli::Connection& connection, int64_t lease) {
   etcdserverpb::LeaseTimeToLiveRequest request;
   request.set_id(lease);

@@ -30,7 +30,7 @@ health::Report ReportOf(const Patient& patient) {
                              : status.dbsizequota()};
 }
 
-/// What a visit to one member's client URL adds to the problems of the cluster view.
+/// Adds the problems that a probe of one member's client URL reveals.
 class Visit {
  public:
   Visit(const Patient& patient, std::vector<Problem>* problems)
@@ -137,7 +137,7 @@ void AddUnreported(health::ClusterHealth& health, const std::vector<Patient>& pa
     if (patient.metrics || !vitals)
       vitals = patient.metrics ? health::ReadVitals(*patient.metrics, nullptr, SystemClock().WallNow())
                                : health::Vitals();
-    // The metrics are newer than the report, but only the member knows its recent past.
+    // The metrics are newer than the report, but only the report has values for a recent window.
     if (reported) {
       vitals->mean_sync = reported->mean_sync;
       vitals->p99_sync = reported->p99_sync;

@@ -18,18 +18,18 @@ using health::Code;
 using health::Problem;
 using health::Severity;
 
-/// What is known of a member.
+/// The result of querying a member at a client URL.
 struct Patient {
   etcdserverpb::Member member;
   std::string endpoint;
-  std::string error{};        ///< why it does not answer; empty: it does
-  bool is_elsewhere = false;  ///< another member answers at its client URL
+  std::string error{};        ///< empty if the member responded
+  bool is_elsewhere = false;  ///< another member responds at the client URL
   etcdserverpb::StatusResponse status{};
   std::optional<Metrics> metrics{};
   /// As in health::Vitals, from connecting to a member whose metrics have no certificates.
   std::map<std::string, health::Vitals::Certificate> certificates{};
   std::string release{};        ///< of Kvorum; empty for etcd
-  std::string archive_error{};  ///< told to administrators only
+  std::string archive_error{};  ///< visible only to administrators
   /// Errors: PermissionDenied unless an administrator asks; Unimplemented from etcd and older releases.
   absl::StatusOr<kvorumpb::ClientsResponse> clients = absl::UnavailableError("not asked");
 };
@@ -37,7 +37,7 @@ struct Patient {
 /// "m1 (http://10.0.0.1:2379)".
 std::string NameOf(const Patient& patient);
 
-/// Old versions of keys, where they are most of a database.
+/// The old versions of keys, in a database that consists mostly of them.
 struct History {
   int64_t bytes = 0;
   int64_t revision = 0;  ///< the current one
@@ -50,10 +50,9 @@ health::ClusterHealth HealthOf(const std::vector<Patient>& patients);
 /// measurements.
 void AddUnreported(health::ClusterHealth& health, const std::vector<Patient>& patients);
 
-/// health::FindProblems, and what only a visit to each member's client URL shows. The most severe first.
+/// health::FindProblems, plus the problems that only the probes reveal. The most severe first.
 std::vector<Problem> Examine(const health::ClusterHealth& health, const std::vector<Patient>& patients);
 Problem ProblemOf(const History& history);
-/// As health::Problem in JSON.
 std::string ProblemsJson(const std::vector<Problem>& problems);
 
 }  // namespace kvorum::ctl

@@ -12,14 +12,14 @@ using google::protobuf::FieldDescriptor;
 using google::protobuf::Message;
 using google::protobuf::Reflection;
 
-/// Writes messages that have no maps, groups or fractions: etcd's.
+/// Supports only the field types of etcd's messages: no maps, groups or floating-point numbers.
 class Writer {
  public:
   explicit Writer(Ids ids) : ids_(ids) {}
 
   void Object(const Message& message) {
     text += '{';
-    // Go holds the one response of a transaction's operation in a field of its own.
+    // Go wraps the oneof of a ResponseOp in a separate field.
     const bool wrapped = message.GetDescriptor()->name() == "ResponseOp";
     if (wrapped) text += "\"Response\":{";
     Fields(message);
@@ -66,7 +66,7 @@ class Writer {
     text += ']';
   }
 
-  /// `at`: of a repeated field; -1: it is none.
+  /// `at` is the index in a repeated field, or -1 for a singular field.
   void Value(const Message& message, const FieldDescriptor* field, int at) {
     const Reflection& reflection = *message.GetReflection();
     const auto number = [&](auto single, auto repeated) {

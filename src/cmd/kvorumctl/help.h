@@ -7,9 +7,8 @@
 
 namespace kvorum::ctl {
 
-/// What the program can do.
 std::string Overview(std::string_view program);
-/// The commands that begin with a word that is none alone: "lease".
+/// Lists the subcommands of a group, such as "lease".
 std::string GroupHelp(std::string_view program, std::string_view group);
 std::string CommandHelp(std::string_view program, const Command& command);
 std::string GlobalHelp();

@@ -49,7 +49,7 @@ absl::Status ShowHistory(Session& session) {
   KVORUM_ASSIGN_OR_RETURN(const int64_t limit, IntegerOf(session.arguments(), "limit"));
   KVORUM_ASSIGN_OR_RETURN(cli::Connection * connection, session.Connect());
   const std::unique_ptr<Client> client = ClientOf(*connection);
-  // A change is shown when the one before it has come.
+  // A change is printed once the preceding version has arrived for comparison.
   std::optional<Change> later;
   const auto show = [&session](const Change& change, const Change* earlier) {
     const bool compares = session.IsOn("lines") && earlier != nullptr && change.event.pair.version > 1;

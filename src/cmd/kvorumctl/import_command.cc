@@ -28,7 +28,7 @@ absl::StatusOr<cli::PairOptions> PairOptionsOf(Session& session) {
 
 struct Contents {
   uint64_t pairs = 0;
-  /// For each key that may come twice, the number of its last pair.
+  /// For each key that may be repeated, the position of the last occurrence.
   absl::flat_hash_map<std::string, uint64_t> last_pairs;
 };
 

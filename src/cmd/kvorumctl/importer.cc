@@ -14,7 +14,7 @@ namespace kvorum::ctl {
 namespace {
 
 constexpr char kTxnMethod[] = "/etcdserverpb.KV/Txn";
-/// A lease may end between the look at it and the write.
+/// A lease may end between the check and the write.
 constexpr int kMostFlushes = 10;
 
 }  // namespace
@@ -55,7 +55,7 @@ absl::StatusOr<int64_t> Importer::Grant(int64_t lease, int64_t ttl) {
   request.set_id(lease != 0 ? lease : static_cast<int64_t>(Random(SystemEntropy()).Next() >> 1 | 1));
   request.set_ttl(ttl);
   if (!options_.dry_run) {
-    // With an ID, it can be repeated.
+    // With an ID, the grant is idempotent.
     const absl::Status status =
         to_.Read<etcdserverpb::LeaseGrantResponse>("/etcdserverpb.Lease/LeaseGrant", request).status();
     if (!absl::StrContains(status.message(), "lease already exists")) KVORUM_RETURN_IF_ERROR(status);
@@ -94,7 +94,7 @@ absl::StatusOr<std::vector<mvccpb::KeyValue>> Importer::ReadWaiting() {
                                                                          all.success(at).request_range()));
     }
     found.push_back(one.kvs().empty() ? mvccpb::KeyValue() : std::move(*one.mutable_kvs(0)));
-    // That it differs is all that is needed of a large value.
+    // A longer value is truncated, because only the fact that the values differ matters.
     if (found.back().value().size() > pair.value.size()) {
       found.back().mutable_value()->resize(pair.value.size() + 1);
       found.back().mutable_value()->shrink_to_fit();

@@ -11,8 +11,7 @@
 
 namespace kvorum::ctl {
 
-/// Writes the pairs that are not there yet, many in one transaction, and gives them their leases. Errors are
-/// cli::ExitWith's.
+/// Writes new and changed pairs in batches, and attaches their leases. Errors come from cli::ExitWith.
 class Importer {
  public:
   struct Options {
@@ -20,20 +19,20 @@ class Importer {
     bool dry_run = false;
     bool ignore_leases = false;
   };
-  /// Of what the cluster has acknowledged, or in a dry run of what would be done.
+  /// Counts acknowledged changes, or planned changes in a dry run.
   struct Counts {
     uint64_t written = 0;
     uint64_t same = 0;
     uint64_t left_out = 0;     ///< their lease has ended
-    uint64_t kept_leases = 0;  ///< of the written: the file has no lease for them, but the cluster has
-    uint64_t uncertain = 0;    ///< of the transaction that failed, if it may have happened
+    uint64_t kept_leases = 0;  ///< written keys that have a lease in the cluster, but not in the file
+    uint64_t uncertain = 0;    ///< keys in a failed request that may have been applied
   };
   Importer(Session& session, cli::Connection& to, Options options)
       : session_(session), to_(to), options_(options) {}
 
   /// The last of several values of a key counts.
   absl::Status Add(cli::Pair pair);
-  /// Writes what waits. To be called at the end, too.
+  /// Writes the pending pairs. Also call this at the end.
   absl::Status Flush();
 
   absl::StatusOr<bool> Lives(int64_t lease);
@@ -42,10 +41,10 @@ class Importer {
   size_t granted_leases() const { return granted_.size(); }
 
  private:
-  /// The lease for a pair that names one or has a TTL, granted if need be; nothing if it has ended.
+  /// Finds or grants the lease of a pair with a lease ID or a TTL. Returns nullopt if the lease has ended.
   absl::StatusOr<std::optional<int64_t>> LeaseFor(const cli::Pair& pair);
   absl::StatusOr<int64_t> Grant(int64_t lease, int64_t ttl);
-  /// What the cluster has for the keys that wait, in their order; without a key where it has nothing.
+  /// Reads the pending keys from the cluster, in order. A missing key yields an empty KeyValue.
   absl::StatusOr<std::vector<mvccpb::KeyValue>> ReadWaiting();
   absl::Status Write(const etcdserverpb::TxnRequest& txn);
   absl::Status TryFlush();

@@ -16,7 +16,7 @@ namespace {
 
 using etcdserverpb::RangeResponse;
 
-/// The range by the RPC that sends it in pieces, put together.
+/// Reads the range with RangeStream, and merges the pieces.
 absl::StatusOr<RangeResponse> ReadStream(cli::Connection& connection,
                                          const etcdserverpb::RangeRequest& request) {
   struct State {
@@ -51,7 +51,7 @@ absl::StatusOr<RangeResponse> ReadStream(cli::Connection& connection,
   return std::move(state->whole);
 }
 
-/// `{"key":"a","value":"text"}`, a line for each pair; what is no text stands in base64 under another name.
+/// Prints `{"key":"a","value":"text"}` for each pair. Binary data is in base64, under another field name.
 void PrintTextJson(Session& session, const RangeResponse& response) {
   for (const mvccpb::KeyValue& pair : response.kvs()) {
     cli::JsonObject object;
@@ -64,7 +64,7 @@ void PrintTextJson(Session& session, const RangeResponse& response) {
   }
 }
 
-/// Page by page, because it shows no value.
+/// Reads page by page, because only the sizes of the values are needed.
 absl::Status PrintTree(Session& session, cli::Connection& connection,
                        const etcdserverpb::RangeRequest& request) {
   KeySizes keys;

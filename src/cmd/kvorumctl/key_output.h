@@ -15,7 +15,7 @@ void PrintFields(Session& session, const etcdserverpb::RangeResponse& response);
 void PrintFields(Session& session, const etcdserverpb::PutResponse& response);
 void PrintFields(Session& session, const etcdserverpb::DeleteRangeResponse& response);
 
-/// Prints the response in the format that is wanted.
+/// Prints the response in the format of --write-out.
 template <typename Response>
 absl::Status ShowKeys(Session& session, const Response& response) {
   return session.Show(response, {.simple = [&] { PrintSimple(session, response); },

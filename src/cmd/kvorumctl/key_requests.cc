@@ -63,7 +63,7 @@ absl::Status SetSort(const Arguments& arguments, RangeRequest* request) {
     return cli::ExitWith(cli::kExitBadFeature, "bad sort target " + arguments.Text("sort-by"));
   }
   request->set_sort_target(target->second);
-  // Keys come in this order anyway; asked for it, a server would read them all before it counts to the limit.
+  // This is the default order. An explicit sort would make the server read all keys despite a limit.
   if (target->second == RangeRequest::KEY && request->sort_order() == RangeRequest::ASCEND) {
     request->set_sort_order(RangeRequest::NONE);
   }
@@ -90,7 +90,7 @@ absl::Status SetRevisions(const Arguments& arguments, RangeRequest* request) {
                  &RangeRequest::set_min_mod_revision, &RangeRequest::set_max_mod_revision);
 }
 
-/// All of standard input, unless no request can hold it.
+/// Reads all of standard input, up to the maximum size of a request.
 absl::StatusOr<std::string> ReadValue(const Arguments& arguments) {
   const size_t max_bytes = cli::MaxRequestBytes(arguments, cli::ProcessEnvironment());
   std::string value;

@@ -8,18 +8,17 @@
 
 namespace kvorum::ctl {
 
-// The command lines of `get`, `put` and `del` as requests: of the commands, and of the lines of `txn`. Errors
-// are cli::ExitWith's.
+// Parses the arguments of `get`, `put` and `del`, as commands or in `txn`. Errors come from cli::ExitWith.
 
 const std::vector<CommandFlag>& GetFlags();
 absl::StatusOr<etcdserverpb::RangeRequest> GetRequest(const Arguments& arguments);
 
 const std::vector<CommandFlag>& PutFlags();
-/// A value that is not there is read from standard input where `may_read`.
+/// With `may_read`, a missing value is read from standard input.
 absl::StatusOr<etcdserverpb::PutRequest> PutRequest(const Arguments& arguments, bool may_read);
 
 const std::vector<CommandFlag>& DeleteFlags();
-/// Where a range has an end, and not --range, it warns, and gives two seconds to think again.
+/// For a range end without --range, prints a warning and waits two seconds.
 absl::StatusOr<etcdserverpb::DeleteRangeRequest> DeleteRequest(const Arguments& arguments);
 
 /// "l" or "s". Errors: kExitBadFeature.

@@ -12,7 +12,7 @@
 namespace kvorum::ctl {
 namespace {
 
-constexpr int kMaxDepth = 64;  // what is deeper stands in one piece
+constexpr int kMaxDepth = 64;  // deeper levels are not split
 
 struct Branch {
   std::map<std::string, std::unique_ptr<Branch>, std::less<>> branches;
@@ -28,7 +28,7 @@ void Add(Branch* root, std::string_view rest, uint64_t value_bytes) {
     ++at->keys;
     at->bytes += bytes;
     if (rest.empty()) break;
-    // A slash belongs to what stands before it, so that "a" and "a/" are two.
+    // A name includes the trailing slash, so that "a" and "a/" differ.
     const size_t slash = depth < kMaxDepth ? rest.find('/') : std::string_view::npos;
     const std::string_view name = rest.substr(0, slash == std::string_view::npos ? slash : slash + 1);
     rest.remove_prefix(name.size());
@@ -42,7 +42,7 @@ void Add(Branch* root, std::string_view rest, uint64_t value_bytes) {
 struct Line {
   std::string name;
   const Branch* branch;
-  std::string indent;  ///< of what stands under it
+  std::string indent;  ///< for the children
   std::string lead;
 };
 
@@ -67,7 +67,7 @@ std::string KeyTree(const KeySizes& keys) {
   while (!waiting.empty()) {
     Line line = std::move(waiting.back());
     waiting.pop_back();
-    // Branches with one way on are one line.
+    // A chain of single children is printed as one line.
     while (!line.branch->is_key && line.branch->branches.size() == 1) {
       const auto& [name, next] = *line.branch->branches.begin();
       line.name += name;

@@ -7,7 +7,7 @@
 
 namespace kvorum::ctl {
 
-/// Each key, and how long its value is.
+/// Keys and the sizes of their values.
 using KeySizes = std::vector<std::pair<std::string, uint64_t>>;
 
 /// Keys as a tree by their slashes, with the number of keys and bytes under each branch.

@@ -76,7 +76,6 @@ absl::Status Revoke(Session& session) {
                                   .fields = [&] { session.PrintFields(response->header()); }});
 }
 
-/// Errors of these calls end with the status of a connection that failed.
 absl::Status AsConnectionError(const absl::Status& status) {
   return cli::ExitWith(cli::kExitBadConnection, std::string(status.message()));
 }
@@ -182,7 +181,7 @@ absl::Status KeepAlive(Session& session) {
     if (is_simple) fmt::print(session.out, "lease {:016x} expired or revoked.\n", id);
     end.Set(is_simple ? cli::ExitWith(cli::kExitBadConnection, "") : AsConnectionError(why));
   };
-  // Nobody knows how much time it has left before the first answer.
+  // The remaining TTL is unknown until the first response.
   const auto patience = once ? connection->settings().command_timeout
                              : std::max<std::chrono::nanoseconds>(connection->settings().command_timeout,
                                                                   kFirstRenewalPatience);

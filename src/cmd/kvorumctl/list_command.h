@@ -7,8 +7,8 @@
 
 namespace kvorum::ctl {
 
-/// The names under a prefix, in order, while `visit` returns true. Keys that have `depth` more slashes or go
-/// on behind them are told together, as the prefix up to there.
+/// Visits the names under a prefix, in order, while `visit` returns true. Keys with at least `depth` further
+/// slashes are grouped by their prefix up to that slash.
 absl::Status ForEachName(cli::Connection& connection, const std::string& prefix, size_t depth,
                          absl::FunctionRef<bool(const std::string& name, bool is_prefix)> visit);
 

@@ -14,7 +14,7 @@
 namespace kvorum::ctl {
 namespace {
 
-/// Any client holds some memory while it waits for a response.
+/// Every client holds some memory while waiting for a response.
 constexpr int64_t kNotableMemoryBytes = 1'000'000;
 
 void AddTo(kvorumpb::Load& sum, const kvorumpb::Load& part) {

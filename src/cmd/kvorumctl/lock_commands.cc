@@ -21,13 +21,13 @@ namespace {
 
 constexpr std::chrono::seconds kElectionTtl(60);
 
-/// A place in a queue, and what ends it: a signal, the end of a program, or its loss. Shared with the threads
-/// that tell of these.
+/// Holds a lock or leadership until a signal arrives, a program exits, or the lock is lost. Shared with the
+/// threads that report these events.
 class Holding : public std::enable_shared_from_this<Holding> {
  public:
   Holding(Session& session, cli::Connection& connection) : session_(session), client_(ClientOf(connection)) {}
 
-  /// Waits for its turn. `lost`: what is said if it is lost later.
+  /// Waits for the lock. `lost` is the error message for a later loss.
   absl::Status Acquire(const Signals& signals, std::chrono::seconds ttl, const std::string& value,
                        const char* lost) {
     signals.Handle(std::bind_front(&Holding::OnSignal, shared_from_this()));
@@ -40,7 +40,7 @@ class Holding : public std::enable_shared_from_this<Holding> {
     return absl::OkStatus();
   }
 
-  /// Prints the key as `get` does, and holds it until something ends that.
+  /// Prints the key as `get` does, and holds the lock until a signal or a loss.
   absl::Status Hold() {
     absl::Status status = PrintKey();
     if (status.ok()) status = over_.Wait();
@@ -48,12 +48,11 @@ class Holding : public std::enable_shared_from_this<Holding> {
     return status;
   }
 
-  /// Holds it while a program runs. With `patience`, a loss ends the program: SIGTERM, and after so long
-  /// SIGKILL.
+  /// Holds the lock while a program runs. With `kill_after`, a loss sends SIGTERM, and later SIGKILL.
   absl::Status Run(const std::vector<std::string>& words, std::optional<std::chrono::nanoseconds> patience) {
     absl::Status status = Start(words, patience.has_value());
     if (status.ok()) status = Await(patience);
-    // The watch of its key may not have told yet.
+    // The watch may not have reported a deletion yet.
     const absl::StatusOr<etcdserverpb::RangeResponse> key = ReadKey();
     const bool is_lost = !lock_->held() || (key.ok() && key->kvs().empty());
     const absl::Status released = Release();
@@ -107,7 +106,7 @@ class Holding : public std::enable_shared_from_this<Holding> {
     return status;
   }
 
-  /// What the program has started may outlive it.
+  /// Signals all descendants, because the program's children may outlive the program.
   static void StopAll(std::chrono::nanoseconds patience) {
     const MonotonicTime end = SystemClock().Now() + patience;
     SignalDescendants(SIGTERM);
@@ -129,7 +128,7 @@ class Holding : public std::enable_shared_from_this<Holding> {
     return session_.Flush();
   }
 
-  /// Before the process ends: with its lease the key goes. That can be repeated like a read.
+  /// Revokes the lease, which deletes the key, before the process exits. The request is idempotent.
   absl::Status Release() {
     etcdserverpb::LeaseRevokeRequest request;
     request.set_id(lock_->lease());
@@ -146,7 +145,7 @@ class Holding : public std::enable_shared_from_this<Holding> {
   const std::unique_ptr<Client> client_;
   std::unique_ptr<Lock> lock_;
   std::stop_source stop_;
-  cli::Ending over_;  // OK unless it was lost first
+  cli::Ending over_;  // OK unless the lock was lost first
   cli::Ending exit_;  // of the program
   absl::Mutex mutex_;
   pid_t program_ ABSL_GUARDED_BY(mutex_) = 0;
@@ -163,7 +162,7 @@ absl::Status LockCommand(Session& session) {
   if (!patience || patience->count() < 0) return BadArguments("--kill-after takes a duration, such as 10s");
   if (session.arguments().IsGiven("kill-after") && !stops)
     return BadArguments("--kill-after needs --stop-when-lost");
-  KVORUM_RETURN_IF_ERROR(session.Configure().status());  // Ctrl-C ends the question for a password
+  KVORUM_RETURN_IF_ERROR(session.Configure().status());  // before Signals, so Ctrl-C ends the password prompt
   const Signals signals;
   KVORUM_ASSIGN_OR_RETURN(cli::Connection * connection, session.Connect());
   const auto holding = std::make_shared<Holding>(session, *connection);
@@ -179,7 +178,7 @@ absl::Status Campaign(Session& session, cli::Connection& connection, const Signa
   return holding->Hold();
 }
 
-/// Shows each leader, and each of its proposals, until a signal.
+/// Prints each new leader and proposal, until a signal arrives.
 absl::Status Observe(Session& session, cli::Connection& connection, const Signals& signals) {
   const etcdserverpb::RangeRequest oldest = lock::OldestUnder(session.words()[0] + "/");
   // A wrong endpoint is an error, not a wait.

@@ -19,6 +19,6 @@ int main(int argc, char** argv) {
   const absl::Status status = kvorum::ctl::RunCommand(words, std::cout, logger);
   std::cout.flush();
   kvorum::cli::PrintNotice(kvorum::cli::ErrorText(status));
-  // Nothing of what is left needs an end of its own, and threads that still wait would hold it up.
+  // Nothing needs a destructor, and blocked threads would delay a normal exit.
   _exit(kvorum::cli::ExitStatusOf(status));
 }

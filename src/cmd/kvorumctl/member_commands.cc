@@ -33,7 +33,7 @@ absl::Status ShowMemberChange(Session& session, const Response& response, const 
                        .json = [&] { return GoJson(response, session.hex() ? Ids::kHex : Ids::kNumbers); }});
 }
 
-/// In double quotes as etcdctl has it, if a shell takes that for the same text.
+/// Uses double quotes like etcdctl, unless a shell would change the text inside them.
 std::string SettingText(const std::string& text) {
   std::string quoted = Quoted(text);
   return quoted.find_first_of("\\$`!") == std::string::npos ? quoted : ShellWord(text);
@@ -58,7 +58,7 @@ absl::Status Add(Session& session) {
   request.set_islearner(session.IsOn("learner"));
   KVORUM_ASSIGN_OR_RETURN(const auto response, session.Write<etcdserverpb::MemberAddResponse>(
                                                    "/etcdserverpb.Cluster/MemberAdd", request));
-  // What the new member is to be started with.
+  // The new member's --initial-cluster.
   std::vector<std::string> cluster;
   for (const etcdserverpb::Member& member : response.members()) {
     const std::string& name = member.id() == response.member().id() ? words[0] : member.name();

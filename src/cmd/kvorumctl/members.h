@@ -8,7 +8,7 @@
 
 namespace kvorum::ctl {
 
-/// The member that has this ID, or else this name. Errors: those of IdFrom, with the names that there are.
+/// Finds a member by ID, or else by name. Errors: those of IdFrom, with a list of the members.
 absl::StatusOr<uint64_t> MemberFrom(Session& session, const std::string& text, std::string_view error);
 
 }  // namespace kvorum::ctl

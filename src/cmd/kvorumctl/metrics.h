@@ -17,7 +17,7 @@ struct Metrics : health::Samples {
   std::optional<std::chrono::seconds> clock_ahead;
 };
 
-/// Asks the first endpoint, within the command's time-out. Errors: Unavailable and so on.
+/// Queries the first endpoint, within the command's timeout.
 absl::StatusOr<Metrics> ReadMetrics(const cli::Settings& settings);
 
 }  // namespace kvorum::ctl

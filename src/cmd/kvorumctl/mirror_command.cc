@@ -20,7 +20,7 @@ constexpr std::chrono::seconds kReportInterval(30);
 constexpr std::chrono::seconds kGhostInterval(1);
 constexpr int64_t kProbeSeconds = 60;
 
-/// The other cluster: --dest-… in place of the flags that say how this one is reached.
+/// Connects to the destination with the --dest-… flags.
 absl::StatusOr<std::unique_ptr<cli::Connection>> Destination(Session& session, const cli::Settings& source) {
   cli::Settings settings = source;
   client::ClusterOptions& cluster = settings.cluster;
@@ -50,8 +50,8 @@ absl::StatusOr<std::unique_ptr<cli::Connection>> Destination(Session& session, c
   return cli::Connection::Open(settings);
 }
 
-/// Copies what there is, then each change, until something fails for good. On the thread of the source's
-/// connection once it watches: where the other cluster is slow or away, the source waits.
+/// Copies the existing keys and then each change, until a permanent error. Changes are copied on the source
+/// connection's thread, so a slow or unavailable destination applies backpressure.
 class Mirror {
  public:
   Mirror(cli::Connection& from, cli::Connection& to, std::string prefix, std::string new_prefix,
@@ -61,7 +61,7 @@ class Mirror {
         prefix_(std::move(prefix)),
         new_prefix_(std::move(new_prefix)) {}
 
-  /// `revision`: from where on changes are copied; 0: all that there is, first.
+  /// Copies the changes from `revision` on. 0 copies the existing keys first.
   absl::Status Run(int64_t revision) {
     if (revision == 0) {
       client::PairReader pairs = from_.ReadPairs(PrefixRange(prefix_), cli::Within::kAnyTime);
@@ -116,8 +116,8 @@ class Mirror {
           "The destination is missing changes. Delete the mirrored keys and start the mirror again.");
     }
     if (response.canceled()) return from_.Explain(client::RefusalOf(response));
-    // What happened at once happens at once there, too. A transaction may delete a key and put it again, but
-    // may not name it twice.
+    // The changes of one revision are written together. A revision may delete and put the same key, but a
+    // transaction may not name a key twice, so only the last change is copied.
     std::map<std::string, int> last_of_key;
     for (int first = 0, end = 0; first < response.events_size(); first = end) {
       const int64_t revision = response.events(first).kv().mod_revision();
@@ -153,8 +153,7 @@ class Mirror {
   cli::Ending ended_;
 };
 
-/// Whether both show the same keys of one cluster, however they are named. Two clusters can have the same ID,
-/// but not each other's leases.
+/// Whether both connections reach the same keyspace. Two clusters can share an ID, but not a lease.
 absl::StatusOr<bool> AreOne(cli::Connection& a, cli::Connection& b, const std::string& prefix) {
   const auto is_of_a = [&a](const std::string& one) {
     return std::ranges::count(a.settings().cluster.endpoints, one) != 0;

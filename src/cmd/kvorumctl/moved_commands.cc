@@ -11,7 +11,7 @@
 namespace kvorum::ctl {
 namespace {
 
-/// Jobs give the same flags to each call of etcdctl, which ignored these here.
+/// Jobs pass connection flags to every call of etcdctl, which ignored them for these commands.
 bool IsForCluster(const std::string& word) {
   return std::ranges::any_of(cli::GlobalFlags(), [&word](const CommandFlag& flag) {
     return flag.name != "write-out" && word.starts_with("--") &&

@@ -7,8 +7,7 @@
 
 namespace kvorum::ctl {
 
-/// Tries the empty password on each account. Says so where that cannot be done; nothing while authentication
-/// is off.
+/// Tries the empty password on each account, and reports if that check fails. Empty while auth is off.
 std::vector<Problem> FindOpenAccounts(cli::Connection& connection);
 
 }  // namespace kvorum::ctl

@@ -22,7 +22,7 @@
 namespace kvorum::ctl {
 namespace {
 
-/// Whether the shell would find it.
+/// Whether the shell would find the program.
 bool IsProgram(const std::string& name) {
   if (name.find('/') != std::string::npos) return access(name.c_str(), X_OK) == 0;
   const char* const path = std::getenv("PATH");
@@ -59,7 +59,7 @@ bool Pager::Write(std::string_view text) const {
   if (to_ != To::kPager) return out_.write(text.data(), static_cast<std::streamsize>(text.size())).good();
   while (!text.empty()) {
     const ssize_t n = write(pipe_, text.data(), text.size());
-    if (n < 0 && errno != EINTR) return false;  // the reader has seen enough
+    if (n < 0 && errno != EINTR) return false;  // the pager has exited
     if (n > 0) text.remove_prefix(static_cast<size_t>(n));
   }
   return true;
@@ -71,7 +71,7 @@ bool Pager::Start() {
   std::array<int, 2> ends{};
   if (pager == "cat" || !IsProgram(pager.substr(0, pager.find(' ')))) return false;
   if (pipe2(ends.data(), O_CLOEXEC) != 0) return false;
-  const std::string script = "exec " + pager;  // for the shell, as it may have arguments
+  const std::string script = "exec " + pager;  // $PAGER may have arguments
   std::vector<std::string> environment = cli::ProcessEnvironment();
   if (std::getenv("LESS") == nullptr) environment.emplace_back("LESS=FRX");
   std::vector<char*> variables;
@@ -80,7 +80,7 @@ bool Pager::Start() {
   std::array<std::string, 3> words = {"sh", "-c", script};
   const std::array<char*, 4> arguments = {words[0].data(), words[1].data(), words[2].data(), nullptr};
 
-  // The terminal's signals are for the pager; of an end of the pipe we learn when we write.
+  // The pager handles the terminal's signals. A closed pipe shows as a write error.
   signal(SIGINT, SIG_IGN);
   signal(SIGPIPE, SIG_IGN);
   sigset_t own;

@@ -8,22 +8,21 @@
 
 namespace kvorum::ctl {
 
-/// What a command prints at a terminal: as it is where it fits, else through $PAGER (less), which gets it as
-/// it comes.
+/// Prints output directly if the terminal is tall enough, and otherwise streams to $PAGER (less).
 class Pager final : public std::streambuf {
  public:
   /// `out` is the terminal.
   explicit Pager(std::ostream* out) : out_(*out) {}
   ~Pager() override;
 
-  /// Shows what was held back, or waits until the reader has seen enough.
+  /// Prints the buffered output, or waits for the pager to exit.
   void Finish();
 
  private:
   int_type overflow(int_type character) override;
   std::streamsize xsputn(const char* text, std::streamsize size) override;
 
-  /// False where there is no such program.
+  /// Returns false if no pager can be started.
   bool Start();
   bool Write(std::string_view text) const;
 

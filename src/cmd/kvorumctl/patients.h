@@ -8,8 +8,8 @@
 
 namespace kvorum::ctl {
 
-/// Asks each member for its status, metrics and clients, at the first of its client URLs. The one that gave
-/// the list is asked at `endpoint` where that fails.
+/// Queries each member's first client URL for status, metrics and clients. For the member that supplied
+/// `list`, `endpoint` is the fallback.
 std::vector<Patient> LookAtAll(Session& session, const etcdserverpb::MemberListResponse& list,
                                const std::string& endpoint);
 absl::StatusOr<std::vector<Patient>> LookAtAll(Session& session, cli::Connection& connection);

@@ -27,14 +27,14 @@ using chart::CallKubernetes;
 using chart::TextAt;
 
 constexpr std::chrono::seconds kAskEvery(1);
-/// An election or a short stall is over by then. Afterwards, there is no majority to keep.
+/// Longer than an election or a short stall. After this time, there is no quorum to protect.
 constexpr std::chrono::seconds kOutagePatience(30);
-/// Services take the pod out meanwhile.
+/// Gives Services time to stop routing to the pod.
 constexpr std::chrono::seconds kLinger(2);
-/// The member waits for unreachable voters several times before it answers.
+/// The member waits for unreachable voters several times before responding.
 constexpr std::chrono::seconds kTurnTimeout(15);
 constexpr const char* kOwnHost = "127.0.0.1";
-/// Of fewer voters, none can stop without an outage.
+/// With fewer voters, none can stop without an outage.
 constexpr int kMinVotersWithSpare = 3;
 
 /// A pod's member, by that member's own metrics.
@@ -80,13 +80,13 @@ absl::Status AwaitStop(Session& session) {
   const std::string service = own_service != nullptr ? fmt::format("{}.", own_service) : session.words()[0];
   const MonotonicTime begin = SystemClock().Now();
   MonotonicTime worked = begin;
-  Random chance(SystemEntropy());  // two that have given way to each other do not meet again
+  Random chance(SystemEntropy());  // jitter, so that two pods that both yielded do not collide again
   absl::Status turn;
   for (; SystemClock().Now() - begin < *limit;
        cli::Pause(kAskEvery + std::chrono::milliseconds(chance.Below(1000)))) {
     const PodState own = ReadPodState(kOwnHost);
     if (own == PodState::kSpare || own == PodState::kNeeded) worked = SystemClock().Now();
-    // The name goes when the release is uninstalled.
+    // The DNS name disappears when the release is uninstalled.
     const bool is_uninstalled = absl::IsNotFound(http::LookupHost(service).status());
     if (own != PodState::kNotVoting && !is_uninstalled && SystemClock().Now() - worked <= kOutagePatience) {
       turn = RequestTurn();
@@ -113,7 +113,7 @@ absl::Status CheckRollback(Session& session) {
                     advice));
   };
   for (size_t i = 1; i < pods.size(); ++i) {
-    // One that has no vote may get it before it is stopped.
+    // Learners count too, because they may be promoted before they are stopped.
     const absl::Status answer =
         cli::CallHttp(chart::SettingsForPod("http", pods[i], chart::kPodMetricsPort), "GET", "/livez")
             .status();
@@ -156,13 +156,13 @@ absl::Status ReplaceOutdatedPods(Session& session, const boost::json::value& gro
 absl::Status NoteFounding(Session& session) {
   if (session.words().size() != 2)
     return BadArguments("pod note-founding takes the names of a StatefulSet and a ConfigMap");
-  // The members are not asked, for they may be those of an earlier release that have not stopped yet.
+  // Asks Kubernetes, because the reachable members may belong to an earlier release that is still stopping.
   for (;; cli::Pause(kAskEvery)) {
     KVORUM_ASSIGN_OR_RETURN(const boost::json::value group,
                             CallKubernetes("GET", "apis/apps/v1", "statefulsets/" + session.words()[0]));
     // Kubernetes leaves a count of 0 out.
     if (!TextAt(group, "/status/readyReplicas").empty()) break;
-    // This ends with an error at the first missing pod. The chart of 0.3 does not permit it at all.
+    // Ends with an error at the first missing pod. The chart of 0.3 lacks the permissions for this step.
     if (TextAt(group, "/status/updatedReplicas") != TextAt(group, "/status/replicas"))
       ReplaceOutdatedPods(session, group).IgnoreError();
   }

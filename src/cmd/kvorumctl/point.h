@@ -13,8 +13,7 @@ namespace kvorum::ctl {
 /// The client library on a command's connection.
 std::unique_ptr<Client> ClientOf(const cli::Connection& connection);
 
-/// What --from and --to say: a revision as a number, or a time, of which the server knows the revision.
-/// Errors are cli::ExitWith's.
+/// Parses --from or --to: a revision, or a time that the server resolves. Errors come from cli::ExitWith.
 absl::StatusOr<int64_t> RevisionFrom(const cli::Connection& connection, const std::string& text);
 
 }  // namespace kvorum::ctl

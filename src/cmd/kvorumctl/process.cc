@@ -52,7 +52,7 @@ sigset_t SetOf(const std::vector<int>& numbers) {
 std::atomic<bool> is_interrupted{false};
 std::atomic<bool> adopts_orphans{false};
 
-/// The processes that run, by their parents.
+/// Maps each parent to the running children.
 std::multimap<pid_t, pid_t> ProcessTree() {
   std::multimap<pid_t, pid_t> children;
   for (const std::string& name : PosixEnv().ListDirectory("/proc").value_or(std::vector<std::string>())) {
@@ -71,7 +71,7 @@ std::multimap<pid_t, pid_t> ProcessTree() {
 }  // namespace
 
 absl::StatusOr<pid_t> StartProgram(const std::vector<std::string>& words, const ProgramOptions& options) {
-  // Ours replace those of the same name: a lock may be taken inside of another.
+  // Our variables replace inherited ones, because locks may be nested.
   std::vector<std::string> environment = options.variables;
   for (std::string& variable : cli::ProcessEnvironment()) {
     const std::string name = variable.substr(0, variable.find('=') + 1);
@@ -79,13 +79,13 @@ absl::StatusOr<pid_t> StartProgram(const std::vector<std::string>& words, const 
     if (std::ranges::none_of(options.variables, has_name)) environment.push_back(std::move(variable));
   }
 
-  signal(SIGCHLD, SIG_DFL);  // if it is ignored, no exit status is kept
+  signal(SIGCHLD, SIG_DFL);  // an ignored SIGCHLD would discard the exit status
   posix_spawn_file_actions_t actions;
   posix_spawn_file_actions_init(&actions);
   if (!options.with_input) posix_spawn_file_actions_addopen(&actions, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
   posix_spawnattr_t attributes;
   posix_spawnattr_init(&attributes);
-  const sigset_t none = SetOf({});  // what we wait for, it may die of
+  const sigset_t none = SetOf({});  // the child must not inherit our blocked signals
   posix_spawnattr_setsigmask(&attributes, &none);
   posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGMASK);
   pid_t child = 0;
@@ -147,7 +147,7 @@ Signals::Signals() {
 void Signals::Handle(std::function<void(Signal)> on_signal) const {
   std::thread([on_signal = std::move(on_signal), ends = SetOf(Ends())] {
     for (siginfo_t info;;) {
-      // When a terminal hangs up, only the leader of its session may be told.
+      // When a terminal hangs up, possibly only the session leader gets SIGHUP.
       if (sigwaitinfo(&ends, &info) > 0)
         on_signal({info.si_signo, info.si_code == SI_KERNEL && info.si_signo != SIGHUP});
     }

@@ -12,37 +12,36 @@ namespace kvorum::ctl {
 
 struct ProgramOptions {
   std::vector<std::string> variables{};  ///< "NAME=VALUE", besides our environment
-  bool with_input = false;               ///< else its standard input is empty
+  bool with_input = false;               ///< if false, standard input is empty
 };
 
-/// Starts a program with its standard output and error being ours. Errors, here and below, are in Go's words:
+/// Starts a program that inherits standard output and error. Errors, here and below, use Go's wording:
 /// `exec: "x": executable file not found in $PATH`.
 absl::StatusOr<pid_t> StartProgram(const std::vector<std::string>& words, const ProgramOptions& options);
-/// Errors: its exit status: "exit status 3", "signal: killed".
+/// Errors carry the program's exit status: "exit status 3", "signal: killed".
 absl::Status AwaitProgram(pid_t program);
 absl::Status RunProgram(const std::vector<std::string>& words, const ProgramOptions& options);
 
-/// From now on, what our programs start stays our descendant when its parent ends. A process group would not
-/// do: programs leave it, and it has no terminal.
+/// Makes this process a subreaper, so that orphaned descendants can still be signalled. A separate process
+/// group would have no terminal, and programs could leave the group.
 void AdoptOrphans();
 /// Returns whether any got the signal. Zombies do not count.
 bool SignalDescendants(int number);
 
-/// Takes the signals that ask a process to end or to reload, in place of dying of them. To be made before any
-/// thread is.
+/// Catches the signals that ask a process to exit or reload. REQUIRES: constructed before any thread starts
 class Signals {
  public:
   struct Signal {
     int number = 0;
-    bool by_terminal = false;  ///< so that all of our process group has got it
+    bool by_terminal = false;  ///< the whole process group has received the signal
   };
   Signals();
-  /// Calls `on_signal` for each, on a thread of its own, until the process ends.
+  /// Calls `on_signal` for each signal, on a separate thread, until the process ends.
   void Handle(std::function<void(Signal)> on_signal) const;
 };
 
-/// From now on such a signal does not end the process, the first time, but makes CheckInterrupt fail: for
-/// work that has to say how far it has come.
+/// Makes the first such signal fail CheckInterrupt instead of ending the process, so that a command can
+/// report partial progress.
 void CatchInterrupts();
 absl::Status CheckInterrupt();
 

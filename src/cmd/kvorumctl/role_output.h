@@ -15,7 +15,7 @@ absl::Status ShowChange(Session& session, const Response& response, const std::s
                                  .fields = [&] { session.PrintFields(response.header()); }});
 }
 
-/// Asks for a role, and prints what it permits.
+/// Fetches a role, and prints the permissions.
 absl::Status ShowRole(Session& session, const std::string& role);
 
 }  // namespace kvorum::ctl

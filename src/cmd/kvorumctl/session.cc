@@ -131,7 +131,7 @@ void Session::PrintPair(const mvccpb::KeyValue& pair, bool value_only) {
     out << HexText(pair.value()) << '\n';
     return;
   }
-  // A terminal is for people: it gets no control characters of what somebody stored.
+  // Stored control characters must not reach a terminal.
   const bool readable = cli::IsTerminal(1);
   if (!value_only) out << cli::Shown(pair.key()) << '\n';
   out << (readable ? cli::ReadableValue(pair.value(), cli::Colors::kYes) : pair.value()) << '\n';

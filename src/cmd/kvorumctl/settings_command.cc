@@ -67,7 +67,7 @@ absl::Status Settings(Session& session) {
   if (!words.empty() && (request.name().empty() || !IsUtf8(request.name() + request.value())))
     return BadArguments("settings takes no arguments, or `set NAME VALUE`, or `reset NAME`");
   KVORUM_ASSIGN_OR_RETURN(cli::Connection * connection, session.Connect());
-  // A change can be repeated like a read.
+  // A change is idempotent.
   const auto response = connection->cluster()->Await<kvorumpb::SettingsResponse>(
       "/kvorumpb.Console/Settings", request,
       connection->OptionsFor(cli::Within::kCommandTimeout, client::Repeat::kYes));

@@ -41,7 +41,7 @@ class HotPrefixes {
   HotPrefixes(const HotPrefixes&) = delete;
   HotPrefixes& operator=(const HotPrefixes&) = delete;
 
-  /// Those since the last call. Errors: why the watch has ended.
+  /// The busiest prefixes since the last call. Errors: why the watch has ended.
   absl::StatusOr<Ranking> Take() {
     const absl::MutexLock lock(&counts_->mutex);
     KVORUM_RETURN_IF_ERROR(counts_->status);
@@ -58,7 +58,7 @@ class HotPrefixes {
   std::shared_ptr<client::Watcher> watcher_;
 };
 
-/// Prints the members' rates since the last look.
+/// Prints the members' rates since the previous probe.
 void PrintMembers(Session& session, const std::vector<Patient>& all, const std::vector<Patient>& earlier,
                   double seconds) {
   static constexpr std::pair<const char*, const char*> kRates[] = {

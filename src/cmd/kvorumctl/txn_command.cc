@@ -16,7 +16,7 @@ absl::Status ReadPart(absl::StatusOr<Message> (*parse)(std::string_view line),
   for (size_t bytes = 0;;) {
     bool has_end = false;
     KVORUM_ASSIGN_OR_RETURN(const std::optional<std::string> line, cli::ReadInputLine(max_bytes, &has_end));
-    // A last line that does not end may be half of one.
+    // A last line without a newline may be truncated.
     if (!line || !has_end) break;
     bytes += line->size();
     if (bytes > max_bytes)

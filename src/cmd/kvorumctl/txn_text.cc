@@ -30,7 +30,7 @@ std::string_view TakeWord(std::string_view* text) {
   return word;
 }
 
-/// Where the literal that `text` begins with ends; 0: nowhere.
+/// The length of the string literal at the start of `text`; 0 if there is no complete literal.
 size_t LiteralEnd(std::string_view text) {
   if (text.empty() || (text[0] != '"' && text[0] != '`')) return 0;
   for (size_t i = 1; i < text.size(); ++i) {
@@ -81,7 +81,7 @@ std::optional<std::string> TakeQuoted(std::string_view* text) {
   if (end == 0) return std::nullopt;
   const std::string_view inside = text->substr(1, end - 2);
   std::string value(inside);
-  // Go's escapes are C's, but that \x has two digits.
+  // Go's escapes are C's, except that \x has two digits.
   if ((*text)[0] == '"' && !absl::CUnescape(absl::string_view(inside.data(), inside.size()), &value)) {
     return std::nullopt;
   }

@@ -22,7 +22,7 @@ absl::StatusOr<etcdserverpb::Compare> CompareFrom(std::string_view line);
 /// `put key "value"`, `get key`, `del key`, with the flags of these commands.
 absl::StatusOr<etcdserverpb::RequestOp> OperationFrom(std::string_view line);
 
-/// Takes a Go string literal from the front of `*text`; nothing, with `*text` as it was, where there is none.
+/// Consumes a Go string literal from the front of `*text`. Without one, returns nullopt and consumes nothing.
 std::optional<std::string> TakeQuoted(std::string_view* text);
 
 }  // namespace kvorum::ctl

@@ -24,7 +24,7 @@ absl::Status EnableAuth(Session& session) {
                                                            etcdserverpb::AuthEnableRequest());
   };
   absl::StatusOr<etcdserverpb::AuthEnableResponse> enabled = enable();
-  // The role that the user root needs is made where it is missing.
+  // Creates and grants the root role if necessary.
   if (!enabled.ok() && enabled.status().message() == "etcdserver: root user does not have root role") {
     etcdserverpb::AuthRoleAddRequest role;
     role.set_name("root");
@@ -65,7 +65,7 @@ absl::Status ShowAuth(Session& session) {
                       }});
 }
 
-/// Asked for twice on a terminal, or with --interactive=false a line of standard input.
+/// Prompts twice, or with --interactive=false reads a line of standard input.
 absl::StatusOr<std::string> NewPassword(Session& session, const std::string& user) {
   if (!session.IsOn("interactive")) {
     while (true) {
@@ -96,7 +96,7 @@ absl::Status AddUser(Session& session) {
   request.mutable_options()->set_no_password(session.IsOn("no-password"));
   const size_t colon = word.find(':');
   if (session.IsOn("no-password")) {
-    // Who it is, its certificate says.
+    // The user authenticates with a certificate.
   } else if (!session.Text("new-user-password").empty()) {
     request.set_password(session.Text("new-user-password"));
   } else if (colon == std::string::npos) {

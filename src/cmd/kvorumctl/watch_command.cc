@@ -34,7 +34,7 @@ const std::vector<CommandFlag>& Flags() {
   return flags;
 }
 
-/// What is watched, and what runs for each event.
+/// A watch, and the program to run for each event.
 struct Wanted {
   etcdserverpb::WatchCreateRequest request;
   std::vector<std::string> program;
@@ -45,7 +45,7 @@ const char* Variable(const char* name) {
   return value == nullptr ? "" : value;
 }
 
-/// "[KEY [END]] [-- PROGRAM …]"; the keys may stand in the environment.
+/// Parses "[KEY [END]] [-- PROGRAM …]". The keys may come from the environment.
 absl::StatusOr<Wanted> WantedFrom(const Arguments& arguments) {
   const std::string key = Variable("ETCDCTL_WATCH_KEY");
   const std::string end = Variable("ETCDCTL_WATCH_RANGE_END");
@@ -90,7 +90,7 @@ std::string Json(const WatchResponse& response) {
   for (const mvccpb::Event& event : response.events()) {
     events += (events.empty() ? "" : ",") + GoJson(event);
   }
-  // A list that was not made is null in Go.
+  // Go writes a nil slice as null.
   const bool compacted = response.compact_revision() != 0;
   return fmt::format(
       "{{\"Header\":{},\"Events\":{},\"CompactRevision\":{},\"Canceled\":{},\"Created\":false,"
@@ -152,8 +152,7 @@ absl::Status Print(Session& session, const WatchResponse& response) {
   return over ? cli::ExitWith(cli::kExitInterrupted, "watch is canceled by the server") : absl::OkStatus();
 }
 
-/// Output and programs run on the connection's thread: where they are slow, the server waits, and nothing
-/// gathers here.
+/// Output and programs run on the connection's thread, so slow ones apply backpressure to the server.
 std::shared_ptr<client::Watcher> Start(Session& session, cli::Connection& connection, Wanted wanted,
                                        const std::shared_ptr<cli::Ending>& end) {
   client::Watcher::Callbacks callbacks;
@@ -193,7 +192,7 @@ absl::Status TakeLine(Session& session, cli::Connection& connection, const std::
   return absl::OkStatus();
 }
 
-/// Lines from standard input, until it ends or a watch does.
+/// Runs commands from standard input, until the input or a watch ends.
 absl::Status Interact(Session& session, cli::Connection& connection) {
   Watchers watchers;
   const auto end = std::make_shared<cli::Ending>();

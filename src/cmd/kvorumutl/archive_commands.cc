@@ -28,7 +28,7 @@ std::string Text(const archive::Position& at) {
   return fmt::format("{}  revision {}  log entry {}", TimeText(at.unix_ms), at.revision, at.index);
 }
 
-/// "timeline 2-0123abcd parts from timeline 1 behind log entry 17".
+/// "timeline 2-0123abcd branches from timeline 1 after log entry 17".
 std::string TitleOf(const Timeline& timeline) {
   const kvorumpb::Parting& parting = timeline.head.parting();
   std::string title = "timeline " + timeline.catalog.timeline.Name();
@@ -46,7 +46,7 @@ std::string TitleOf(const Timeline& timeline) {
 
 struct Archive {
   std::unique_ptr<archive::Target> target;
-  std::vector<Catalog> timelines;  ///< that were asked for: by cluster, newest first
+  std::vector<Catalog> timelines;  ///< the selected timelines: by cluster, newest first
 
   bool HasSeveral(ClusterId cluster) const {
     return std::ranges::count(timelines, cluster, &Catalog::cluster) > 1;
@@ -60,7 +60,7 @@ absl::StatusOr<Archive> Open(const restore::Source& source, Env& env) {
   KVORUM_ASSIGN_OR_RETURN(opened.timelines, wants_all ? archive::ReadCatalogs(*opened.target)
                                                       : archive::FindCluster(*opened.target, source.cluster));
   if (opened.timelines.empty()) return absl::NotFoundError("there is no archive at this location");
-  // Where there is only a first copy that is still being written, that is shown.
+  // A timeline whose first base backup is unfinished is shown only if there is no other.
   if (std::vector<Catalog> existing = archive::Existing(opened.timelines); !existing.empty())
     opened.timelines = std::move(existing);
   if (!source.timeline.empty()) {
@@ -92,7 +92,7 @@ void Print(const Timeline& timeline, std::ostream& out) {
     fmt::print(out, "  idle until   {}\n", TimeText(timeline.head.complete_unix_ms()));
 }
 
-/// The timeline, and what is wrong with it.
+/// Returns the timeline and the problems that verification finds.
 std::pair<absl::StatusOr<Timeline>, absl::StatusOr<std::vector<std::string>>> Read(archive::Target& target,
                                                                                    const Catalog& catalog) {
   absl::StatusOr<Timeline> timeline = archive::ReadTimeline(target, catalog);
@@ -109,7 +109,7 @@ absl::Status ListArchive(const restore::Source& source, Env& env, std::ostream& 
     if (std::exchange(last, catalog.cluster) != catalog.cluster)
       fmt::print(out, "cluster {:x}\n", catalog.cluster.value());
     const absl::StatusOr<Timeline> read = archive::ReadTimeline(*opened.target, catalog);
-    // The names tell most of it without a key.
+    // Without the key, the object names still supply most of the listing.
     const bool lacks_key = archive::IsLocked(read.status());
     if (!read.ok() && !lacks_key) return read.status();
     Timeline timeline = read.value_or(Timeline{.catalog = catalog, .head = {}});
@@ -134,7 +134,7 @@ absl::Status VerifyArchive(const restore::Source& source, Env& env, std::ostream
       return other.cluster == catalog.cluster && other.timeline > catalog.timeline;
     });
     if (is_earlier && archive::ConditionOf(found.status()) ==
-                          archive::Condition::kForeign) {  // it is from before the first key
+                          archive::Condition::kForeign) {  // written before encryption was enabled
       KVORUM_ASSIGN_OR_RETURN(const auto plain, archive::OpenTarget(source.place, "", &env));
       fmt::print(out, "timeline {} is not encrypted\n", catalog.timeline.Name());
       std::tie(timeline, found) = Read(*plain, catalog);

@@ -8,11 +8,10 @@
 
 namespace kvorum::utl {
 
-/// Shows the timelines of an archive, and which moments they reach.
+/// Lists the timelines of an archive, and the times that they cover.
 absl::Status ListArchive(const restore::Source& source, Env& env, std::ostream& out);
 
-/// Reads everything in an archive and says whether each moment from its first to its last can be reached.
-/// Errors: DataLoss where one cannot, with the gaps.
+/// Reads a whole archive, and prints any gaps. Errors: DataLoss if some point in time cannot be restored.
 absl::Status VerifyArchive(const restore::Source& source, Env& env, std::ostream& out);
 
 }  // namespace kvorum::utl

@@ -25,7 +25,7 @@ namespace kvorum::utl {
 namespace {
 
 absl::Status DefragmentEtcds(const std::string& path, Env& env, Logger& logger) {
-  // As etcd locks it.
+  // Takes the same lock as etcd.
   const int descriptor = open(path.c_str(), O_RDONLY | O_CLOEXEC);
   const absl::Cleanup unlock = [descriptor] { close(descriptor); };
   if (descriptor >= 0 && flock(descriptor, LOCK_EX | LOCK_NB) != 0)

@@ -9,9 +9,9 @@
 
 namespace kvorum::utl {
 
-/// Rewrites the database of a stopped member, ours or etcd's, without its free pages. After a crash it is the
-/// old or the new one. Without `compression`, that stays as it is. Errors: NotFound if there is none,
-/// Unavailable if it is in use, DataLoss.
+/// Atomically rewrites the database of a stopped Kvorum or etcd member, without the free pages. An empty
+/// `compression` keeps the current setting. Errors: NotFound; Unavailable if the database is in use;
+/// DataLoss.
 absl::Status Defragment(const std::string& data_dir, std::optional<bool> compression, Env& env,
                         Logger& logger);
 

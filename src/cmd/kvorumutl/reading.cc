@@ -27,7 +27,7 @@ using restore::Wanted;
 
 namespace {
 
-/// Of a value in a list of changes.
+/// How much of a value a list of changes shows.
 constexpr size_t kShownBytes = 100;
 
 using Use = absl::FunctionRef<absl::Status(backend::ReadView&, const Reached&)>;
@@ -71,7 +71,7 @@ absl::Status WithKeys(const Source& source, const archive::Goal& goal, const Con
   return is_used ? salvaged : status;
 }
 
-/// In the order of their revisions, from `first` on, while `visit` returns true.
+/// Visits the changes from revision `first` on, in order, while `visit` returns true.
 absl::Status ForEachChange(backend::ReadView& view, int64_t first, const std::string& prefix,
                            absl::FunctionRef<bool(const mvcc::ParsedRevision&, const mvcc::Record&)> visit) {
   bool is_malformed = false;
@@ -89,7 +89,7 @@ absl::Status ForEachChange(backend::ReadView& view, int64_t first, const std::st
                       : absl::OkStatus();
 }
 
-/// They live as long as the view.
+/// The current records under `prefix`, which borrow from `view`.
 absl::StatusOr<std::map<std::string, mvcc::Record, std::less<>>> RecordsOf(backend::ReadView& view,
                                                                            const std::string& prefix) {
   std::map<std::string, mvcc::Revision, std::less<>> newest;
@@ -115,8 +115,8 @@ absl::StatusOr<std::map<std::string, mvcc::Record, std::less<>>> RecordsOf(backe
 
 int64_t NowSeconds() { return absl::ToUnixSeconds(absl::FromChrono(SystemClock().WallNow())); }
 
-/// The revisions behind the first up to the second have all changes from one time to the other, and those
-/// next to them whose times are not known.
+/// Returns the revision interval (begin, end] of all changes between two times, including adjacent changes
+/// whose times are unknown.
 std::pair<int64_t, int64_t> RevisionsBetween(const std::vector<apply::Stamp>& times, int64_t first,
                                              int64_t last) {
   const auto before = [&times](size_t stamp) {

@@ -48,7 +48,7 @@ std::set<std::string> NextWords(const std::vector<std::string>& name) {
   return next;
 }
 
-/// Takes the words of a command's name out of `*words`, as long as they may lead to one. Null if they do not.
+/// Moves the words of a command's name from `*words` to `*name`. Returns null if they name no command.
 const Command* TakeCommand(std::vector<std::string>* words, std::vector<std::string>* name) {
   std::vector<CommandFlag> flags;
   for (const Command& command : Commands())

@@ -16,7 +16,7 @@ namespace kvorum::utl {
 namespace {
 
 [[noreturn]] void CleanAfter(const std::array<int, 2>& pipe, const std::string& path) {
-  // Ctrl-C, and the end of a service, are meant for both processes.
+  // The cleaner must survive Ctrl-C and a service stop, which signal both processes.
   setsid();
   for (const int number : {SIGINT, SIGTERM, SIGHUP}) std::signal(number, SIG_IGN);
   for (const int descriptor : {pipe[1], STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO}) {

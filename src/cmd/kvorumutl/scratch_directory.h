@@ -10,8 +10,8 @@
 
 namespace kvorum::utl {
 
-/// A directory below $TMPDIR for what has every secret. It goes with this object, and also if the process is
-/// killed: another one waits for that.
+/// A private directory under $TMPDIR, for data that includes secrets. The destructor removes the directory.
+/// If this process is killed, a child process does.
 class ScratchDirectory {
  public:
   static absl::StatusOr<std::unique_ptr<ScratchDirectory>> Make();
@@ -25,7 +25,7 @@ class ScratchDirectory {
   explicit ScratchDirectory(std::string path) : path_(std::move(path)) {}
 
   const std::string path_;
-  int pipe_ = -1;  ///< its end is the sign
+  int pipe_ = -1;  ///< the cleaner waits for this pipe to close
   pid_t cleaner_ = -1;
 };
 

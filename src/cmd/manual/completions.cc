@@ -12,7 +12,7 @@
 namespace kvorum::manual {
 namespace {
 
-/// The first words of the commands, or the second ones behind `first`.
+/// The first words of the commands, or the words that follow `first`.
 std::string Words(const std::vector<CompletedCommand>& commands, std::string_view first) {
   std::set<std::string> words;
   for (const CompletedCommand& command : commands) {
@@ -43,7 +43,7 @@ std::string Quoted(std::string_view text) {
   return fmt::format("'{}'", absl::StrReplaceAll(std::string(text), {{"'", "'\\''"}}));
 }
 
-/// The same for zsh's _arguments, to which brackets and colons mean something.
+/// Escapes text for zsh's _arguments, in which brackets and colons are special.
 std::string Described(std::string_view text) {
   return absl::StrReplaceAll(std::string(text), {{"[", "("}, {"]", ")"}, {":", "\\:"}, {"'", "'\\''"}});
 }
@@ -133,7 +133,7 @@ std::string ZshScript(std::string_view program, const std::vector<CompletedComma
     cases += fmt::format("    {}) _arguments{} '*:file:_files' ;;\n",
                          command.name.empty() ? "*" : fmt::format("\"{} \"*", command.name), flags);
   }
-  // The case of no command takes whatever it is asked, so it stands last.
+  // The case without a command matches everything, and so must come last.
   if (const size_t any = cases.find("    *) "); any != std::string::npos) {
     const size_t end = cases.find(";;\n", any) + 3;
     const std::string last = cases.substr(any, end - any);

@@ -10,7 +10,7 @@ struct CompletedFlag {
   std::string_view name;
   std::string_view help;
   bool is_switch = false;
-  std::vector<std::string> choices;  ///< of its value; none: files are offered
+  std::vector<std::string> choices;  ///< the possible values; if empty, files are offered
 };
 
 /// A command of a program, as "snapshot restore"; the empty one is the program without a command.

@@ -11,13 +11,12 @@
 namespace kvorum::manual {
 namespace {
 
-/// `path` below the folder, as the files lie below share/ of an installation.
 void Write(const std::filesystem::path& path, std::string_view text) {
   std::filesystem::create_directories(path.parent_path());
   std::ofstream(path, std::ios::binary) << text;
 }
 
-/// zsh reads a script the first time that it is asked, and then wants an answer at once.
+/// zsh autoloads the script at the first completion, and expects that same run to complete the word.
 std::string KvorumctlZshScript() {
   return *cli::CompletionScript("kvorumctl", "zsh") +
          "[[ $funcstack[1] != _kvorumctl ]] || _kvorumctl_complete \"$@\"\n";

@@ -7,8 +7,8 @@
 namespace kvorum::manual {
 namespace {
 
-/// troff reads a backslash anywhere, and a dot or a quote at the beginning of a line; a bare '-' it prints as
-/// a hyphen, which nobody can paste into a shell.
+/// troff interprets a backslash anywhere, and a dot or a quote at the start of a line. A bare '-' becomes a
+/// hyphen, which cannot be pasted into a shell.
 std::string Escaped(std::string_view text) {
   std::string out;
   bool begins_line = true;

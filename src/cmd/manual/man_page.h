@@ -5,8 +5,7 @@
 
 namespace kvorum::manual {
 
-/// A page of the manual as troff, written from top to bottom. Texts are plain: whatever troff would read in
-/// them is escaped.
+/// Builds a man page in troff, from top to bottom. The methods take plain text, and escape as necessary.
 class ManPage {
  public:
   /// `section` 1 is for programs, 5 for files.
@@ -15,9 +14,9 @@ class ManPage {
   ManPage& Section(std::string_view title);
   ManPage& Subsection(std::string_view title);
   ManPage& Paragraph(std::string_view text);
-  /// A term, as --name, what stands for its value, and below what it means.
+  /// A term such as --name, a placeholder for the value, and a description.
   ManPage& Item(std::string_view term, std::string_view value, std::string_view text);
-  /// Lines that stay as they are.
+  /// Preformatted lines.
   ManPage& Example(std::string_view lines);
 
   const std::string& text() const { return text_; }

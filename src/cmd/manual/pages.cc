@@ -17,7 +17,7 @@ using config::Flag;
 using config::FlagSection;
 using config::Kind;
 
-/// Those that help shows: names of older releases and parts that are not built are left out.
+/// The flags that --help shows, without old names and unimplemented features.
 std::vector<FlagSection> ShownSections() {
   std::vector<FlagSection> sections;
   for (const FlagSection& section : config::FlagSections()) {

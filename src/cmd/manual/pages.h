@@ -5,7 +5,7 @@
 namespace kvorum::manual {
 
 std::string KvorumPage();
-/// Of the configuration file, kvorum.yaml(5).
+/// kvorum.yaml(5).
 std::string ConfigFilePage();
 std::string KvorumctlPage();
 std::string KvorumutlPage();
