@@ -55,6 +55,49 @@ client::CallOptions Connection::OptionsFor(Within within, client::Repeat repeat)
   return options;
 }
 
+absl::Status Connection::ReadStream(std::string method, std::string request,
+                                    std::optional<std::chrono::nanoseconds> timeout,
+                                    absl::FunctionRef<void(std::string_view)> on_message) {
+  struct State {
+    Ending ended;  // set only on the connection's thread, so `on_message` never runs after the return
+    std::unique_ptr<grpc::ClientConnection::Stream> stream;
+  };
+  const auto state = std::make_shared<State>();  // shared with late callbacks
+  const auto end = [state](const absl::Status& status) { state->ended.Set(status); };
+  grpc::ClientConnection::StreamCallbacks callbacks;
+  callbacks.on_message = [state, on_message](std::string_view message) {
+    if (!state->ended.IsSet()) on_message(message);
+  };
+  callbacks.on_end = end;
+  auto on_open = [state, request = std::move(request)](auto stream) {
+    if (!stream.ok()) return state->ended.Set(stream.status());
+    state->stream = *std::move(stream);
+    state->stream->Send(request);
+    state->stream->HalfClose();
+  };
+  cluster_->OpenStream(std::move(method), std::move(callbacks), std::move(on_open));
+  http::Loop& loop = cluster_->loop();
+  if (timeout)
+    loop.PostAfter(*timeout, [end] { end(absl::DeadlineExceededError("context deadline exceeded")); });
+  const absl::Status status = state->ended.Wait();
+  loop.Post([state] { state->stream.reset(); });
+  return status.ok() ? status : Explain(status);
+}
+
+absl::StatusOr<etcdserverpb::StatusResponse> Connection::ReadStatus() {
+  return Read<etcdserverpb::StatusResponse>("/etcdserverpb.Maintenance/Status",
+                                            etcdserverpb::StatusRequest());
+}
+
+absl::StatusOr<etcdserverpb::MemberListResponse> Connection::ListMembers() {
+  return Read<etcdserverpb::MemberListResponse>("/etcdserverpb.Cluster/MemberList",
+                                                etcdserverpb::MemberListRequest());
+}
+
+absl::StatusOr<etcdserverpb::AlarmResponse> Connection::ListAlarms() {
+  return Read<etcdserverpb::AlarmResponse>("/etcdserverpb.Maintenance/Alarm", etcdserverpb::AlarmRequest());
+}
+
 client::PairReader Connection::ReadPairs(etcdserverpb::RangeRequest range, Within within) {
   return client::PairReader(std::make_shared<client::Pages>(
                                 cluster_, std::move(range),

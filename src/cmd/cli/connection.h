@@ -1,10 +1,12 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
 #include "client/cluster.h"
 #include "client/pages.h"
@@ -40,6 +42,19 @@ class Connection {
                                  Within within = Within::kCommandTimeout) {
     return Call<Response>(std::move(method), request, OptionsFor(within, client::Repeat::kNo));
   }
+  /// Unlike Read and Write, returns the original error, for callers that check the code.
+  template <typename Response>
+  absl::StatusOr<Response> CallRaw(const char* method, const google::protobuf::MessageLite& request,
+                                   client::Repeat repeat) {
+    return cluster_->Await<Response>(method, request, OptionsFor(Within::kCommandTimeout, repeat));
+  }
+  /// A server-streaming call, without retries. `on_message` runs on the connection's thread.
+  absl::Status ReadStream(std::string method, std::string request,
+                          std::optional<std::chrono::nanoseconds> timeout,
+                          absl::FunctionRef<void(std::string_view)> on_message);
+  absl::StatusOr<etcdserverpb::StatusResponse> ReadStatus();
+  absl::StatusOr<etcdserverpb::MemberListResponse> ListMembers();
+  absl::StatusOr<etcdserverpb::AlarmResponse> ListAlarms();
   /// Reads a range at one revision. The connection must outlive the reader.
   client::PairReader ReadPairs(etcdserverpb::RangeRequest range, Within within = Within::kCommandTimeout);
 

@@ -12,7 +12,6 @@
 #include "base/free_with.h"
 #include "base/status.h"
 #include "base/wire.h"
-#include "cmd/cli/ending.h"
 #include "cmd/cli/exit.h"
 #include "cmd/cli/output.h"
 #include "cmd/cli/progress.h"
@@ -105,34 +104,13 @@ class Receiver {
   std::string version_;
 };
 
-struct Download {
-  std::unique_ptr<Receiver> receiver;
-  std::unique_ptr<grpc::ClientConnection::Stream> stream;
-  Ending ended;
-};
-
-absl::Status Receive(Connection& connection, const std::shared_ptr<Download>& download) {
-  client::Cluster& cluster = *connection.cluster();
-  grpc::ClientConnection::StreamCallbacks callbacks;
-  callbacks.on_message = [download](std::string_view message) {
-    if (!download->ended.IsSet()) download->receiver->Take(message);
-  };
-  callbacks.on_end = [download](const absl::Status& status) { download->ended.Set(status); };
-  cluster.OpenStream("/etcdserverpb.Maintenance/Snapshot", std::move(callbacks), [download](auto stream) {
-    if (!stream.ok()) return download->ended.Set(stream.status());
-    download->stream = *std::move(stream);
-    download->stream->Send("");
-    download->stream->HalfClose();
-  });
-  if (connection.settings().command_timeout_given) {
-    cluster.loop().PostAfter(connection.settings().command_timeout, [download] {
-      download->ended.Set(absl::DeadlineExceededError("context deadline exceeded"));
-    });
-  }
-  const absl::Status status = download->ended.Wait();
-  cluster.loop().Post([download] { download->stream.reset(); });
-  if (!status.ok()) return connection.Explain(status);
-  return download->receiver->Finish();
+absl::Status Receive(Connection& connection, Receiver& receiver) {
+  const Settings& settings = connection.settings();
+  KVORUM_RETURN_IF_ERROR(connection.ReadStream(
+      "/etcdserverpb.Maintenance/Snapshot", "",
+      settings.command_timeout_given ? std::optional(settings.command_timeout) : std::nullopt,
+      [&receiver](std::string_view message) { receiver.Take(message); }));
+  return receiver.Finish();
 }
 
 /// The finished file is renamed over `path`, which must not be a device such as /dev/null.
@@ -156,10 +134,8 @@ absl::StatusOr<std::string> Save(Connection& connection, const std::string& path
   KVORUM_ASSIGN_OR_RETURN(auto file, env.OpenForWriting(part, Env::Create::kTruncate));
   KVORUM_LOG(logger, kInfo, "created temporary db file", {"path", part});
   KVORUM_LOG(logger, kInfo, "fetching snapshot", {"endpoint", endpoint});
-  const auto download = std::make_shared<Download>();
-  download->receiver = std::make_unique<Receiver>(std::move(file));
-  absl::Status received = Receive(connection, download);
-  const Receiver& receiver = *download->receiver;
+  Receiver receiver(std::move(file));
+  absl::Status received = Receive(connection, receiver);
   if (!received.ok()) {
     env.RemoveFile(part).IgnoreError();
     return received;
@@ -181,11 +157,7 @@ absl::StatusOr<std::unique_ptr<Connection>> ConnectToFurthest(const Settings& se
   etcdserverpb::StatusResponse of_furthest;
   for (const std::string& endpoint : settings.cluster.endpoints) {
     auto connection = Connection::OpenTo(settings, endpoint);
-    const auto status = connection.ok()
-                            ? (*connection)
-                                  ->Read<etcdserverpb::StatusResponse>("/etcdserverpb.Maintenance/Status",
-                                                                       etcdserverpb::StatusRequest())
-                            : connection.status();
+    const auto status = connection.ok() ? (*connection)->ReadStatus() : connection.status();
     if (!status.ok()) {
       failure = status.status();
       KVORUM_LOG(logger, kWarn, "skipping an endpoint", {"endpoint", endpoint},
@@ -213,12 +185,11 @@ absl::Status SaveToStandardOutput(const Settings& settings, Logger& logger, std:
     return ExitWith(kExitBadArguments, "standard output is a terminal, which would corrupt the snapshot",
                     "Redirect the output to a file. With `kubectl exec` or `docker exec`, leave out -t.");
   KVORUM_ASSIGN_OR_RETURN(const auto connection, ConnectToFurthest(settings, logger));
-  const auto download = std::make_shared<Download>();
-  download->receiver = std::make_unique<Receiver>(nullptr, &out);
-  if (const absl::Status received = Receive(*connection, download); !received.ok())
+  Receiver receiver(nullptr, &out);
+  if (const absl::Status received = Receive(*connection, receiver); !received.ok())
     return ExitWith(kExitInterrupted, std::string(received.message()), AdviceOf(received));
   KVORUM_LOG(logger, kInfo, "fetched snapshot", {"endpoint", connection->settings().cluster.endpoints[0]},
-             {"size", HumanBytes(download->receiver->size())});
+             {"size", HumanBytes(receiver.size())});
   return absl::OkStatus();
 }
 

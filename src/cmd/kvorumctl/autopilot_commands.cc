@@ -172,7 +172,6 @@ std::vector<Command> AutopilotCommands() {
                       "that member must not be stopped",
            .example = "status m2 && systemctl stop kvorum",
            .group = Group::kCluster,
-           .flags = {},
            .output = Output::kTable,
            .run = &ShowStatus},
           {.name = "init",
@@ -180,7 +179,6 @@ std::vector<Command> AutopilotCommands() {
            .summary = "Bootstraps a cluster from the machines that the DNS name in --join resolves to",
            .example = "init",
            .group = Group::kCluster,
-           .flags = {},
            .output = Output::kText,
            .run = &InitCluster},
           {.name = "pause",
@@ -188,7 +186,6 @@ std::vector<Command> AutopilotCommands() {
            .summary = "Pauses autopilot",
            .example = "pause",
            .group = Group::kCluster,
-           .flags = {},
            .output = Output::kText,
            .run = [](Session& session) { return SetPaused(session, true); }},
           {.name = "resume",
@@ -196,7 +193,6 @@ std::vector<Command> AutopilotCommands() {
            .summary = "Resumes autopilot",
            .example = "resume",
            .group = Group::kCluster,
-           .flags = {},
            .output = Output::kText,
            .run = [](Session& session) { return SetPaused(session, false); }}};
 }

@@ -60,13 +60,10 @@ ClusterHealth WithWordOfEtcd(Session& session, const std::string& endpoint, Clus
 MaybeView ViewThrough(Session& session, cli::Connection& connection) {
   kvorumpb::MembersRequest request;
   request.set_since_unix_seconds(health::kEndOfTime);
-  const auto members = connection.cluster()->Await<kvorumpb::MembersResponse>(
-      "/kvorumpb.Console/Members", request,
-      connection.OptionsFor(cli::Within::kCommandTimeout, client::Repeat::kYes));
+  const auto members = connection.CallRaw<kvorumpb::MembersResponse>("/kvorumpb.Console/Members", request,
+                                                                     client::Repeat::kYes);
   if (!members.ok() && !absl::IsUnimplemented(members.status())) return connection.Explain(members.status());
-  KVORUM_ASSIGN_OR_RETURN(
-      const auto list, connection.Read<etcdserverpb::MemberListResponse>("/etcdserverpb.Cluster/MemberList",
-                                                                         etcdserverpb::MemberListRequest()));
+  KVORUM_ASSIGN_OR_RETURN(const auto list, connection.ListMembers());
   const std::string& endpoint = connection.settings().cluster.endpoints[0];
   return ClusterView{
       .health = members.ok() ? WithWordOfEtcd(session, endpoint, health::DecodeView(*members, list), list)

@@ -26,8 +26,8 @@ struct Command {
   std::string_view summary;
   std::string_view example;  ///< without the program's name
   Group group = Group::kUtility;
-  std::vector<CommandFlag> flags;  ///< besides cli::GlobalFlags
-  bool is_long = false;            ///< the output may need a pager
+  std::vector<CommandFlag> flags{};  ///< besides cli::GlobalFlags
+  bool is_long = false;              ///< the output may need a pager
   Output output = Output::kOfEtcdctl;
   int error_status = cli::kExitError;  ///< replaces kExitError, for commands whose result can be 1
   absl::Status (*run)(Session& session) = nullptr;

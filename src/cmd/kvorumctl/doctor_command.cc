@@ -58,9 +58,7 @@ void NoteUnmeasuredDisks(const health::ClusterHealth& health, std::vector<Proble
 
 /// etcd has no cluster view, and the view of releases up to 0.3 omits which member raised an alarm.
 absl::Status ReadAlarms(cli::Connection& connection, health::ClusterHealth& health) {
-  KVORUM_ASSIGN_OR_RETURN(const auto raised,
-                          connection.Read<etcdserverpb::AlarmResponse>("/etcdserverpb.Maintenance/Alarm",
-                                                                       etcdserverpb::AlarmRequest()));
+  KVORUM_ASSIGN_OR_RETURN(const auto raised, connection.ListAlarms());
   health.alarms.clear();
   for (const etcdserverpb::AlarmMember& alarm : raised.alarms())
     health.alarms.push_back(
@@ -233,7 +231,6 @@ std::vector<Command> DoctorCommands() {
            .summary = "Checks the whole cluster and says how to fix problems; exits with 1 if there are any",
            .example = "doctor --endpoints 10.0.0.1:2379",
            .group = Group::kCluster,
-           .flags = {},
            .output = Output::kTable,
            .run = &Doctor}};
 }

@@ -175,7 +175,6 @@ std::vector<Command> EditCommands() {
        .summary = "Opens a value in $EDITOR and saves it, unless someone changed it in the meantime",
        .example = "edit config/nginx.conf",
        .group = Group::kKeys,
-       .flags = {},
        .output = Output::kText,
        .run = &Edit},
       {.name = "cp",

@@ -47,6 +47,13 @@ std::vector<Answer<Response>> Answered(std::vector<Answer<Response>> answers, st
   return answers;
 }
 
+/// The results of several endpoints have no protobuf form.
+absl::Status ShowEndpoints(Session& session, const Shown& shown) {
+  if (session.format() == cli::Format::kProtobuf)
+    return cli::ExitWith(cli::kExitBadFeature, "protobuf not supported as output format");
+  return session.Show(etcdserverpb::ResponseHeader(), shown);
+}
+
 struct Health {
   std::string endpoint;
   std::string took;
@@ -69,9 +76,7 @@ Health HealthOf(Session& session, const std::string& endpoint) {
     return health;
   }
   const MonotonicTime asked = SystemClock().Now();
-  const auto status = (*connection)
-                          ->Read<etcdserverpb::StatusResponse>("/etcdserverpb.Maintenance/Status",
-                                                               etcdserverpb::StatusRequest());
+  const auto status = (*connection)->ReadStatus();
   if (status.ok()) health.error = TroubleOf(*status);
   if (status.ok()) health.answered_by = MemberId(status->header().member_id());
   // The endpoint is unreachable, so the read would time out too.
@@ -91,9 +96,7 @@ Health HealthOf(Session& session, const std::string& endpoint) {
     health.error = std::string(range.status().message());
     return health;
   }
-  const auto alarms = (*connection)
-                          ->Read<etcdserverpb::AlarmResponse>("/etcdserverpb.Maintenance/Alarm",
-                                                              etcdserverpb::AlarmRequest());
+  const auto alarms = (*connection)->ListAlarms();
   if (!alarms.ok()) {
     health.error = "Unable to fetch the alarm list";
   } else if (!alarms->alarms().empty()) {
@@ -161,11 +164,8 @@ absl::Status ShowHealth(Session& session) {
                          health.error.empty() ? "" : ",\"error\":" + JsonString(health.error));
     });
   };
-  if (session.format() == cli::Format::kProtobuf) {
-    return cli::ExitWith(cli::kExitBadFeature, "protobuf not supported as output format");
-  }
-  KVORUM_RETURN_IF_ERROR(session.Show(etcdserverpb::RangeResponse(),
-                                      {.simple = simple, .fields = fields, .table = table, .json = json}));
+  KVORUM_RETURN_IF_ERROR(
+      ShowEndpoints(session, {.simple = simple, .fields = fields, .table = table, .json = json}));
   for (const Health& health : all) {
     if (!health.error.empty()) return cli::ExitWith(cli::kExitError, "unhealthy cluster");
   }
@@ -235,11 +235,8 @@ absl::Status ShowStatus(Session& session) {
                          GoJson(*answer.response));
     });
   };
-  if (session.format() == cli::Format::kProtobuf) {
-    return cli::ExitWith(cli::kExitBadFeature, "protobuf not supported as output format");
-  }
-  KVORUM_RETURN_IF_ERROR(session.Show(
-      etcdserverpb::StatusResponse(),
+  KVORUM_RETURN_IF_ERROR(ShowEndpoints(
+      session,
       {.simple = [&] { session.out << Lines(rows); }, .fields = fields, .table = table, .json = json}));
   return all.size() == endpoints.size() ? absl::OkStatus() : cli::ExitWith(cli::kExitError, "");
 }
@@ -281,17 +278,14 @@ absl::Status ShowHash(Session& session) {
                          GoJson(*answer.response));
     });
   };
-  if (session.format() == cli::Format::kProtobuf) {
-    return cli::ExitWith(cli::kExitBadFeature, "protobuf not supported as output format");
-  }
-  KVORUM_RETURN_IF_ERROR(session.Show(etcdserverpb::HashKVResponse(),
-                                      {.simple = [&] { session.out << Lines(rows); },
-                                       .fields = fields,
-                                       .table =
-                                           [&] {
-                                             return Table({"endpoint", "hash", "hash_revision"}, rows);
-                                           },
-                                       .json = json}));
+  KVORUM_RETURN_IF_ERROR(
+      ShowEndpoints(session, {.simple = [&] { session.out << Lines(rows); },
+                              .fields = fields,
+                              .table =
+                                  [&] {
+                                    return Table({"endpoint", "hash", "hash_revision"}, rows);
+                                  },
+                              .json = json}));
   return failure;
 }
 

@@ -24,8 +24,7 @@ absl::StatusOr<std::vector<std::string>> EndpointsOf(Session& session) {
 
 absl::StatusOr<etcdserverpb::StatusResponse> StatusOf(Session& session, const std::string& endpoint) {
   KVORUM_ASSIGN_OR_RETURN(const auto connection, session.ConnectTo(endpoint));
-  return connection->Read<etcdserverpb::StatusResponse>("/etcdserverpb.Maintenance/Status",
-                                                        etcdserverpb::StatusRequest());
+  return connection->ReadStatus();
 }
 
 }  // namespace kvorum::ctl

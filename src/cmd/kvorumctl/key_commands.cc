@@ -2,7 +2,6 @@
 #include <ostream>
 
 #include "base/status.h"
-#include "cmd/cli/ending.h"
 #include "cmd/kvorumctl/command.h"
 #include "cmd/kvorumctl/key_output.h"
 #include "cmd/kvorumctl/key_requests.h"
@@ -19,36 +18,15 @@ using etcdserverpb::RangeResponse;
 /// Reads the range with RangeStream, and merges the pieces.
 absl::StatusOr<RangeResponse> ReadStream(cli::Connection& connection,
                                          const etcdserverpb::RangeRequest& request) {
-  struct State {
-    RangeResponse whole;
-    cli::Ending ended;
-    std::unique_ptr<grpc::ClientConnection::Stream> stream;
-  };
-  const auto state = std::make_shared<State>();  // shared with answers that come too late
-  const auto end = [state](const absl::Status& status) { state->ended.Set(status); };
-  grpc::ClientConnection::StreamCallbacks callbacks;
-  callbacks.on_message = [state](std::string_view message) {
+  RangeResponse whole;
+  const auto merge = [&whole](std::string_view message) {
     etcdserverpb::RangeStreamResponse piece;
-    if (state->ended.IsSet()) return;
-    if (piece.ParseFromArray(message.data(), static_cast<int>(message.size()))) {
-      state->whole.MergeFrom(piece.range_response());
-    }
+    if (piece.ParseFromArray(message.data(), static_cast<int>(message.size())))
+      whole.MergeFrom(piece.range_response());
   };
-  callbacks.on_end = end;
-  connection.cluster()->OpenStream("/etcdserverpb.KV/RangeStream", std::move(callbacks),
-                                   [state, end, encoded = request.SerializeAsString()](auto stream) {
-                                     if (!stream.ok()) return end(stream.status());
-                                     state->stream = *std::move(stream);
-                                     state->stream->Send(encoded);
-                                     state->stream->HalfClose();
-                                   });
-  connection.cluster()->loop().PostAfter(connection.settings().command_timeout, [end] {
-    end(absl::DeadlineExceededError("context deadline exceeded"));
-  });
-  const absl::Status status = state->ended.Wait();
-  connection.cluster()->loop().Post([state] { state->stream.reset(); });
-  if (!status.ok()) return connection.Explain(status);
-  return std::move(state->whole);
+  KVORUM_RETURN_IF_ERROR(connection.ReadStream("/etcdserverpb.KV/RangeStream", request.SerializeAsString(),
+                                               connection.settings().command_timeout, merge));
+  return whole;
 }
 
 /// Prints `{"key":"a","value":"text"}` for each pair. Binary data is in base64, under another field name.
@@ -148,9 +126,8 @@ absl::Status Put(Session& session) {
     KVORUM_ASSIGN_OR_RETURN(const int64_t lease, GrantFor(session));
     request.set_lease(lease);
   }
-  const auto response = connection->cluster()->Await<etcdserverpb::PutResponse>(
-      "/etcdserverpb.KV/Put", request,
-      connection->OptionsFor(cli::Within::kCommandTimeout, client::Repeat::kNo));
+  const auto response =
+      connection->CallRaw<etcdserverpb::PutResponse>("/etcdserverpb.KV/Put", request, client::Repeat::kNo);
   if (response.ok()) return ShowKeys(session, *response);
   if (has_ttl && !client::MayHaveHappened(response.status())) {
     etcdserverpb::LeaseRevokeRequest unused;

@@ -172,7 +172,6 @@ std::vector<Command> MemberCommands() {
        .summary = "Removes a member, by its name or ID",
        .example = "member remove 8211f1d0f64f3269",
        .group = Group::kCluster,
-       .flags = {},
        .run = &Remove},
       {.name = "member update",
        .usage = "MEMBER",
@@ -186,7 +185,6 @@ std::vector<Command> MemberCommands() {
        .summary = "Turns a learner into a voting member",
        .example = "member promote c",
        .group = Group::kCluster,
-       .flags = {},
        .run = &Promote},
   };
 }

@@ -11,13 +11,6 @@
 namespace kvorum::ctl {
 namespace {
 
-/// Unlike Connection::Read, this keeps the code of an error.
-absl::StatusOr<kvorumpb::ClientsResponse> ReadClients(cli::Connection& connection) {
-  return connection.cluster()->Await<kvorumpb::ClientsResponse>(
-      "/kvorumpb.Console/Clients", kvorumpb::ClientsRequest(),
-      connection.OptionsFor(cli::Within::kCommandTimeout, client::Repeat::kYes));
-}
-
 Patient LookAt(Session& session, const etcdserverpb::Member& member, const std::string& endpoint) {
   Patient patient{.member = member, .endpoint = endpoint};
   const auto connection = session.ConnectTo(endpoint);
@@ -25,9 +18,7 @@ Patient LookAt(Session& session, const etcdserverpb::Member& member, const std::
     patient.error = std::string(connection.status().message());
     return patient;
   }
-  auto status = (*connection)
-                    ->Read<etcdserverpb::StatusResponse>("/etcdserverpb.Maintenance/Status",
-                                                         etcdserverpb::StatusRequest());
+  auto status = (*connection)->ReadStatus();
   if (!status.ok()) {
     patient.error = std::string(status.status().message());
     return patient;
@@ -48,7 +39,9 @@ Patient LookAt(Session& session, const etcdserverpb::Member& member, const std::
     patient.release = told->version();
     patient.archive_error = told->archive_error();
   }
-  patient.clients = ReadClients(**connection);
+  patient.clients = (*connection)
+                        ->CallRaw<kvorumpb::ClientsResponse>(
+                            "/kvorumpb.Console/Clients", kvorumpb::ClientsRequest(), client::Repeat::kYes);
   return patient;
 }
 
@@ -69,9 +62,7 @@ std::vector<Patient> LookAtAll(Session& session, const etcdserverpb::MemberListR
 }
 
 absl::StatusOr<std::vector<Patient>> LookAtAll(Session& session, cli::Connection& connection) {
-  KVORUM_ASSIGN_OR_RETURN(
-      const auto list, connection.Read<etcdserverpb::MemberListResponse>("/etcdserverpb.Cluster/MemberList",
-                                                                         etcdserverpb::MemberListRequest()));
+  KVORUM_ASSIGN_OR_RETURN(const auto list, connection.ListMembers());
   return LookAtAll(session, list, connection.settings().cluster.endpoints[0]);
 }
 

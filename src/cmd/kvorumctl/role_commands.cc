@@ -49,9 +49,8 @@ absl::Status Add(Session& session) {
   if (session.words().size() != 1) return BadArguments("role add command requires role name as its argument");
   etcdserverpb::AuthRoleAddRequest request;
   request.set_name(session.words()[0]);
-  KVORUM_ASSIGN_OR_RETURN(const auto response, session.Write<etcdserverpb::AuthRoleAddResponse>(
-                                                   "/etcdserverpb.Auth/RoleAdd", request, kItsTime));
-  return ShowChange(session, response, fmt::format("Role {} created", request.name()));
+  return ChangeAuth<etcdserverpb::AuthRoleAddResponse>(session, "/etcdserverpb.Auth/RoleAdd", request,
+                                                       fmt::format("Role {} created", request.name()));
 }
 
 absl::Status Delete(Session& session) {
@@ -59,9 +58,8 @@ absl::Status Delete(Session& session) {
     return BadArguments("role delete command requires role name as its argument");
   etcdserverpb::AuthRoleDeleteRequest request;
   request.set_role(session.words()[0]);
-  KVORUM_ASSIGN_OR_RETURN(const auto response, session.Write<etcdserverpb::AuthRoleDeleteResponse>(
-                                                   "/etcdserverpb.Auth/RoleDelete", request, kItsTime));
-  return ShowChange(session, response, fmt::format("Role {} deleted", request.role()));
+  return ChangeAuth<etcdserverpb::AuthRoleDeleteResponse>(session, "/etcdserverpb.Auth/RoleDelete", request,
+                                                          fmt::format("Role {} deleted", request.role()));
 }
 
 absl::Status Get(Session& session) {
@@ -121,10 +119,9 @@ absl::Status Grant(Session& session) {
   KVORUM_ASSIGN_OR_RETURN(const Range range, RangeOf(session, 2));
   request.mutable_perm()->set_key(range.key);
   request.mutable_perm()->set_range_end(range.end);
-  KVORUM_ASSIGN_OR_RETURN(const auto response,
-                          session.Write<etcdserverpb::AuthRoleGrantPermissionResponse>(
-                              "/etcdserverpb.Auth/RoleGrantPermission", request, kItsTime));
-  return ShowChange(session, response, fmt::format("Role {} updated", request.name()));
+  return ChangeAuth<etcdserverpb::AuthRoleGrantPermissionResponse>(
+      session, "/etcdserverpb.Auth/RoleGrantPermission", request,
+      fmt::format("Role {} updated", request.name()));
 }
 
 absl::Status Revoke(Session& session) {
@@ -137,17 +134,15 @@ absl::Status Revoke(Session& session) {
   KVORUM_ASSIGN_OR_RETURN(const Range range, RangeOf(session, 1));
   request.set_key(range.key);
   request.set_range_end(range.end);
-  KVORUM_ASSIGN_OR_RETURN(const auto response,
-                          session.Write<etcdserverpb::AuthRoleRevokePermissionResponse>(
-                              "/etcdserverpb.Auth/RoleRevokePermission", request, kItsTime));
   std::string what = fmt::format("key {}", words[1]);
   if (range.end == kOpenEnd) {
     what = fmt::format("range [{}, <open ended>", words[1]);
   } else if (!range.end.empty()) {
     what = fmt::format("range [{}, {})", words[1], range.end);
   }
-  return ShowChange(session, response,
-                    fmt::format("Permission of {} is revoked from role {}", what, words[0]));
+  return ChangeAuth<etcdserverpb::AuthRoleRevokePermissionResponse>(
+      session, "/etcdserverpb.Auth/RoleRevokePermission", request,
+      fmt::format("Permission of {} is revoked from role {}", what, words[0]));
 }
 
 }  // namespace
@@ -177,28 +172,24 @@ std::vector<Command> RoleCommands() {
        .summary = "Adds a role",
        .example = "role add reader",
        .group = Group::kUsers,
-       .flags = {},
        .run = &Add},
       {.name = "role delete",
        .usage = "ROLE",
        .summary = "Deletes a role",
        .example = "role delete reader",
        .group = Group::kUsers,
-       .flags = {},
        .run = &Delete},
       {.name = "role get",
        .usage = "ROLE",
        .summary = "Shows the permissions of a role",
        .example = "role get reader",
        .group = Group::kUsers,
-       .flags = {},
        .run = &Get},
       {.name = "role list",
        .usage = "",
        .summary = "Lists the roles",
        .example = "role list",
        .group = Group::kUsers,
-       .flags = {},
        .run = &List},
       {.name = "role grant-permission",
        .usage = "ROLE read|write|readwrite KEY [END]",

@@ -4,13 +4,17 @@
 #include <string>
 
 #include "absl/status/status.h"
+#include "base/status.h"
 #include "cmd/kvorumctl/session.h"
 
 namespace kvorum::ctl {
 
-/// Prints a line, or with -w fields the header.
+/// Sends a change to users or roles. Then prints `line`, or with -w fields the header.
 template <typename Response>
-absl::Status ShowChange(Session& session, const Response& response, const std::string& line) {
+absl::Status ChangeAuth(Session& session, const char* method, const google::protobuf::Message& request,
+                        const std::string& line) {
+  KVORUM_ASSIGN_OR_RETURN(const Response response,
+                          session.Write<Response>(method, request, cli::Within::kItsTime));
   return session.Show(response, {.simple = [&] { session.out << cli::Shown(line) << '\n'; },
                                  .fields = [&] { session.PrintFields(response.header()); }});
 }

@@ -68,9 +68,8 @@ absl::Status Settings(Session& session) {
     return BadArguments("settings takes no arguments, or `set NAME VALUE`, or `reset NAME`");
   KVORUM_ASSIGN_OR_RETURN(cli::Connection * connection, session.Connect());
   // A change is idempotent.
-  const auto response = connection->cluster()->Await<kvorumpb::SettingsResponse>(
-      "/kvorumpb.Console/Settings", request,
-      connection->OptionsFor(cli::Within::kCommandTimeout, client::Repeat::kYes));
+  const auto response = connection->CallRaw<kvorumpb::SettingsResponse>("/kvorumpb.Console/Settings", request,
+                                                                        client::Repeat::kYes);
   if (absl::IsUnimplemented(response.status()))
     return cli::ExitWith(
         cli::kExitError,
@@ -88,7 +87,6 @@ std::vector<Command> SettingsCommands() {
            .summary = "Shows the cluster settings and where they came from, or changes one",
            .example = "settings set quota-backend-bytes 8GiB",
            .group = Group::kCluster,
-           .flags = {},
            .output = Output::kTable,
            .run = &Settings}};
 }

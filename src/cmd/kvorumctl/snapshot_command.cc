@@ -20,7 +20,6 @@ std::vector<Command> SnapshotCommands() {
            .summary = "Saves a snapshot of a member to a file, or with - to standard output",
            .example = "snapshot save backup.db --endpoints 10.0.0.1:2379",
            .group = Group::kCluster,
-           .flags = {},
            .run = &Save}};
 }
 

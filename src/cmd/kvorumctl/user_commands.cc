@@ -106,18 +106,16 @@ absl::Status AddUser(Session& session) {
     request.set_password(word.substr(colon + 1));
     if (request.name().empty()) return BadArguments("empty user name is not allowed");
   }
-  KVORUM_ASSIGN_OR_RETURN(const auto response, session.Write<etcdserverpb::AuthUserAddResponse>(
-                                                   "/etcdserverpb.Auth/UserAdd", request, kItsTime));
-  return ShowChange(session, response, fmt::format("User {} created", request.name()));
+  return ChangeAuth<etcdserverpb::AuthUserAddResponse>(session, "/etcdserverpb.Auth/UserAdd", request,
+                                                       fmt::format("User {} created", request.name()));
 }
 
 absl::Status DeleteUser(Session& session) {
   KVORUM_RETURN_IF_ERROR(CheckWords(session, 1, "user delete command requires user name as its argument"));
   etcdserverpb::AuthUserDeleteRequest request;
   request.set_name(session.words()[0]);
-  KVORUM_ASSIGN_OR_RETURN(const auto response, session.Write<etcdserverpb::AuthUserDeleteResponse>(
-                                                   "/etcdserverpb.Auth/UserDelete", request, kItsTime));
-  return ShowChange(session, response, fmt::format("User {} deleted", request.name()));
+  return ChangeAuth<etcdserverpb::AuthUserDeleteResponse>(session, "/etcdserverpb.Auth/UserDelete", request,
+                                                          fmt::format("User {} deleted", request.name()));
 }
 
 absl::Status GetUser(Session& session) {
@@ -158,10 +156,8 @@ absl::Status ChangePassword(Session& session) {
   etcdserverpb::AuthUserChangePasswordRequest request;
   request.set_name(session.words()[0]);
   KVORUM_ASSIGN_OR_RETURN(*request.mutable_password(), NewPassword(session, request.name()));
-  KVORUM_ASSIGN_OR_RETURN(const auto response,
-                          session.Write<etcdserverpb::AuthUserChangePasswordResponse>(
-                              "/etcdserverpb.Auth/UserChangePassword", request, kItsTime));
-  return ShowChange(session, response, "Password updated");
+  return ChangeAuth<etcdserverpb::AuthUserChangePasswordResponse>(
+      session, "/etcdserverpb.Auth/UserChangePassword", request, "Password updated");
 }
 
 absl::Status GrantRole(Session& session) {
@@ -170,10 +166,9 @@ absl::Status GrantRole(Session& session) {
   etcdserverpb::AuthUserGrantRoleRequest request;
   request.set_user(session.words()[0]);
   request.set_role(session.words()[1]);
-  KVORUM_ASSIGN_OR_RETURN(const auto response, session.Write<etcdserverpb::AuthUserGrantRoleResponse>(
-                                                   "/etcdserverpb.Auth/UserGrantRole", request, kItsTime));
-  return ShowChange(session, response,
-                    fmt::format("Role {} is granted to user {}", request.role(), request.user()));
+  return ChangeAuth<etcdserverpb::AuthUserGrantRoleResponse>(
+      session, "/etcdserverpb.Auth/UserGrantRole", request,
+      fmt::format("Role {} is granted to user {}", request.role(), request.user()));
 }
 
 absl::Status RevokeRole(Session& session) {
@@ -182,10 +177,9 @@ absl::Status RevokeRole(Session& session) {
   etcdserverpb::AuthUserRevokeRoleRequest request;
   request.set_name(session.words()[0]);
   request.set_role(session.words()[1]);
-  KVORUM_ASSIGN_OR_RETURN(const auto response, session.Write<etcdserverpb::AuthUserRevokeRoleResponse>(
-                                                   "/etcdserverpb.Auth/UserRevokeRole", request, kItsTime));
-  return ShowChange(session, response,
-                    fmt::format("Role {} is revoked from user {}", request.role(), request.name()));
+  return ChangeAuth<etcdserverpb::AuthUserRevokeRoleResponse>(
+      session, "/etcdserverpb.Auth/UserRevokeRole", request,
+      fmt::format("Role {} is revoked from user {}", request.role(), request.name()));
 }
 
 Command Of(std::string_view name, std::string_view usage, std::string_view summary, std::string_view example,
