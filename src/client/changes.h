@@ -8,7 +8,7 @@
 namespace kvorum::client {
 
 /// HistoryOf, one change at a time. On etcd, all changes are read before the first visit.
-absl::Status ForEachChange(Client& client, const std::string& key, size_t most,
+absl::Status ForEachChange(Client& client, const std::string& key, size_t limit,
                            absl::FunctionRef<void(Change)> visit);
 
 }  // namespace kvorum::client

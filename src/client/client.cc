@@ -10,7 +10,7 @@ namespace kvorum {
 namespace {
 
 using client::Cluster;
-using client::Repeat;
+using client::Retry;
 
 /// Whether either branch has a write, including in nested transactions.
 bool Writes(const etcdserverpb::TxnRequest& txn) {
@@ -73,27 +73,27 @@ Client::~Client() {
 
 Call<GetResult> Client::Get(const KeyRange& keys, GetOptions options) {
   return impl_->Make<GetResult, etcdserverpb::RangeResponse>(
-      "/etcdserverpb.KV/Range", impl_->encoder.Range(keys, options), Repeat::kYes,
+      "/etcdserverpb.KV/Range", impl_->encoder.Range(keys, options), Retry::kYes,
       [impl = impl_](auto& response) { return impl->encoder.Decode(response); });
 }
 
 Call<PutResult> Client::Put(const std::string& key, std::string value, PutOptions options) {
   return impl_->Make<PutResult, etcdserverpb::PutResponse>(
-      "/etcdserverpb.KV/Put", impl_->encoder.Put(key, std::move(value), options), Repeat::kNo,
+      "/etcdserverpb.KV/Put", impl_->encoder.Put(key, std::move(value), options), Retry::kNo,
       [impl = impl_](auto& response) { return impl->encoder.Decode(response); });
 }
 
 Call<DeleteResult> Client::Delete(const KeyRange& keys, DeleteOptions options) {
   return impl_->Make<DeleteResult, etcdserverpb::DeleteRangeResponse>(
-      "/etcdserverpb.KV/DeleteRange", impl_->encoder.Delete(keys, options), Repeat::kNo,
+      "/etcdserverpb.KV/DeleteRange", impl_->encoder.Delete(keys, options), Retry::kNo,
       [impl = impl_](auto& response) { return impl->encoder.Decode(response); });
 }
 
 Call<TxnResult> Client::Txn(const TxnSpec& txn) {
   etcdserverpb::TxnRequest request = impl_->encoder.Txn(txn);
-  const Repeat repeat = Writes(request) ? Repeat::kNo : Repeat::kYes;
+  const Retry retry = Writes(request) ? Retry::kNo : Retry::kYes;
   return impl_->Make<TxnResult, etcdserverpb::TxnResponse>(
-      "/etcdserverpb.KV/Txn", std::move(request), repeat,
+      "/etcdserverpb.KV/Txn", std::move(request), retry,
       [impl = impl_](auto& response) { return impl->encoder.Decode(response); });
 }
 
@@ -101,7 +101,7 @@ Call<int64_t> Client::Compact(int64_t revision) {
   etcdserverpb::CompactionRequest request;
   request.set_revision(revision);
   return impl_->Make<int64_t, etcdserverpb::CompactionResponse>(
-      "/etcdserverpb.KV/Compact", std::move(request), Repeat::kNo,
+      "/etcdserverpb.KV/Compact", std::move(request), Retry::kNo,
       [](auto& response) { return response.header().revision(); });
 }
 
@@ -127,7 +127,7 @@ Call<int64_t> Client::Scan(const KeyRange& keys, OnPage on_page, int64_t page_si
   auto pages = std::make_shared<client::Pages>(
       impl_->cluster, impl_->encoder.Range(keys, options),
       client::Pages::Options{
-          .call = {.timeout = impl_->timeout}, .first_keys = page_size, .most_keys = page_size});
+          .call = {.timeout = impl_->timeout}, .first_keys = page_size, .max_keys = page_size});
   return Call<int64_t>([impl = impl_, pages, on_page = std::move(on_page)](Call<int64_t>::Done done) mutable {
     ScanOn(impl, pages, std::move(on_page), std::move(done));
   });
@@ -138,14 +138,13 @@ Call<LeaseInfo> Client::LookUpLease(int64_t id, bool with_keys) {
   request.set_id(id);
   request.set_keys(with_keys);
   return impl_->Make<LeaseInfo, etcdserverpb::LeaseTimeToLiveResponse>(
-      "/etcdserverpb.Lease/LeaseTimeToLive", std::move(request), Repeat::kYes,
-      [impl = impl_](auto& response) {
+      "/etcdserverpb.Lease/LeaseTimeToLive", std::move(request), Retry::kYes, [impl = impl_](auto& response) {
         LeaseInfo info{.id = response.id(),
                        .granted_seconds = response.grantedttl(),
                        .remaining_seconds = response.ttl(),
                        .keys = {}};
         for (const std::string& key : response.keys()) {
-          if (impl->encoder.HasPrefix(key)) info.keys.push_back(impl->encoder.Bare(key));
+          if (impl->encoder.HasPrefix(key)) info.keys.push_back(impl->encoder.StripPrefix(key));
         }
         return info;
       });
@@ -153,8 +152,7 @@ Call<LeaseInfo> Client::LookUpLease(int64_t id, bool with_keys) {
 
 Call<std::vector<int64_t>> Client::ListLeases() {
   return impl_->Make<std::vector<int64_t>, etcdserverpb::LeaseLeasesResponse>(
-      "/etcdserverpb.Lease/LeaseLeases", etcdserverpb::LeaseLeasesRequest(), Repeat::kYes,
-      [](auto& response) {
+      "/etcdserverpb.Lease/LeaseLeases", etcdserverpb::LeaseLeasesRequest(), Retry::kYes, [](auto& response) {
         std::vector<int64_t> leases;
         for (const auto& lease : response.leases()) leases.push_back(lease.id());
         return leases;
@@ -165,7 +163,7 @@ Call<std::monostate> Client::RevokeLease(int64_t id) {
   etcdserverpb::LeaseRevokeRequest request;
   request.set_id(id);
   return impl_->Make<std::monostate, etcdserverpb::LeaseRevokeResponse>(
-      "/etcdserverpb.Lease/LeaseRevoke", std::move(request), Repeat::kNo,
+      "/etcdserverpb.Lease/LeaseRevoke", std::move(request), Retry::kNo,
       [](auto&) { return std::monostate(); });
 }
 

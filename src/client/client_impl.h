@@ -16,11 +16,11 @@ class Client::Impl : public std::enable_shared_from_this<Impl> {
   /// Whether destroying the client stops the cluster connection.
   enum class Cluster : uint8_t { kOwn, kShared };
 
-  Impl(std::shared_ptr<client::Cluster> to, const ClientOptions& options, Cluster whose = Cluster::kOwn)
+  Impl(std::shared_ptr<client::Cluster> to, const ClientOptions& options, Cluster ownership = Cluster::kOwn)
       : cluster(std::move(to)),
         encoder(options.key_prefix),
         timeout(options.timeout),
-        owns_cluster(whose == Cluster::kOwn) {}
+        owns_cluster(ownership == Cluster::kOwn) {}
 
   /// Creates a client on a shared connection.
   static std::unique_ptr<Client> On(std::shared_ptr<client::Cluster> cluster, const ClientOptions& options) {
@@ -38,12 +38,12 @@ class Client::Impl : public std::enable_shared_from_this<Impl> {
 
   /// Builds a call of `method`. `decode(Response&)` produces the result.
   template <typename Result, typename Response, typename Request, typename Decode>
-  kvorum::Call<Result> Make(std::string method, Request request, client::Repeat repeat, Decode decode) {
+  kvorum::Call<Result> Make(std::string method, Request request, client::Retry retry, Decode decode) {
     return kvorum::Call<Result>([self = shared_from_this(), method = std::move(method),
-                                 request = std::move(request), repeat, decode = std::move(decode)](
+                                 request = std::move(request), retry, decode = std::move(decode)](
                                     typename kvorum::Call<Result>::Done done) mutable {
-      self->cluster->template Ask<Response>(
-          std::move(method), request, {.timeout = self->timeout, .repeat = repeat},
+      self->cluster->template CallMessage<Response>(
+          std::move(method), request, {.timeout = self->timeout, .retry = retry},
           [decode = std::move(decode), done = std::move(done)](absl::StatusOr<Response> response) mutable {
             if (!response.ok()) return done(response.status());
             done(decode(*response));

@@ -14,14 +14,14 @@
 namespace kvorum::client {
 namespace {
 
-constexpr std::chrono::milliseconds kFirstPause(25);
-constexpr std::chrono::milliseconds kLongestPause(1000);
+constexpr std::chrono::milliseconds kInitialBackoff(25);
+constexpr std::chrono::milliseconds kMaxBackoff(1000);
 
 /// Shorter interruptions, such as an election or a restart, are not reported.
 constexpr std::chrono::seconds kInterruption(3);
 constexpr std::chrono::seconds kProbeInterval(3);
 /// Users and roles may change again between a login and the request.
-constexpr int kMostLogins = 4;
+constexpr int kMaxLogins = 4;
 
 constexpr std::string_view kAuthIsOff = "authentication is not enabled";
 constexpr std::string_view kLearner = "not supported for learner";
@@ -29,13 +29,13 @@ constexpr char kAuthenticate[] = "/etcdserverpb.Auth/Authenticate";
 constexpr char kUncertain[] = "kvorum/may-have-happened";
 
 /// Errors are matched by text, because their codes and prefixes vary between RPCs and etcd releases.
-bool Says(const absl::Status& status, std::string_view text) {
+bool HasText(const absl::Status& status, std::string_view text) {
   return std::string_view(status.message().data(), status.message().size()).find(text) !=
          std::string_view::npos;
 }
 
 /// Whether a retry may succeed, later or on another member.
-bool IsPassing(const absl::Status& status) {
+bool IsTransient(const absl::Status& status) {
   switch (status.code()) {
     case absl::StatusCode::kOk:  // the server has ended a stream
     case absl::StatusCode::kUnavailable:
@@ -45,9 +45,9 @@ bool IsPassing(const absl::Status& status) {
     case absl::StatusCode::kInternal:
       return true;
     case absl::StatusCode::kUnknown:
-      return !Says(status, "permission denied");
+      return !HasText(status, "permission denied");
     default:
-      return Says(status, kLearner) || Says(status, "too many requests");
+      return HasText(status, kLearner) || HasText(status, "too many requests");
   }
 }
 
@@ -71,12 +71,14 @@ thread_local bool runs_callbacks = false;
 
 bool RunsCallbacks() { return runs_callbacks; }
 
-bool IsTooLong(const absl::Status& status) { return Says(status, "received message larger than max"); }
+bool IsResponseTooLarge(const absl::Status& status) {
+  return HasText(status, "received message larger than max");
+}
 
-bool IsForLogin(const absl::Status& status) {
-  return Says(status, "invalid auth token") || Says(status, "revision of auth store is old") ||
-         Says(status, "revision in header is old") || Says(status, "etcdserver: user name is empty") ||
-         Says(status, "auth: user name is empty");
+bool IsTokenError(const absl::Status& status) {
+  return HasText(status, "invalid auth token") || HasText(status, "revision of auth store is old") ||
+         HasText(status, "revision in header is old") || HasText(status, "etcdserver: user name is empty") ||
+         HasText(status, "auth: user name is empty");
 }
 
 bool MayHaveHappened(const absl::Status& status) { return status.GetPayload(kUncertain).has_value(); }
@@ -97,7 +99,7 @@ class Cluster::Impl final : public std::enable_shared_from_this<Impl> {
   /// One request across all attempts. A request that Stop drops completes with Cancelled.
   struct Request {
     ~Request() {
-      if (done) done(Marked(Stopped(), sent && options.repeat == Repeat::kNo));
+      if (done) done(Marked(Stopped(), sent && options.retry == Retry::kNo));
     }
     void SetDeadline() {
       const MonotonicTime now = SystemClock().Now();
@@ -108,11 +110,11 @@ class Cluster::Impl final : public std::enable_shared_from_this<Impl> {
     CallOptions options;
     Done done;
     MonotonicTime deadline{};
-    std::chrono::nanoseconds pause = kFirstPause;
+    std::chrono::nanoseconds backoff = kInitialBackoff;
     int logins = 0;
-    size_t learners = 0;  ///< refusals by learners
-    uint64_t moves = 0;   ///< the client's count before the last attempt
-    bool sent = false;    ///< the last attempt awaits a response
+    size_t learners = 0;     ///< refusals by learners
+    uint64_t failovers = 0;  ///< the client's count before the last attempt
+    bool sent = false;       ///< the last attempt awaits a response
   };
   using RequestPtr = std::shared_ptr<Request>;  // shared by the attempts' callbacks
 
@@ -132,10 +134,10 @@ class Cluster::Impl final : public std::enable_shared_from_this<Impl> {
 
   void End() {
     stopped_ = true;
-    for (auto& [id, follower] : std::exchange(followers_, {})) follower.on_stop();
+    for (auto& [id, subscriber] : std::exchange(subscribers_, {})) subscriber.on_stop();
     channel_.reset();
     std::exchange(paused_, {}).clear();
-    std::exchange(for_login_, {}).clear();
+    std::exchange(login_waiters_, {}).clear();
   }
 
   void Try(const RequestPtr& request) {
@@ -144,7 +146,7 @@ class Cluster::Impl final : public std::enable_shared_from_this<Impl> {
     WithLogin([self = shared_from_this(), request](const absl::Status& login) {
       if (login.ok()) return self->Send(request);
       if (self->stopped_) return;
-      if (request->options.repeat != Repeat::kUntilAnswered || !self->Insist(request, login))
+      if (request->options.retry != Retry::kUntilAnswered || !self->RetryIfTransient(request, login))
         Finish(*request, login);
     });
   }
@@ -166,30 +168,30 @@ class Cluster::Impl final : public std::enable_shared_from_this<Impl> {
     WithLogin(std::move(done));
   }
 
-  FollowerId Follow(Follower follower) {
+  SubscriberId Subscribe(Subscriber subscriber) {
     if (stopped_) {
-      follower.on_stop();
+      subscriber.on_stop();
     } else {
-      followers_.emplace(++last_follower_, std::move(follower));
+      subscribers_.emplace(++last_subscriber_, std::move(subscriber));
     }
-    return last_follower_;
+    return last_subscriber_;
   }
-  void Unfollow(FollowerId follower) {
-    followers_.erase(follower);
-    if (followers_.empty() && paused_.empty() && !is_interrupted_) NoteContact();
+  void Unsubscribe(SubscriberId subscriber) {
+    subscribers_.erase(subscriber);
+    if (subscribers_.empty() && paused_.empty() && !is_interrupted_) NoteContact();
   }
-  size_t followers() const { return followers_.size(); }
+  size_t subscribers() const { return subscribers_.size(); }
 
   bool Recover(const absl::Status& status) {
-    const bool for_login = IsForLogin(status);
-    if (stopped_ || (for_login ? options.user.empty() : !IsPassing(status))) return false;
-    for_login ? ForgetToken() : Move();
-    NoteTrouble(status);
+    const bool is_token_error = IsTokenError(status);
+    if (stopped_ || (is_token_error ? options.user.empty() : !IsTransient(status))) return false;
+    is_token_error ? ForgetToken() : FailOver();
+    NoteError(status);
     return true;
   }
 
   void NoteContact() {
-    if (trouble_timer_ != 0) loop.CancelTimer(std::exchange(trouble_timer_, 0));
+    if (interruption_timer_ != 0) loop.CancelTimer(std::exchange(interruption_timer_, 0));
     if (std::exchange(is_interrupted_, false)) options.on_interruption(absl::OkStatus());
   }
 
@@ -217,34 +219,34 @@ class Cluster::Impl final : public std::enable_shared_from_this<Impl> {
   }
 
   /// Switches to another member, and moves all streams too, so that one failure is detected only once.
-  void Move() {
+  void FailOver() {
     if (options.endpoints.size() < 2 || channel_->connected_to().empty()) return;
-    ++moves_;
+    ++failovers_;
     channel_->TryAnother();
     loop.Post([self = shared_from_this()] {
-      for (auto& [id, follower] : self->followers_) follower.on_move();
+      for (auto& [id, subscriber] : self->subscribers_) subscriber.on_failover();
     });
   }
 
-  void NoteTrouble(const absl::Status& status) {
-    trouble_ = status.ok() ? absl::UnavailableError("the server has ended the stream") : status;
-    if (!options.on_interruption || is_interrupted_ || trouble_timer_ != 0) return;
-    trouble_timer_ = loop.PostAfter(kInterruption, [this] {
-      trouble_timer_ = 0;
+  void NoteError(const absl::Status& status) {
+    last_error_ = status.ok() ? absl::UnavailableError("the server has ended the stream") : status;
+    if (!options.on_interruption || is_interrupted_ || interruption_timer_ != 0) return;
+    interruption_timer_ = loop.PostAfter(kInterruption, [this] {
+      interruption_timer_ = 0;
       is_interrupted_ = true;
-      if (!stopped_) options.on_interruption(trouble_);
+      if (!stopped_) options.on_interruption(last_error_);
     });
   }
 
   void Send(const RequestPtr& request) {
     request->sent = true;
-    request->moves = moves_;
-    if (request->options.repeat == Repeat::kUntilAnswered) request->SetDeadline();
+    request->failovers = failovers_;
+    if (request->options.retry == Retry::kUntilAnswered) request->SetDeadline();
     channel_->Unary(
         request->method, request->body, request->deadline,
         [self = shared_from_this(), request](const absl::Status& status, std::string_view response) {
           if (!status.ok()) return self->OnError(request, status);
-          if (request->options.repeat == Repeat::kUntilAnswered) self->NoteContact();
+          if (request->options.retry == Retry::kUntilAnswered) self->NoteContact();
           Finish(*request, std::string(response));
         },
         request->method == kAuthenticate ? http::Headers() : Metadata(), request->options.max_response_bytes);
@@ -253,44 +255,46 @@ class Cluster::Impl final : public std::enable_shared_from_this<Impl> {
   void OnError(const RequestPtr& request, const absl::Status& status) {
     if (stopped_) return;
     request->sent = false;
-    const bool for_login = IsForLogin(status) && request->method != kAuthenticate;
-    if (for_login && !options.user.empty() && ++request->logins <= kMostLogins) {
+    const bool is_token_error = IsTokenError(status) && request->method != kAuthenticate;
+    if (is_token_error && !options.user.empty() && ++request->logins <= kMaxLogins) {
       ForgetToken();
       return Try(request);
     }
-    const bool by_learner = Says(status, kLearner);
+    const bool by_learner = HasText(status, kLearner);
     const bool uncertain = !by_learner && IsUncertain(status);
-    const bool is_away = grpc::WasSent(status) && absl::IsUnavailable(status);
-    if ((by_learner || is_away || absl::IsDeadlineExceeded(status)) && request->moves == moves_) Move();
+    const bool is_unavailable = grpc::WasSent(status) && absl::IsUnavailable(status);
+    if ((by_learner || is_unavailable || absl::IsDeadlineExceeded(status)) &&
+        request->failovers == failovers_)
+      FailOver();
     // A restored member blocks on an older token until the Raft log reaches the token's index again.
     if (absl::IsDeadlineExceeded(status) && !options.user.empty()) token_.clear();
-    const Repeat repeat = request->options.repeat;
-    if (repeat == Repeat::kUntilAnswered) {
-      if (for_login || !Insist(request, status)) Finish(*request, status);
+    const Retry retry = request->options.retry;
+    if (retry == Retry::kUntilAnswered) {
+      if (is_token_error || !RetryIfTransient(request, status)) Finish(*request, status);
       return;
     }
     const bool may_help = by_learner ? ++request->learners <= 2 * (options.endpoints.size() - 1)
-                                     : is_away && (repeat == Repeat::kYes || !uncertain);
-    if (may_help && loop.clock().Now() + request->pause < request->deadline) return TryLater(request);
-    Finish(*request, Marked(status, uncertain && repeat == Repeat::kNo));
+                                     : is_unavailable && (retry == Retry::kYes || !uncertain);
+    if (may_help && loop.clock().Now() + request->backoff < request->deadline) return TryLater(request);
+    Finish(*request, Marked(status, uncertain && retry == Retry::kNo));
   }
 
   /// Returns false if a retry cannot help, or is no longer wanted.
-  bool Insist(const RequestPtr& request, const absl::Status& status) {
-    if (!IsPassing(status) || (request->options.is_wanted && !request->options.is_wanted())) return false;
+  bool RetryIfTransient(const RequestPtr& request, const absl::Status& status) {
+    if (!IsTransient(status) || (request->options.is_wanted && !request->options.is_wanted())) return false;
     request->logins = 0;
-    NoteTrouble(status);
+    NoteError(status);
     TryLater(request);
     return true;
   }
 
   void TryLater(const RequestPtr& request) {
     paused_.insert(request);
-    loop.PostAfter(request->pause, [this, weak = std::weak_ptr(request)] {
+    loop.PostAfter(request->backoff, [this, weak = std::weak_ptr(request)] {
       const RequestPtr due = weak.lock();
       if (paused_.erase(due) != 0) Try(due);
     });
-    request->pause = std::min<std::chrono::nanoseconds>(2 * request->pause, kLongestPause);
+    request->backoff = std::min<std::chrono::nanoseconds>(2 * request->backoff, kMaxBackoff);
   }
 
   static void Finish(Request& request, absl::StatusOr<std::string> result) {
@@ -300,8 +304,8 @@ class Cluster::Impl final : public std::enable_shared_from_this<Impl> {
   /// Runs `done` immediately if there is a token, or none is needed.
   void WithLogin(LoginDone done) {
     if (options.user.empty() || !token_.empty() || auth_is_off_) return done(absl::OkStatus());
-    for_login_.push_back(std::move(done));
-    if (for_login_.size() > 1) return;
+    login_waiters_.push_back(std::move(done));
+    if (login_waiters_.size() > 1) return;
     etcdserverpb::AuthenticateRequest request;
     request.set_name(options.user);
     request.set_password(options.password);
@@ -318,25 +322,25 @@ class Cluster::Impl final : public std::enable_shared_from_this<Impl> {
     absl::Status result = encoded.status();
     if (encoded.ok() && response.ParseFromString(*encoded)) token_ = response.token();
     // As in etcd's client, credentials are ignored while authentication is off.
-    if (Says(result, kAuthIsOff)) {
+    if (HasText(result, kAuthIsOff)) {
       auth_is_off_ = true;
       result = absl::OkStatus();
     }
-    for (LoginDone& waiting : std::exchange(for_login_, {})) waiting(result);
+    for (LoginDone& waiting : std::exchange(login_waiters_, {})) waiting(result);
   }
 
   std::string token_;
   bool auth_is_off_ = false;
   bool stopped_ = false;
-  std::map<FollowerId, Follower> followers_;
-  FollowerId last_follower_ = 0;
-  uint64_t moves_ = 0;
+  std::map<SubscriberId, Subscriber> subscribers_;
+  SubscriberId last_subscriber_ = 0;
+  uint64_t failovers_ = 0;
   MonotonicTime next_probe_{};
-  absl::Status trouble_;
-  Executor::TimerId trouble_timer_ = 0;  // delays on_interruption
+  absl::Status last_error_;
+  Executor::TimerId interruption_timer_ = 0;  // delays on_interruption
   bool is_interrupted_ = false;
-  std::set<RequestPtr> paused_;       // waiting for a retry
-  std::vector<LoginDone> for_login_;  // not empty while a login is in flight
+  std::set<RequestPtr> paused_;           // waiting for a retry
+  std::vector<LoginDone> login_waiters_;  // not empty while a login is in flight
   std::unique_ptr<grpc::Channel> channel_;
 };
 
@@ -390,9 +394,11 @@ void Cluster::OpenStream(std::string method, grpc::ClientConnection::StreamCallb
   });
 }
 
-Cluster::FollowerId Cluster::Follow(Follower follower) { return impl_->Follow(std::move(follower)); }
-void Cluster::Unfollow(FollowerId follower) { impl_->Unfollow(follower); }
-size_t Cluster::followers() const { return impl_->followers(); }
+Cluster::SubscriberId Cluster::Subscribe(Subscriber subscriber) {
+  return impl_->Subscribe(std::move(subscriber));
+}
+void Cluster::Unsubscribe(SubscriberId subscriber) { impl_->Unsubscribe(subscriber); }
+size_t Cluster::subscribers() const { return impl_->subscribers(); }
 bool Cluster::Recover(const absl::Status& status) { return impl_->Recover(status); }
 void Cluster::NoteContact() { impl_->NoteContact(); }
 bool Cluster::IsProbeDue() { return impl_->IsProbeDue(); }

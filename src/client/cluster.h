@@ -38,7 +38,7 @@ struct ClusterOptions {
 };
 
 /// Whether to resend a failed request that the server may have received.
-enum class Repeat : uint8_t {
+enum class Retry : uint8_t {
   kYes,            ///< for idempotent requests
   kNo,             ///< resends only a request that was certainly not accepted
   kUntilAnswered,  ///< without a time limit; the timeout applies to each attempt
@@ -46,15 +46,15 @@ enum class Repeat : uint8_t {
 
 struct CallOptions {
   std::chrono::nanoseconds timeout = std::chrono::nanoseconds::max();
-  Repeat repeat = Repeat::kYes;
-  size_t max_response_bytes = SIZE_MAX;  ///< a longer response is not read: IsTooLong
+  Retry retry = Retry::kYes;
+  size_t max_response_bytes = SIZE_MAX;  ///< a longer response is not read: IsResponseTooLarge
   /// Called before each retry; false ends the call with the last error. May be null.
   std::function<bool()> is_wanted = nullptr;
 };
 
-bool IsTooLong(const absl::Status& status);
+bool IsResponseTooLarge(const absl::Status& status);
 /// Whether the member rejected the token, without executing the request.
-bool IsForLogin(const absl::Status& status);
+bool IsTokenError(const absl::Status& status);
 
 /// Whether a request that ended with this error may have been carried out, or may be yet.
 bool MayHaveHappened(const absl::Status& status);
@@ -76,7 +76,7 @@ class Cluster : public std::enable_shared_from_this<Cluster> {
   void Call(std::string method, std::string request, CallOptions options, Done done);
   /// The same with messages: `done` takes an absl::StatusOr<Response>.
   template <typename Response, typename Request, typename Then>  // NOLINTNEXTLINE(*-value-param): they move
-  void Ask(std::string method, const Request& request, CallOptions options, Then done) {
+  void CallMessage(std::string method, const Request& request, CallOptions options, Then done) {
     Call(std::move(method), request.SerializeAsString(), std::move(options),
          [done = std::move(done)](absl::StatusOr<std::string> encoded) mutable {
            absl::StatusOr<Response> response = Response();
@@ -93,10 +93,11 @@ class Cluster : public std::enable_shared_from_this<Cluster> {
   absl::StatusOr<Response> Await(std::string method, const Request& request, CallOptions options) {
     absl::Notification ended;
     absl::StatusOr<Response> result;
-    Ask<Response>(std::move(method), request, std::move(options), [&](absl::StatusOr<Response> response) {
-      result = std::move(response);
-      ended.Notify();
-    });
+    CallMessage<Response>(std::move(method), request, std::move(options),
+                          [&](absl::StatusOr<Response> response) {
+                            result = std::move(response);
+                            ended.Notify();
+                          });
     ended.WaitForNotification();
     return result;
   }
@@ -111,14 +112,14 @@ class Cluster : public std::enable_shared_from_this<Cluster> {
 
   // For streams that survive a failover. REQUIRES: on the cluster's thread
 
-  struct Follower {
-    absl::AnyInvocable<void()> on_move;  ///< the client has switched to another member
-    absl::AnyInvocable<void()> on_stop;  ///< the last call; inside Subscribe, if the cluster is stopped
+  struct Subscriber {
+    absl::AnyInvocable<void()> on_failover;  ///< the client has switched to another member
+    absl::AnyInvocable<void()> on_stop;      ///< the last call; inside Subscribe, if the cluster is stopped
   };
-  using FollowerId = uint64_t;
-  FollowerId Follow(Follower follower);
-  void Unfollow(FollowerId follower);
-  size_t followers() const;
+  using SubscriberId = uint64_t;
+  SubscriberId Subscribe(Subscriber subscriber);
+  void Unsubscribe(SubscriberId subscriber);
+  size_t subscribers() const;
 
   /// Handles a stream's error with a new login or a failover. Returns false if neither can help.
   bool Recover(const absl::Status& status);

@@ -161,7 +161,7 @@ etcdserverpb::WatchCreateRequest Encoder::Watch(const KeyRange& keys, const Watc
 }
 
 KeyValue Encoder::Decode(mvccpb::KeyValue& pair) const {
-  return {.key = prefix_.empty() ? std::move(*pair.mutable_key()) : Bare(pair.key()),
+  return {.key = prefix_.empty() ? std::move(*pair.mutable_key()) : StripPrefix(pair.key()),
           .value = std::move(*pair.mutable_value()),
           .create_revision = pair.create_revision(),
           .mod_revision = pair.mod_revision(),

@@ -29,7 +29,7 @@ class Encoder {
   KeyValue Decode(mvccpb::KeyValue& pair) const;
   std::string Key(std::string_view key) const { return prefix_ + std::string(key); }
   bool HasPrefix(std::string_view key) const { return key.starts_with(prefix_); }
-  std::string Bare(std::string_view key) const { return std::string(key.substr(prefix_.size())); }
+  std::string StripPrefix(std::string_view key) const { return std::string(key.substr(prefix_.size())); }
 
  private:
   /// Sets `key` and `range_end` of a request.

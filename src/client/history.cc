@@ -19,7 +19,7 @@ namespace {
 
 constexpr size_t kMaxBytes = size_t{1} << 20;
 /// Limits the changes that are buffered when compaction cannot be postponed.
-constexpr int64_t kMostReadAhead = int64_t{512} << 20;
+constexpr int64_t kMaxReadAheadBytes = int64_t{512} << 20;
 
 /// Whether the change could take a lock or an election from its holder, or revive one that was released.
 bool MayDisturbLock(const KeyValue* now, const KeyValue* then) {
@@ -37,8 +37,8 @@ class Restorer {
 
   absl::Status Add(const KeyValue* now, const KeyValue* then) {
     if (then != nullptr && then->lease != 0) {
-      KVORUM_ASSIGN_OR_RETURN(const bool lives, Lives(then->lease));
-      if (!lives) return LeaveOut(*then);
+      KVORUM_ASSIGN_OR_RETURN(const bool is_alive, IsLeaseAlive(then->lease));
+      if (!is_alive) return LeaveOut(*then);
     }
     if (MayDisturbLock(now, then)) {
       ++result_.left_out;
@@ -66,7 +66,7 @@ class Restorer {
     if (steps.empty()) return absl::OkStatus();
     // NotFound: a lease has ended just now.
     const absl::StatusOr<bool> all = Try(steps);
-    if (!all.ok() && !absl::IsNotFound(all.status()) && !client::IsTooLarge(all.status()))
+    if (!all.ok() && !absl::IsNotFound(all.status()) && !client::IsRequestTooLarge(all.status()))
       return all.status();
     if (all.value_or(false)) {
       result_.changed += static_cast<int64_t>(steps.size());
@@ -91,7 +91,7 @@ class Restorer {
 
   absl::Status TryAlone(const Step& step) {
     absl::StatusOr<bool> done = Try({step});
-    if (client::IsTooLarge(done.status()) && step.then) done = PutWithoutGuard(step, *step.then);
+    if (client::IsRequestTooLarge(done.status()) && step.then) done = PutWithoutGuard(step, *step.then);
     if (absl::IsNotFound(done.status()) && step.then) return LeaveOut(*step.then);
     KVORUM_RETURN_IF_ERROR(done.status());
     if (*done) {
@@ -122,7 +122,7 @@ class Restorer {
     if ((replaced ? replaced->mod_revision : 0) == step.revision) return true;
     const Step back{.key = step.key, .revision = put.revision, .then = std::move(replaced)};
     absl::StatusOr<bool> is_back = Try({back});
-    if (client::IsTooLarge(is_back.status()) && back.then) is_back = PutWithoutGuard(back, *back.then);
+    if (client::IsRequestTooLarge(is_back.status()) && back.then) is_back = PutWithoutGuard(back, *back.then);
     KVORUM_RETURN_IF_ERROR(is_back.status());
     return false;
   }
@@ -138,7 +138,7 @@ class Restorer {
     return done.succeeded;
   }
 
-  absl::StatusOr<bool> Lives(int64_t lease) {
+  absl::StatusOr<bool> IsLeaseAlive(int64_t lease) {
     if (const auto known = leases_.find(lease); known != leases_.end()) return known->second;
     KVORUM_ASSIGN_OR_RETURN(const LeaseInfo info, client_.LookUpLease(lease, false).Wait());
     return leases_[lease] = info.remaining_seconds >= 0;
@@ -191,51 +191,53 @@ absl::StatusOr<int64_t> ForEachDifference(const Client::Impl& impl, const KeyRan
 
 /// A rollback that filled the database would end half done, and the cluster would then compact the other
 /// half.
-absl::Status CheckRoom(const Client::Impl& impl, const KeyRange& keys, int64_t revision, int64_t as_of,
-                       const kvorumpb::HoldResponse& terms) {
-  if (terms.room_bytes() == 0 || terms.room_bytes() > terms.database_bytes_in_use()) return absl::OkStatus();
+absl::Status CheckQuota(const Client::Impl& impl, const KeyRange& keys, int64_t revision, int64_t as_of,
+                        const kvorumpb::HoldResponse& hold) {
+  if (hold.room_bytes() == 0 || hold.room_bytes() > hold.database_bytes_in_use()) return absl::OkStatus();
   PlainBytes bytes;
-  KVORUM_RETURN_IF_ERROR(ForEachDifference(impl, keys, revision, as_of, [&bytes](const Difference& one) {
-                           bytes = bytes + one.bytes();
-                           return absl::OkStatus();
-                         }).status());
+  KVORUM_RETURN_IF_ERROR(
+      ForEachDifference(impl, keys, revision, as_of, [&bytes](const Difference& difference) {
+        bytes = bytes + difference.bytes();
+        return absl::OkStatus();
+      }).status());
   // A small rollback is attempted even in the last tenth of the quota.
-  if (IfUncompressed(bytes) <= StoredBytes(std::max<int64_t>(terms.room_bytes(), kMaxBytes)))
+  if (IfUncompressed(bytes) <= StoredBytes(std::max<int64_t>(hold.room_bytes(), kMaxBytes)))
     return absl::OkStatus();
   return absl::ResourceExhaustedError(
       fmt::format("this rollback would write {} bytes, and the database has room for {}; nothing was "
                   "changed. Save the keys with `export --rev {}`, or raise --quota-backend-bytes",
-                  bytes, terms.room_bytes(), revision));
+                  bytes, hold.room_bytes(), revision));
 }
 
 }  // namespace
 
-absl::Status client::ForEachChange(Client& client, const std::string& key, size_t most,
+absl::Status client::ForEachChange(Client& client, const std::string& key, size_t limit,
                                    absl::FunctionRef<void(Change)> visit) {
   const std::shared_ptr<Client::Impl> impl = client.impl();
-  size_t told_so_far = 0;
-  for (int64_t before = 0; told_so_far < most;) {
+  size_t visited = 0;
+  for (int64_t before = 0; visited < limit;) {
     kvorumpb::ChangesRequest request;
     request.set_key(impl->encoder.Key(key));
     request.set_before(before);
-    request.set_limit(static_cast<int64_t>(std::min<size_t>(most - told_so_far, INT64_MAX)));
-    auto asked = impl->Make<kvorumpb::ChangesResponse, kvorumpb::ChangesResponse>(
-        "/kvorumpb.History/Changes", std::move(request), client::Repeat::kYes,
+    request.set_limit(static_cast<int64_t>(std::min<size_t>(limit - visited, INT64_MAX)));
+    auto rpc = impl->Make<kvorumpb::ChangesResponse, kvorumpb::ChangesResponse>(
+        "/kvorumpb.History/Changes", std::move(request), client::Retry::kYes,
         [](auto& response) { return std::move(response); });
-    absl::StatusOr<kvorumpb::ChangesResponse> response = std::move(asked).Wait();
+    absl::StatusOr<kvorumpb::ChangesResponse> response = std::move(rpc).Wait();
     if (absl::IsUnimplemented(response.status())) {
-      KVORUM_ASSIGN_OR_RETURN(std::vector<Change> changes, HistoryOnEtcd(client, key, most));
-      for (size_t i = told_so_far; i < changes.size(); ++i) visit(std::move(changes[i]));
+      KVORUM_ASSIGN_OR_RETURN(std::vector<Change> changes, HistoryOnEtcd(client, key, limit));
+      for (size_t i = visited; i < changes.size(); ++i) visit(std::move(changes[i]));
       break;
     }
     if (!response.ok()) return response.status();
-    for (kvorumpb::Change& told : *response->mutable_changes()) {
-      Change change{.event = impl->encoder.Decode(*told.mutable_event()), .time = {}, .user = told.user()};
-      if (told.unix_seconds() != 0) {
-        change.time = std::chrono::system_clock::time_point(std::chrono::seconds(told.unix_seconds()));
+    for (kvorumpb::Change& encoded : *response->mutable_changes()) {
+      Change change{
+          .event = impl->encoder.Decode(*encoded.mutable_event()), .time = {}, .user = encoded.user()};
+      if (encoded.unix_seconds() != 0) {
+        change.time = std::chrono::system_clock::time_point(std::chrono::seconds(encoded.unix_seconds()));
       }
       before = change.event.pair.mod_revision;
-      ++told_so_far;
+      ++visited;
       visit(std::move(change));
     }
     if (!response->more()) break;
@@ -246,7 +248,7 @@ absl::Status client::ForEachChange(Client& client, const std::string& key, size_
 absl::StatusOr<std::vector<Change>> HistoryOf(Client& client, const std::string& key, size_t most) {
   std::vector<Change> changes;
   KVORUM_RETURN_IF_ERROR(client::ForEachChange(
-      client, key, most, [&changes](Change one) { changes.push_back(std::move(one)); }));
+      client, key, most, [&changes](Change change) { changes.push_back(std::move(change)); }));
   return changes;
 }
 
@@ -255,7 +257,7 @@ absl::StatusOr<int64_t> RevisionAt(Client& client, std::chrono::system_clock::ti
   request.set_unix_seconds(std::chrono::floor<std::chrono::seconds>(time.time_since_epoch()).count());
   return client.impl()
       ->Make<int64_t, kvorumpb::AtResponse>(
-          "/kvorumpb.History/At", std::move(request), client::Repeat::kYes,
+          "/kvorumpb.History/At", std::move(request), client::Retry::kYes,
           [](auto& response) { return std::min(response.revision(), response.header().revision()); })
       .Wait();
 }
@@ -271,27 +273,28 @@ absl::StatusOr<RollbackResult> Rollback(Client& client, const KeyRange& keys, in
   bool reads_ahead = false;
   if (!options.dry_run) {
     // The reader's own hold enters the Raft log after this one, and so after any pending compaction.
-    const absl::StatusOr<kvorumpb::HoldResponse> terms =
+    const absl::StatusOr<kvorumpb::HoldResponse> hold =
         PagesAt(impl, keys, revision)->Hold(kvorumpb::HoldRequest::BEGUN);
-    if (!terms.ok() && !absl::IsUnimplemented(terms.status())) return terms.status();
-    if (terms.ok()) KVORUM_RETURN_IF_ERROR(CheckRoom(impl, keys, revision, options.as_of, *terms));
-    reads_ahead = !terms.ok() || terms->may_be_ignored();
+    if (!hold.ok() && !absl::IsUnimplemented(hold.status())) return hold.status();
+    if (hold.ok()) KVORUM_RETURN_IF_ERROR(CheckQuota(impl, keys, revision, options.as_of, *hold));
+    reads_ahead = !hold.ok() || hold->may_be_ignored();
   }
   // History that is not held may be compacted at any time, so everything is read before the first write.
   std::vector<Difference> ahead;
   int64_t bytes = 0;
-  const auto take = [&](Difference one) {
-    if (!reads_ahead) return restorer.Add(one.now.get(), one.then.get());
-    bytes += one.bytes() + (one.now ? std::ssize(one.now->value) : 0);
-    ahead.push_back(std::move(one));
-    return bytes <= kMostReadAhead
+  const auto take = [&](Difference difference) {
+    if (!reads_ahead) return restorer.Add(difference.now.get(), difference.then.get());
+    bytes += difference.bytes() + (difference.now ? std::ssize(difference.now->value) : 0);
+    ahead.push_back(std::move(difference));
+    return bytes <= kMaxReadAheadBytes
                ? absl::OkStatus()
                : absl::ResourceExhaustedError(
                      "members that run etcd or an earlier release cannot postpone compaction, and these "
                      "changes exceed 512 MiB; nothing was changed. Roll back smaller prefixes");
   };
   KVORUM_ASSIGN_OR_RETURN(result.as_of, ForEachDifference(impl, keys, revision, options.as_of, take));
-  for (const Difference& one : ahead) KVORUM_RETURN_IF_ERROR(restorer.Add(one.now.get(), one.then.get()));
+  for (const Difference& difference : ahead)
+    KVORUM_RETURN_IF_ERROR(restorer.Add(difference.now.get(), difference.then.get()));
   KVORUM_RETURN_IF_ERROR(restorer.Flush());
   // After an error, the hold expires instead.
   if (!options.dry_run) PagesAt(impl, keys, revision)->Hold(kvorumpb::HoldRequest::DONE).IgnoreError();

@@ -14,7 +14,7 @@ class Lease::Impl {
       : id(id), loss(std::make_shared<client::Loss>(client->cluster)), client_(std::move(client)) {
     renewer_ = client::Renewer::Start(client_->cluster, id, until,
                                       {.on_lost = [loss = loss](const absl::Status& why) {
-                                        if (!absl::IsCancelled(why)) loss->Tell();
+                                        if (!absl::IsCancelled(why)) loss->Report();
                                       }});
   }
 
@@ -46,7 +46,7 @@ Lease& Lease::operator=(Lease&& other) noexcept {
 
 int64_t Lease::id() const { return impl_->id; }
 bool Lease::alive() const { return impl_->alive(); }
-void Lease::OnLost(absl::AnyInvocable<void()> lost) { impl_->loss->Notify(std::move(lost)); }
+void Lease::OnLost(absl::AnyInvocable<void()> lost) { impl_->loss->OnLost(std::move(lost)); }
 void Lease::Release() { std::exchange(impl_, nullptr)->End(false); }
 
 Call<Lease> Client::GrantLease(std::chrono::seconds ttl) {
@@ -56,13 +56,13 @@ Call<Lease> Client::GrantLease(std::chrono::seconds ttl) {
     etcdserverpb::LeaseGrantRequest request;
     request.set_ttl(std::max<int64_t>(ttl.count(), 1));
     request.set_id(id);
-    impl->cluster->Ask<etcdserverpb::LeaseGrantResponse>(
+    impl->cluster->CallMessage<etcdserverpb::LeaseGrantResponse>(
         "/etcdserverpb.Lease/LeaseGrant", request, {.timeout = impl->timeout},
         [impl, request, begun = SystemClock().Now(),
          done = std::move(done)](const absl::StatusOr<etcdserverpb::LeaseGrantResponse>& response) mutable {
-          const bool there = response.status().message() == "etcdserver: lease already exists";
-          if (!response.ok() && !there) return done(response.status());
-          const MonotonicTime until = begun + client::LeaseTime(there ? request.ttl() : response->ttl());
+          const bool exists = response.status().message() == "etcdserver: lease already exists";
+          if (!response.ok() && !exists) return done(response.status());
+          const MonotonicTime until = begun + client::LeaseTime(exists ? request.ttl() : response->ttl());
           done(Lease(std::make_shared<Lease::Impl>(impl, request.id(), until)));
         });
   });

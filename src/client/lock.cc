@@ -30,9 +30,9 @@ class ClientKeyCalls final : public lock::KeyCalls {
     Start("/etcdserverpb.KV/Txn", request, std::move(done));
   }
   void Watch(const etcdserverpb::WatchCreateRequest& request,
-             Done<etcdserverpb::WatchResponse> told) override {
+             Done<etcdserverpb::WatchResponse> callback) override {
     Cancel();
-    const auto shared = std::make_shared<Done<etcdserverpb::WatchResponse>>(std::move(told));
+    const auto shared = std::make_shared<Done<etcdserverpb::WatchResponse>>(std::move(callback));
     client::Watcher::Callbacks callbacks;
     callbacks.on_response = [shared](etcdserverpb::WatchResponse& response) {
       (*shared)(std::move(response));
@@ -57,9 +57,9 @@ class ClientKeyCalls final : public lock::KeyCalls {
   void Start(std::string method, const Request& request, Done<Response> done) {
     Cancel();
     const auto is_wanted = [this, call = call_, alive = alive_.handle()] { return alive && call == call_; };
-    client_->cluster->Ask<Response>(
+    client_->cluster->CallMessage<Response>(
         std::move(method), request,
-        {.timeout = client_->timeout, .repeat = client::Repeat::kUntilAnswered, .is_wanted = is_wanted},
+        {.timeout = client_->timeout, .retry = client::Retry::kUntilAnswered, .is_wanted = is_wanted},
         [is_wanted, done = std::move(done)](absl::StatusOr<Response> response) mutable {
           if (is_wanted()) done(std::move(response));
         });
@@ -140,7 +140,7 @@ class Lock::Impl {
         place_(std::move(place)),
         key_(place_->key()),
         loss_(std::make_shared<client::Loss>(client_->cluster)) {
-    lease_.OnLost([loss = loss_] { loss->Tell(); });
+    lease_.OnLost([loss = loss_] { loss->Report(); });
     ObserveKey();
   }
   ~Impl() {
@@ -163,9 +163,9 @@ class Lock::Impl {
     request.set_key(key_);
     client::Observer::Callbacks callbacks;
     callbacks.on_state = [loss = loss_,
-                          made = revision()](const absl::StatusOr<etcdserverpb::RangeResponse>& state) {
-      const bool is_there = state.ok() && !state->kvs().empty() && state->kvs(0).create_revision() == made;
-      if (!is_there && !absl::IsCancelled(state.status())) loss->Tell();
+                          created = revision()](const absl::StatusOr<etcdserverpb::RangeResponse>& state) {
+      const bool exists = state.ok() && !state->kvs().empty() && state->kvs(0).create_revision() == created;
+      if (!exists && !absl::IsCancelled(state.status())) loss->Report();
     };
     observer_ =
         std::make_shared<client::Observer>(client_->cluster, request, client_->timeout, std::move(callbacks));
@@ -191,8 +191,10 @@ const std::string& Lock::key() const { return impl_->key(); }
 int64_t Lock::lease() const { return impl_->lease().id(); }
 int64_t Lock::fencing_token() const { return impl_->revision(); }
 bool Lock::held() const { return impl_->lease().alive() && !impl_->loss().has_happened(); }
-void Lock::OnLost(absl::AnyInvocable<void()> lost) { impl_->loss().Notify(std::move(lost)); }
-Condition Lock::IsHeld() const { return CreateRevision(impl_->encoder().Bare(key())) == fencing_token(); }
+void Lock::OnLost(absl::AnyInvocable<void()> lost) { impl_->loss().OnLost(std::move(lost)); }
+Condition Lock::IsHeld() const {
+  return CreateRevision(impl_->encoder().StripPrefix(key())) == fencing_token();
+}
 
 Call<Lock> Lock::Acquire(Client& client, const std::string& name, std::chrono::seconds ttl, std::string value,
                          std::stop_token stop) {

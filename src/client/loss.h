@@ -17,17 +17,17 @@ class Loss : public std::enable_shared_from_this<Loss> {
   bool has_happened() const { return has_happened_; }
 
   /// Replaces any earlier callback. `lost` also runs if the loss has already happened.
-  void Notify(absl::AnyInvocable<void()> lost) {
+  void OnLost(absl::AnyInvocable<void()> lost) {
     cluster_->loop().Post([self = shared_from_this(), lost = std::move(lost)]() mutable {
       self->on_lost_ = std::move(lost);
-      if (self->has_happened_) self->Tell();
+      if (self->has_happened_) self->Report();
     });
   }
   /// Suppresses the callback.
   void Dismiss() { is_dismissed_ = true; }
 
   /// On the cluster's thread.
-  void Tell() {
+  void Report() {
     has_happened_ = true;
     if (on_lost_ && !is_dismissed_) std::exchange(on_lost_, nullptr)();
   }

@@ -5,7 +5,7 @@
 namespace kvorum::client {
 
 void Observer::Begin() {
-  cluster_->loop().Post([self = shared_from_this()] { self->Look(); });
+  cluster_->loop().Post([self = shared_from_this()] { self->Read(); });
 }
 
 void Observer::End() {
@@ -15,23 +15,23 @@ void Observer::End() {
   });
 }
 
-void Observer::Look() {
-  is_stale_ = is_looking_;
-  if (ended_ || std::exchange(is_looking_, true)) return;
+void Observer::Read() {
+  is_stale_ = is_reading_;
+  if (ended_ || std::exchange(is_reading_, true)) return;
   const auto self = shared_from_this();
-  cluster_->Ask<etcdserverpb::RangeResponse>(
+  cluster_->CallMessage<etcdserverpb::RangeResponse>(
       "/etcdserverpb.KV/Range", request_,
-      {.timeout = timeout_, .repeat = Repeat::kUntilAnswered, .is_wanted = [self] { return !self->ended_; }},
+      {.timeout = timeout_, .retry = Retry::kUntilAnswered, .is_wanted = [self] { return !self->ended_; }},
       [self](const absl::StatusOr<etcdserverpb::RangeResponse>& state) { self->OnState(state); });
 }
 
 void Observer::OnState(const absl::StatusOr<etcdserverpb::RangeResponse>& state) {
-  is_looking_ = false;
+  is_reading_ = false;
   if (ended_) return;
   callbacks_.on_state(state);
   if (!state.ok()) return End();
   if (watcher_ == nullptr && !ended_) WatchFrom(state->header().revision() + 1);
-  if (is_stale_) Look();
+  if (is_stale_) Read();
 }
 
 void Observer::WatchFrom(int64_t revision) {
@@ -47,7 +47,7 @@ void Observer::WatchFrom(int64_t revision) {
     for (const mvccpb::Event& event : response.events()) {
       if (self->callbacks_.on_event && !self->ended_) self->callbacks_.on_event(response.header(), event);
     }
-    self->Look();
+    self->Read();
   };
   callbacks.on_error = [weak = weak_from_this()](const absl::Status& status) {
     if (const auto self = weak.lock()) self->OnWatchEnd(status);
@@ -57,7 +57,7 @@ void Observer::WatchFrom(int64_t revision) {
 
 void Observer::OnWatchEnd(const absl::Status& status) {
   watcher_ = nullptr;
-  absl::IsOutOfRange(status) ? Look() : OnState(status);
+  absl::IsOutOfRange(status) ? Read() : OnState(status);
 }
 
 }  // namespace kvorum::client

@@ -31,7 +31,7 @@ class Observer : public std::enable_shared_from_this<Observer> {
   void End();
 
  private:
-  void Look();
+  void Read();
   void OnState(const absl::StatusOr<etcdserverpb::RangeResponse>& state);
   void WatchFrom(int64_t revision);
   void OnWatchEnd(const absl::Status& status);
@@ -41,7 +41,7 @@ class Observer : public std::enable_shared_from_this<Observer> {
   const std::chrono::nanoseconds timeout_;
   Callbacks callbacks_;
   std::atomic<bool> ended_{false};
-  bool is_looking_ = false;
+  bool is_reading_ = false;
   bool is_stale_ = false;  // a key has changed since the read began
   std::shared_ptr<Watcher> watcher_;
 };

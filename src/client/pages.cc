@@ -26,11 +26,11 @@ Pages::Pages(std::shared_ptr<Cluster> cluster, etcdserverpb::RangeRequest range,
 void Pages::Next(Done done) {
   CallOptions call = options_.call;
   if (request_.limit() > 1) call.max_response_bytes = kMaxPageBytes;
-  cluster_->Ask<etcdserverpb::RangeResponse>(
+  cluster_->CallMessage<etcdserverpb::RangeResponse>(
       "/etcdserverpb.KV/Range", request_, std::move(call),
       [self = shared_from_this(),
        done = std::move(done)](absl::StatusOr<etcdserverpb::RangeResponse> page) mutable {
-        if (IsTooLong(page.status()) && self->request_.limit() > 1) {
+        if (IsResponseTooLarge(page.status()) && self->request_.limit() > 1) {
           self->request_.set_limit(std::max<int64_t>(self->request_.limit() / kPageFactor, 1));
           return self->Next(std::move(done));
         }
@@ -46,7 +46,7 @@ void Pages::Take(const etcdserverpb::RangeResponse& page) {
   request_.set_key(page.kvs().rbegin()->key() + '\0');
   const int64_t fitting = page.kvs_size() * kPageBytes / static_cast<int64_t>(page.ByteSizeLong());
   request_.set_limit(
-      std::clamp<int64_t>(std::min(fitting, page.kvs_size() * kPageFactor), 1, options_.most_keys));
+      std::clamp<int64_t>(std::min(fitting, page.kvs_size() * kPageFactor), 1, options_.max_keys));
 }
 
 absl::StatusOr<kvorumpb::HoldResponse> Pages::Hold(kvorumpb::HoldRequest::Rollback rollback) const {

@@ -20,7 +20,7 @@ class Pages : public std::enable_shared_from_this<Pages> {
   struct Options {
     CallOptions call;
     int64_t first_keys = 4;
-    int64_t most_keys = 1000;
+    int64_t max_keys = 1000;
   };
   Pages(std::shared_ptr<Cluster> cluster, etcdserverpb::RangeRequest range, Options options);
 

@@ -27,12 +27,12 @@ void WaitForEvent(Client& client, const KeyRange& keys, const WatchOptions& opti
 }
 
 /// Removes the oldest value, or waits for one.
-class Popping : public std::enable_shared_from_this<Popping> {
+class PopOperation : public std::enable_shared_from_this<PopOperation> {
  public:
-  Popping(Client& client, KeyRange values, Call<std::string>::Done done)
+  PopOperation(Client& client, KeyRange values, Call<std::string>::Done done)
       : client_(client), values_(std::move(values)), done_(std::move(done)) {}
 
-  void Look() {
+  void ReadOldest() {
     client_.Get(values_, {.limit = 1, .sort_by = SortBy::kCreateRevision})
         .Then([self = shared_from_this()](absl::StatusOr<GetResult> found) {
           if (!found.ok()) return self->done_(found.status());
@@ -46,7 +46,7 @@ class Popping : public std::enable_shared_from_this<Popping> {
     WaitForEvent(client_, values_, {.start_revision = revision + 1, .no_deletes = true},
                  [self = shared_from_this()](const absl::StatusOr<std::monostate>& event) {
                    if (!event.ok() && !absl::IsOutOfRange(event.status())) return self->done_(event.status());
-                   self->Look();
+                   self->ReadOldest();
                  });
   }
 
@@ -57,7 +57,7 @@ class Popping : public std::enable_shared_from_this<Popping> {
     client_.Txn(txn).Then(
         [self = shared_from_this(), value = std::move(pair.value)](const absl::StatusOr<TxnResult>& taken) {
           if (!taken.ok()) return self->done_(taken.status());
-          if (!taken->succeeded) return self->Look();  // somebody else was quicker
+          if (!taken->succeeded) return self->ReadOldest();  // somebody else was quicker
           self->done_(value);
         });
   }
@@ -68,7 +68,7 @@ class Popping : public std::enable_shared_from_this<Popping> {
 };
 
 /// The transaction does not succeed if the key exists.
-Call<TxnResult> Make(Client& client, const std::string& key, std::string value) {
+Call<TxnResult> CreateKey(Client& client, const std::string& key, std::string value) {
   TxnSpec txn;
   txn.when.push_back(Version(key) == 0);
   txn.then.push_back(Op::Put(key, std::move(value)));
@@ -78,21 +78,21 @@ Call<TxnResult> Make(Client& client, const std::string& key, std::string value) 
 void Push(Client& client, const std::string& name, const std::string& value, Done done) {
   // Revisions order the queue. The time only makes the key unique.
   const std::string key = name + "/" + std::to_string(SystemClock().WallNow().time_since_epoch().count());
-  Make(client, key, value)
-      .Then([&client, name, value, done = std::move(done)](const absl::StatusOr<TxnResult>& made) mutable {
-        if (!made.ok()) return done(made.status());
-        if (!made->succeeded) return Push(client, name, value, std::move(done));
+  CreateKey(client, key, value)
+      .Then([&client, name, value, done = std::move(done)](const absl::StatusOr<TxnResult>& created) mutable {
+        if (!created.ok()) return done(created.status());
+        if (!created->succeeded) return Push(client, name, value, std::move(done));
         done(std::monostate());
       });
 }
 
 /// `created` is the barrier's create revision, or 0 before the first read.
-void AwaitRelease(Client& client, const std::string& name, int64_t made, Done done) {
-  client.Get(name).Then([&client, name, made,
+void AwaitRelease(Client& client, const std::string& name, int64_t created, Done done) {
+  client.Get(name).Then([&client, name, created,
                          done = std::move(done)](const absl::StatusOr<GetResult>& held) mutable {
     if (!held.ok()) return done(held.status());
     const int64_t now = held->pairs.empty() ? 0 : held->pairs[0].create_revision;
-    if (now == 0 || (made != 0 && now != made)) return done(std::monostate());
+    if (now == 0 || (created != 0 && now != created)) return done(std::monostate());
     WaitForEvent(
         client, name, {.start_revision = held->revision + 1, .no_puts = true},
         [&client, name, now, done = std::move(done)](const absl::StatusOr<std::monostate>& event) mutable {
@@ -111,17 +111,18 @@ Call<std::monostate> Queue::Push(std::string value) {
 
 Call<std::string> Queue::Pop() {
   return Call<std::string>([&client = client_, name = name_](Call<std::string>::Done done) {
-    std::make_shared<Popping>(client, KeyRange::Prefix(name + "/"), std::move(done))->Look();
+    std::make_shared<PopOperation>(client, KeyRange::Prefix(name + "/"), std::move(done))->ReadOldest();
   });
 }
 
 Call<std::monostate> Barrier::Hold() {
   return Call<std::monostate>([&client = client_, name = name_](Done done) {
-    Make(client, name, "").Then([done = std::move(done)](const absl::StatusOr<TxnResult>& made) mutable {
-      if (!made.ok()) return done(made.status());
-      if (!made->succeeded) return done(absl::FailedPreconditionError("the barrier is held already"));
-      done(std::monostate());
-    });
+    CreateKey(client, name, "")
+        .Then([done = std::move(done)](const absl::StatusOr<TxnResult>& created) mutable {
+          if (!created.ok()) return done(created.status());
+          if (!created->succeeded) return done(absl::FailedPreconditionError("the barrier is held already"));
+          done(std::monostate());
+        });
   });
 }
 

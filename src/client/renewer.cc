@@ -7,7 +7,7 @@ namespace kvorum::client {
 namespace {
 
 /// How long one member may take for the renewal of a lease.
-std::chrono::nanoseconds PatienceFor(std::chrono::nanoseconds ttl) {
+std::chrono::nanoseconds RenewalTimeout(std::chrono::nanoseconds ttl) {
   return std::clamp<std::chrono::nanoseconds>(ttl / 6, std::chrono::seconds(1), std::chrono::seconds(3));
 }
 
@@ -18,7 +18,7 @@ Renewer::Renewer(std::shared_ptr<Cluster> cluster, int64_t id, MonotonicTime unt
       id_(id),
       callbacks_(std::move(callbacks)),
       until_(until),
-      patience_(PatienceFor(until - SystemClock().Now())) {}
+      timeout_(RenewalTimeout(until - SystemClock().Now())) {}
 
 std::shared_ptr<Renewer> Renewer::Start(std::shared_ptr<Cluster> cluster, int64_t id, MonotonicTime until,
                                         Callbacks callbacks) {
@@ -30,8 +30,8 @@ std::shared_ptr<Renewer> Renewer::Start(std::shared_ptr<Cluster> cluster, int64_
 void Renewer::Begin() {
   if (ended_) return;
   ReopenedStream::Callbacks callbacks;
-  callbacks.on_open = [this] { return Ask(); };
-  callbacks.on_message = [this](std::string_view message) { shared_from_this()->OnAnswer(message); };
+  callbacks.on_open = [this] { return StartRenewal(); };
+  callbacks.on_message = [this](std::string_view message) { shared_from_this()->OnResponse(message); };
   callbacks.on_end = [this](const absl::Status& status) { shared_from_this()->Lose(status); };
   stream_ =
       std::make_shared<ReopenedStream>(cluster_, "/etcdserverpb.Lease/LeaseKeepAlive", std::move(callbacks));
@@ -48,23 +48,23 @@ void Renewer::End() {
   });
 }
 
-std::string Renewer::Ask() {
-  asked_ = SystemClock().Now();
-  Schedule(asked_ + patience_, &Renewer::OnSilence);
+std::string Renewer::StartRenewal() {
+  send_time_ = SystemClock().Now();
+  Schedule(send_time_ + timeout_, &Renewer::OnTimeout);
   etcdserverpb::LeaseKeepAliveRequest request;
   request.set_id(id_);
   return request.SerializeAsString();
 }
 
-void Renewer::OnAnswer(std::string_view message) {
+void Renewer::OnResponse(std::string_view message) {
   etcdserverpb::LeaseKeepAliveResponse response;
   if (!response.ParseFromArray(message.data(), static_cast<int>(message.size())) || ended_) return;
   if (response.ttl() <= 0) return Lose(absl::NotFoundError("etcdserver: requested lease not found"));
   const std::chrono::nanoseconds ttl = LeaseTime(response.ttl());
-  until_ = asked_ + ttl;
-  patience_ = PatienceFor(ttl);
+  until_ = send_time_ + ttl;
+  timeout_ = RenewalTimeout(ttl);
   AwaitExpiry();
-  Schedule(asked_ + ttl / 3, &Renewer::Renew);
+  Schedule(send_time_ + ttl / 3, &Renewer::Renew);
   if (callbacks_.on_renewed) callbacks_.on_renewed(response);
 }
 
@@ -75,11 +75,11 @@ void Renewer::Schedule(MonotonicTime time, void (Renewer::*step)()) {
   });
 }
 
-void Renewer::Renew() { stream_->Send(Ask()); }
+void Renewer::Renew() { stream_->Send(StartRenewal()); }
 
-void Renewer::OnSilence() {
+void Renewer::OnTimeout() {
   // Back off: all members may be slow or down.
-  patience_ = std::min(2 * patience_, 4 * PatienceFor(until_.load() - asked_));
+  timeout_ = std::min(2 * timeout_, 4 * RenewalTimeout(until_.load() - send_time_));
   stream_->Break(absl::DeadlineExceededError("the member did not respond to a lease renewal"));
 }
 

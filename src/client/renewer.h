@@ -38,12 +38,12 @@ class Renewer : public std::enable_shared_from_this<Renewer> {
  private:
   void Begin();
   /// Starts the timeout of a renewal, and returns the request to send.
-  std::string Ask();
-  void OnAnswer(std::string_view message);
+  std::string StartRenewal();
+  void OnResponse(std::string_view message);
   /// Runs `step` at `time`, unless Schedule is called again first.
   void Schedule(MonotonicTime time, void (Renewer::*step)());
   void Renew();
-  void OnSilence();
+  void OnTimeout();
   void AwaitExpiry();
   void Lose(const absl::Status& why);
 
@@ -52,9 +52,9 @@ class Renewer : public std::enable_shared_from_this<Renewer> {
   Callbacks callbacks_;
   std::atomic<MonotonicTime> until_;  // the earliest possible expiry
   std::atomic<bool> ended_{false};
-  MonotonicTime asked_{};  // of the last renewal; the TTL counts from here
+  MonotonicTime send_time_{};  // of the last renewal; the TTL counts from here
   uint64_t steps_ = 0;
-  std::chrono::nanoseconds patience_;
+  std::chrono::nanoseconds timeout_;
   Executor::TimerId expiry_timer_ = 0;
   std::shared_ptr<ReopenedStream> stream_;
 };

@@ -6,20 +6,20 @@
 namespace kvorum::client {
 namespace {
 
-constexpr std::chrono::milliseconds kFirstPause(20);
-constexpr std::chrono::milliseconds kLongestPause(1000);
+constexpr std::chrono::milliseconds kInitialBackoff(20);
+constexpr std::chrono::milliseconds kMaxBackoff(1000);
 
 }  // namespace
 
 void ReopenedStream::Begin() {
-  Cluster::Follower follower;
-  follower.on_move = [weak = weak_from_this()] {
+  Cluster::Subscriber subscriber;
+  subscriber.on_failover = [weak = weak_from_this()] {
     if (const auto self = weak.lock(); self != nullptr && self->stream_ != nullptr) self->Reopen();
   };
-  follower.on_stop = [weak = weak_from_this()] {
+  subscriber.on_stop = [weak = weak_from_this()] {
     if (const auto self = weak.lock()) self->Fail(absl::CancelledError("the client was closed"));
   };
-  follower_ = cluster_->Follow(std::move(follower));
+  subscriber_ = cluster_->Subscribe(std::move(subscriber));
   Open();
 }
 
@@ -61,10 +61,10 @@ void ReopenedStream::Break(const absl::Status& status) {
 
 void ReopenedStream::Reopen() {
   Drop();
-  if (SystemClock().Now() - opened_ > kLongestPause) pause_ = {};
-  const auto pause =
-      std::exchange(pause_, std::clamp<std::chrono::nanoseconds>(2 * pause_, kFirstPause, kLongestPause));
-  cluster_->loop().PostAfter(pause, [weak = weak_from_this(), attempt = attempt_] {
+  if (SystemClock().Now() - opened_ > kMaxBackoff) backoff_ = {};
+  const auto backoff = std::exchange(
+      backoff_, std::clamp<std::chrono::nanoseconds>(2 * backoff_, kInitialBackoff, kMaxBackoff));
+  cluster_->loop().PostAfter(backoff, [weak = weak_from_this(), attempt = attempt_] {
     if (const auto self = weak.lock(); self != nullptr && attempt == self->attempt_) self->Open();
   });
 }
@@ -82,7 +82,7 @@ void ReopenedStream::Send(std::string_view message) {
 void ReopenedStream::End() {
   if (std::exchange(ended_, true)) return;
   ++attempt_;
-  cluster_->Unfollow(follower_);
+  cluster_->Unsubscribe(subscriber_);
   stream_.reset();
 }
 

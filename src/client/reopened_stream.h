@@ -47,8 +47,8 @@ class ReopenedStream : public std::enable_shared_from_this<ReopenedStream> {
   bool ended_ = false;
   uint64_t attempt_ = 0;  // callbacks of earlier attempts are ignored
   MonotonicTime opened_{};
-  std::chrono::nanoseconds pause_{0};
-  Cluster::FollowerId follower_ = 0;
+  std::chrono::nanoseconds backoff_{0};
+  Cluster::SubscriberId subscriber_ = 0;
   std::unique_ptr<grpc::ClientConnection::Stream> stream_;
 };
 

@@ -25,17 +25,18 @@ Watch& Watch::operator=(Watch&& other) noexcept {
 Watch Client::StartWatch(const KeyRange& keys, OnWatch on_watch, WatchOptions options) {
   auto request = impl_->encoder.Watch(keys, options);
   request.set_start_revision(options.start_revision);
-  const auto told = std::make_shared<OnWatch>(std::move(on_watch));
+  const auto callback = std::make_shared<OnWatch>(std::move(on_watch));
   client::Watcher::Callbacks callbacks;
-  callbacks.on_error = [told](const absl::Status& status) { (*told)(status); };
-  callbacks.on_response = [told, impl = impl_](etcdserverpb::WatchResponse& response) {
-    if (absl::Status refusal = client::RefusalOf(response); !refusal.ok()) return (*told)(std::move(refusal));
+  callbacks.on_error = [callback](const absl::Status& status) { (*callback)(status); };
+  callbacks.on_response = [callback, impl = impl_](etcdserverpb::WatchResponse& response) {
+    if (absl::Status refusal = client::RefusalOf(response); !refusal.ok())
+      return (*callback)(std::move(refusal));
     if (response.events().empty()) return;
     WatchBatch batch{.events = {}, .revision = response.events().rbegin()->kv().mod_revision()};
     for (mvccpb::Event& event : *response.mutable_events()) {
       batch.events.push_back(impl->encoder.Decode(event));
     }
-    (*told)(std::move(batch));
+    (*callback)(std::move(batch));
   };
   return Watch(std::make_shared<Watch::Impl>(
       client::Watcher::Start(impl_->cluster, std::move(request), std::move(callbacks))));

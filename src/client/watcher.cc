@@ -11,7 +11,7 @@ namespace {
 constexpr std::chrono::milliseconds kTick(1000);
 /// With many watches, ticks are slower, so that a client asks a hundred times a second at most.
 constexpr std::chrono::milliseconds kTickPerStream(10);
-constexpr int kLongestBackOffTicks = 8;
+constexpr int kMaxBackoffTicks = 8;
 /// Old etcd releases report progress even while past events or a compaction error are still pending.
 constexpr int kTicksToSettle = 2;
 constexpr std::chrono::seconds kProbeTimeout(3);
@@ -125,12 +125,12 @@ void Watcher::OnEvents(etcdserverpb::WatchResponse& response) {
   // A reopened stream may repeat events that were already delivered.
   auto* events = response.mutable_events();
   events->erase(events->begin(), std::ranges::find_if(*events, [this](const mvccpb::Event& event) {
-                  return event.kv().mod_revision() > told_;
+                  return event.kv().mod_revision() > delivered_;
                 }));
   if (events->empty()) return;
   // The header is no use here: etcd sends the store's revision even while older events are pending.
-  told_ = events->rbegin()->kv().mod_revision();
-  next_ = told_ + 1;
+  delivered_ = events->rbegin()->kv().mod_revision();
+  next_ = delivered_ + 1;
   progress_ = 0;
   if (const mvccpb::Event& last = *events->rbegin();
       last.type() == mvccpb::Event::PUT && request_.filters().empty())
@@ -139,7 +139,7 @@ void Watcher::OnEvents(etcdserverpb::WatchResponse& response) {
 }
 
 void Watcher::TickLater() {
-  const auto tick = std::max(kTick, kTickPerStream * static_cast<int64_t>(cluster_->followers()));
+  const auto tick = std::max(kTick, kTickPerStream * static_cast<int64_t>(cluster_->subscribers()));
   cluster_->loop().PostAfter(tick, [weak = weak_from_this()] {
     if (const auto self = weak.lock(); self != nullptr && !self->ended_) self->Tick();
   });
@@ -150,7 +150,7 @@ void Watcher::Tick() {
   if (IsSettled()) {
     // etcd does not answer before the store has reached the watch's start, and its proxy never does.
     const auto unanswered = static_cast<unsigned>(++unanswered_ticks_);
-    if (std::has_single_bit(unanswered) || unanswered % kLongestBackOffTicks == 0) SendProgressRequest();
+    if (std::has_single_bit(unanswered) || unanswered % kMaxBackoffTicks == 0) SendProgressRequest();
   }
   if (quiet_ticks_ >= kTicksToSettle && !is_probing_ && cluster_->IsProbeDue()) Probe();
   TickLater();
@@ -159,7 +159,7 @@ void Watcher::Tick() {
 bool Watcher::IsSettled() const { return is_created_ && quiet_ticks_ >= kTicksToSettle; }
 
 CallOptions Watcher::ProbeOptions() {
-  return {.timeout = kProbeTimeout, .repeat = Repeat::kUntilAnswered, .is_wanted = [weak = weak_from_this()] {
+  return {.timeout = kProbeTimeout, .retry = Retry::kUntilAnswered, .is_wanted = [weak = weak_from_this()] {
             const auto self = weak.lock();
             return self != nullptr && !self->ended_;
           }};
@@ -176,7 +176,7 @@ void Watcher::CheckLastPut() {
   etcdserverpb::RangeRequest request;
   request.set_key(last_put_->key);
   request.set_revision(last_put_->revision);
-  cluster_->Ask<etcdserverpb::RangeResponse>(
+  cluster_->CallMessage<etcdserverpb::RangeResponse>(
       "/etcdserverpb.KV/Range", request, ProbeOptions(),
       [weak = weak_from_this(), put = *std::exchange(last_put_, std::nullopt)](
           const absl::StatusOr<etcdserverpb::RangeResponse>& found) {
@@ -193,32 +193,33 @@ void Watcher::Probe() {
   etcdserverpb::RangeRequest request;
   request.set_key(request_.key().empty() ? std::string(1, '\0') : request_.key());
   request.set_count_only(true);
-  cluster_->Ask<etcdserverpb::RangeResponse>(
+  cluster_->CallMessage<etcdserverpb::RangeResponse>(
       "/etcdserverpb.KV/Range", request, ProbeOptions(),
-      [weak = weak_from_this(), least = newest_](const absl::StatusOr<etcdserverpb::RangeResponse>& found) {
+      [weak = weak_from_this(),
+       min_revision = newest_](const absl::StatusOr<etcdserverpb::RangeResponse>& found) {
         const auto self = weak.lock();
         if (self == nullptr) return;
         self->is_probing_ = false;
-        if (found.ok()) self->IsSameHistory(found->header(), least);
+        if (found.ok()) self->IsSameHistory(found->header(), min_revision);
       });
 }
 
-bool Watcher::IsSameHistory(const etcdserverpb::ResponseHeader& header, int64_t least) {
+bool Watcher::IsSameHistory(const etcdserverpb::ResponseHeader& header, int64_t min_revision) {
   if (cluster_id_ == 0) cluster_id_ = header.cluster_id();
   std::string change;
   if (header.cluster_id() != 0 && header.cluster_id() != cluster_id_) {
     change = fmt::format("its ID was {:x} and is {:x}", cluster_id_, header.cluster_id());
-  } else if (header.revision() < least) {
-    change = fmt::format("its revision was {} and is {}", least, header.revision());
+  } else if (header.revision() < min_revision) {
+    change = fmt::format("its revision was {} and is {}", min_revision, header.revision());
   }
   newest_ = std::max(newest_, header.revision());
   if (!change.empty()) FailAsRestored(change);
   return change.empty();
 }
 
-void Watcher::FailAsRestored(std::string_view sign) {
+void Watcher::FailAsRestored(std::string_view evidence) {
   Fail(absl::OutOfRangeError(
-      fmt::format("the cluster was restored or replaced: {}; read the keys again", sign)));
+      fmt::format("the cluster was restored or replaced: {}; read the keys again", evidence)));
 }
 
 void Watcher::Fail(const absl::Status& status) {

@@ -65,8 +65,8 @@ class Watcher : public std::enable_shared_from_this<Watcher> {
   void Probe();
   void CheckLastPut();
   /// Fails the watch if the history differs. The cluster had reached `min_revision` before the request.
-  bool IsSameHistory(const etcdserverpb::ResponseHeader& header, int64_t least);
-  void FailAsRestored(std::string_view sign);
+  bool IsSameHistory(const etcdserverpb::ResponseHeader& header, int64_t min_revision);
+  void FailAsRestored(std::string_view evidence);
   void Fail(const absl::Status& status);
 
   const std::shared_ptr<Cluster> cluster_;
@@ -75,8 +75,8 @@ class Watcher : public std::enable_shared_from_this<Watcher> {
   std::atomic<bool> ended_{false};
   std::shared_ptr<ReopenedStream> stream_;
 
-  int64_t next_;      // where the next stream begins; 0: from now on
-  int64_t told_ = 0;  // the revision of the last event
+  int64_t next_;           // where the next stream begins; 0: from now on
+  int64_t delivered_ = 0;  // the revision of the last event
   /// The highest progress that the server has reported. Old etcd releases may report progress too early, so
   /// the value is trusted only after a second report, or when a compaction leaves no choice.
   int64_t progress_ = 0;

@@ -130,7 +130,7 @@ std::string Json(const YamlValue& value) {
     }
     std::string operator()(const YamlValue::List& list) const {
       return "[" +
-             absl::StrJoin(list, ", ", [](std::string* out, const YamlValue& one) { *out += Json(one); }) +
+             absl::StrJoin(list, ", ", [](std::string* out, const YamlValue& item) { *out += Json(item); }) +
              "]";
     }
     std::string operator()(const YamlValue::Map& map) const {

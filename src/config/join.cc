@@ -13,8 +13,8 @@ namespace kvorum::config {
 namespace {
 
 constexpr uint64_t kMaxVoters = 15;
-constexpr std::chrono::milliseconds kLeastPromoteAfter(100);
-constexpr std::string_view kUsualPeerPort = "2380";
+constexpr std::chrono::milliseconds kMinPromoteAfter(100);
+constexpr std::string_view kDefaultPeerPort = "2380";
 
 absl::Status Invalid(const std::string& text) { return absl::InvalidArgumentError(text); }
 
@@ -76,7 +76,7 @@ void AddBrackets(std::string& entry) {
     entry.insert(begin, "[").push_back(']');
 }
 
-absl::Status SettleUrls(const Sources& sources, absl::FunctionRef<bool(std::string_view)> given,
+absl::Status DeriveUrls(const Sources& sources, absl::FunctionRef<bool(std::string_view)> given,
                         Config& config) {
   KVORUM_RETURN_IF_ERROR(ParseJoin(config).status());
   config.listen_peer_urls_given = given("listen-peer-urls");
@@ -106,14 +106,14 @@ absl::Status SettleUrls(const Sources& sources, absl::FunctionRef<bool(std::stri
   if (given("name")) return absl::OkStatus();
   // The directory must not change with the address.
   if (config.data_dir.empty()) config.data_dir = config.name + ".etcd";
-  config.name = own.Port() == kUsualPeerPort ? own.Hostname() : own.host;
+  config.name = own.Port() == kDefaultPeerPort ? own.Hostname() : own.host;
   return absl::OkStatus();
 }
 
-absl::Status CheckWhoMayJoin(const Config& config) {
-  const bool asks_for_certificate = !config.peer_trusted_ca_file.empty() && !config.peer_cert_file.empty();
+absl::Status CheckJoinSecurity(const Config& config) {
+  const bool requires_certificate = !config.peer_trusted_ca_file.empty() && !config.peer_cert_file.empty();
   const auto is_guarded = [&](const Url& url) {
-    return IsLoopback(url) || (url.IsSecure() && asks_for_certificate);
+    return IsLoopback(url) || (url.IsSecure() && requires_certificate);
   };
   if (config.join_trust_network || !config.join_secret_file.empty() ||
       std::ranges::all_of(config.listen_peer_urls, is_guarded))
@@ -159,7 +159,8 @@ absl::StatusOr<JoinList> ParseJoin(const Config& config) {
     AddBrackets(entry);
     absl::StatusOr<Url> url = ParseUrl(entry);
     if (!url.ok())
-      url = ParseUrl(fmt::format("{}:{}", entry, own.IsSocket() ? std::string(kUsualPeerPort) : own.Port()));
+      url =
+          ParseUrl(fmt::format("{}:{}", entry, own.IsSocket() ? std::string(kDefaultPeerPort) : own.Port()));
     if (!url.ok() || entry.find('=') != std::string::npos || (!url->IsSocket() && IsWildcard(*url)))
       return Invalid(fmt::format(
           "--join: {} is not an IP address, a peer URL such as http://10.0.0.1:2380, or a DNS name",
@@ -183,13 +184,13 @@ absl::Status SettleJoin(const Sources& sources, absl::FunctionRef<bool(std::stri
     return Invalid("--restore-key-file needs --restore-from");
   if (!config.restore_to.empty() && config.restore_to_index != 0)
     return Invalid("use only one of --restore-to and --restore-to-index");
-  if (config.promote_after < kLeastPromoteAfter) return Invalid("--promote-after must be at least 100ms");
+  if (config.promote_after < kMinPromoteAfter) return Invalid("--promote-after must be at least 100ms");
   if (given("join") && config.join.empty()) return Invalid("--join must list at least one machine");
   if (config.join.empty()) {
-    const Config usual = Defaults();
+    const Config defaults = Defaults();
     const bool needs_join = !config.join_secret_file.empty() || config.join_trust_network ||
-                            !config.restore_from.empty() || config.voters != usual.voters ||
-                            config.replace_after != usual.replace_after;
+                            !config.restore_from.empty() || config.voters != defaults.voters ||
+                            config.replace_after != defaults.replace_after;
     return needs_join ? Invalid(
                             "--voters, --replace-after, --restore-from, --join-secret-file and "
                             "--join-trust-network need --join")
@@ -201,12 +202,12 @@ absl::Status SettleJoin(const Sources& sources, absl::FunctionRef<bool(std::stri
   if (config.replace_after < std::chrono::milliseconds(config.election_timeout_ms))
     return Invalid("--replace-after must be at least --election-timeout, with a unit, such as 5m");
   if (!given("auto-maintenance")) config.auto_maintenance = true;
-  KVORUM_RETURN_IF_ERROR(SettleUrls(sources, given, config));
+  KVORUM_RETURN_IF_ERROR(DeriveUrls(sources, given, config));
   if (std::ranges::any_of(config.initial_advertise_peer_urls,
                           [](const Url& url) { return !url.IsSocket() && IsWildcard(url); }))
     return Invalid(
         "--initial-advertise-peer-urls must be an address at which the other members can reach this machine");
-  return CheckWhoMayJoin(config);
+  return CheckJoinSecurity(config);
 }
 
 }  // namespace kvorum::config

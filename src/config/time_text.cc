@@ -17,9 +17,9 @@ WallTime FromAbsl(absl::Time time) { return WallTime(std::chrono::nanoseconds(ab
 absl::Time ToAbsl(WallTime time) { return absl::FromUnixNanos(time.time_since_epoch().count()); }
 
 /// std::regex recurses for each character, and the numbers have to fit.
-constexpr size_t kLongestText = 64;
+constexpr size_t kMaxTextBytes = 64;
 
-absl::Status NoTime() {
+absl::Status InvalidTime() {
   return absl::InvalidArgumentError(
       "is not a time: use 2026-05-01T10:30:00Z, '2026-05-01 10:30', 10:30, 'yesterday 23:50', or 15m for "
       "fifteen minutes ago");
@@ -82,8 +82,8 @@ absl::StatusOr<absl::Time> ParseMoment(const std::string& text, absl::Time now) 
                         R"((?:(?:^|t| +)(\d\d?):(\d\d?)(?::(\d\d?)(?:[.,]\d+)?)?)?)"
                         R"( *(z|utc|gmt)?(?:([+-])(\d\d?)(?::?([0-5]\d))?(?: [a-z]{3,5})?)?)");
   std::smatch found;
-  if (!std::regex_match(text, found, form)) return NoTime();
-  if (!found[kDayWord].matched && !found[kYear].matched && !found[kHour].matched) return NoTime();
+  if (!std::regex_match(text, found, form)) return InvalidTime();
+  if (!found[kDayWord].matched && !found[kYear].matched && !found[kHour].matched) return InvalidTime();
   // In the output of `date +%F-%H:%M`, the part after the date is a time of day, not an offset.
   if (!found[kHour].matched && found[kSign] == "-" &&
       found[kSign].first == found[found[kDay].matched ? kDay : kDayWord].second) {
@@ -92,7 +92,7 @@ absl::StatusOr<absl::Time> ParseMoment(const std::string& text, absl::Time now) 
   }
   const auto number = [&](Group group) { return found[group].matched ? std::stoi(found[group]) : 0; };
   if (number(kHour) > 23 || number(kMinute) > 59 || number(kSecond) > 59 || number(kZoneHour) > 23)
-    return NoTime();
+    return InvalidTime();
 
   const int offset = (found[kSign] == "-" ? -60 : 60) * (number(kZoneHour) * 60 + number(kZoneMinute));
   const absl::TimeZone zone =
@@ -100,7 +100,7 @@ absl::StatusOr<absl::Time> ParseMoment(const std::string& text, absl::Time now) 
   absl::CivilDay day = absl::ToCivilDay(now, zone) - (found[kDayWord] == "yesterday" ? 1 : 0);
   if (found[kYear].matched) {
     day = absl::CivilDay(number(kYear), number(kMonth), number(kDay));
-    if (day.month() != number(kMonth) || day.day() != number(kDay)) return NoTime();
+    if (day.month() != number(kMonth) || day.day() != number(kDay)) return InvalidTime();
   }
   const absl::TimeZone::TimeInfo moment = zone.At(
       absl::CivilSecond(day.year(), day.month(), day.day(), number(kHour), number(kMinute), number(kSecond)));
@@ -110,7 +110,7 @@ absl::StatusOr<absl::Time> ParseMoment(const std::string& text, absl::Time now) 
 }
 
 /// Parses the output of `date`, `date -R` and `date +@%s`.
-std::optional<absl::Time> ParseOfDate(const std::string& text) {
+std::optional<absl::Time> ParseDateOutput(const std::string& text) {
   absl::Time time;
   for (const char* form : {"@%s", "%a %b %e %H:%M:%S utc %Y", "%a, %d %b %Y %H:%M:%S %z"}) {
     if (absl::ParseTime(form, text, &time, nullptr) && time != absl::InfinitePast()) return time;
@@ -119,10 +119,10 @@ std::optional<absl::Time> ParseOfDate(const std::string& text) {
 }
 
 absl::StatusOr<absl::Time> ParsePast(const std::string& text, absl::Time now) {
-  if (text.size() > kLongestText) return NoTime();
+  if (text.size() > kMaxTextBytes) return InvalidTime();
   if (const std::optional<absl::Duration> age = ParseAge(text)) return now - *age;
-  const std::optional<absl::Time> of_date = ParseOfDate(text);
-  KVORUM_ASSIGN_OR_RETURN(const absl::Time moment, of_date ? *of_date : ParseMoment(text, now));
+  const std::optional<absl::Time> from_date = ParseDateOutput(text);
+  KVORUM_ASSIGN_OR_RETURN(const absl::Time moment, from_date ? *from_date : ParseMoment(text, now));
   if (moment <= now) return moment;
   return absl::InvalidArgumentError(
       fmt::format("is in the future: it is now {}. For the day before, write 'yesterday 23:50'",
@@ -133,9 +133,9 @@ absl::StatusOr<absl::Time> ParsePast(const std::string& text, absl::Time now) {
 
 absl::StatusOr<WallTime> ParseTime(std::string_view text, WallTime now) {
   const std::string trimmed(absl::StripAsciiWhitespace({text.data(), text.size()}));
-  const bool may_be_months = std::regex_search(trimmed.substr(0, kLongestText), std::regex(R"(^\d+M( |$))"));
+  const bool may_be_months = std::regex_search(trimmed.substr(0, kMaxTextBytes), std::regex(R"(^\d+M( |$))"));
   const absl::StatusOr<absl::Time> time =
-      may_be_months ? NoTime() : ParsePast(absl::AsciiStrToLower(trimmed), ToAbsl(now));
+      may_be_months ? InvalidTime() : ParsePast(absl::AsciiStrToLower(trimmed), ToAbsl(now));
   if (time.ok()) return FromAbsl(std::max(*time, absl::UnixEpoch()));
   return absl::InvalidArgumentError(fmt::format("\"{}\" {}", trimmed, std::string(time.status().message())));
 }

@@ -86,7 +86,7 @@ class Parser {
   }
 
   /// The line of any content after the first document, or 0.
-  int LineBehind() {
+  int TrailingContentLine() {
     if (!Next().ok()) return static_cast<int>(parser_.problem_mark.line) + 1;
     return event_.type == YAML_DOCUMENT_START_EVENT ? Line() : 0;
   }
@@ -272,8 +272,8 @@ absl::StatusOr<YamlValue> Resolve(const Node& node) {
     if (absl::Base64Unescape(text, &bytes)) return YamlValue{std::move(bytes)};
     return ErrorAt(node.line, "!!binary value contains invalid base64 data");
   }
-  const bool looks_count = tag == "bool" || tag == "int" || tag == "float" || tag == "null";
-  if (!looks_count && !(tag.empty() && node.plain)) return YamlValue{node.text};
+  const bool has_typed_tag = tag == "bool" || tag == "int" || tag == "float" || tag == "null";
+  if (!has_typed_tag && !(tag.empty() && node.plain)) return YamlValue{node.text};
 
   YamlValue value{node.text};
   if (IsNull(node.text)) {
@@ -377,8 +377,8 @@ class Converter {
   absl::Status Merge(const Node& value, int depth, Entries* entries) {
     if (value.kind != Node::Kind::kList) return MergeOne(value, depth, entries);
     KVORUM_RETURN_IF_ERROR(Visit(value, depth));
-    for (auto one = value.children.rbegin(); one != value.children.rend(); ++one) {
-      KVORUM_RETURN_IF_ERROR(MergeOne(**one, depth, entries));
+    for (auto child = value.children.rbegin(); child != value.children.rend(); ++child) {
+      KVORUM_RETURN_IF_ERROR(MergeOne(**child, depth, entries));
     }
     return absl::OkStatus();
   }
@@ -415,7 +415,7 @@ absl::StatusOr<YamlFile> ReadYaml(std::string_view content) {
   KVORUM_ASSIGN_OR_RETURN(const Node* root, parser.ReadDocument());
   if (root == nullptr) return file;
   KVORUM_ASSIGN_OR_RETURN(file.root, Converter().Convert(*root, 1));
-  file.rest_line = parser.LineBehind();
+  file.rest_line = parser.TrailingContentLine();
   return file;
 }
 

@@ -81,16 +81,16 @@ class InCluster final : public Kubernetes {
   }
 
   absl::Status WriteSecret(const KubernetesSecret& secret, const boost::json::object& metadata) override {
-    boost::json::object about = metadata;
-    about["name"] = secret.name;
-    if (secret.exists()) about["resourceVersion"] = secret.version;
-    boost::json::value& given = about["annotations"];
+    boost::json::object merged = metadata;
+    merged["name"] = secret.name;
+    if (secret.exists()) merged["resourceVersion"] = secret.version;
+    boost::json::value& given = merged["annotations"];
     boost::json::object& annotations = given.is_object() ? given.get_object() : given.emplace_object();
     for (const auto& [key, value] : secret.annotations) annotations[key] = value;
     boost::json::object data;
     for (const auto& [key, value] : secret.data) data[key] = absl::Base64Escape(value);
     boost::json::object body;
-    body["metadata"] = std::move(about);
+    body["metadata"] = std::move(merged);
     body["data"] = std::move(data);
     return (secret.exists() ? CallKubernetes("PATCH", "api/v1", "secrets/" + secret.name, body)
                             : CallKubernetes("POST", "api/v1", "secrets", body))
@@ -153,16 +153,16 @@ absl::StatusOr<boost::json::value> CallKubernetes(std::string_view method, std::
   if (host == nullptr || port == nullptr)
     return absl::FailedPreconditionError("not running in a Kubernetes pod");
   const absl::StatusOr<std::string> token = PosixEnv().ReadFile(AccountFile("token"));
-  const absl::StatusOr<std::string> space = PosixEnv().ReadFile(AccountFile("namespace"));
-  if (!token.ok() || !space.ok())
-    return absl::FailedPreconditionError((token.ok() ? space : token).status().message());
+  const absl::StatusOr<std::string> pod_namespace = PosixEnv().ReadFile(AccountFile("namespace"));
+  if (!token.ok() || !pod_namespace.ok())
+    return absl::FailedPreconditionError((token.ok() ? pod_namespace : token).status().message());
   cli::Settings settings = SettingsForPod("https", host, port);
   KVORUM_ASSIGN_OR_RETURN(settings.cluster.tls,
                           http::TlsContext::ForClient({.trusted_ca_file = AccountFile("ca.crt")}));
   KVORUM_ASSIGN_OR_RETURN(
       const http::ClientResponse response,
       cli::CallHttp(
-          settings, std::string(method), fmt::format("/{}/namespaces/{}/{}", group, *space, object),
+          settings, std::string(method), fmt::format("/{}/namespaces/{}/{}", group, *pod_namespace, object),
           {{"authorization", "Bearer " + *token},
            {"content-type", method == "PATCH" ? "application/merge-patch+json" : "application/json"}},
           body.empty() ? "" : boost::json::serialize(body)));

@@ -75,9 +75,9 @@ class CertificatePass {
 
   absl::Status Run() {
     KVORUM_RETURN_IF_ERROR(Read());
-    CaNumbers goal = !wanted_.authorities.empty() ? wanted_.authorities
-                     : !present_.empty()          ? present_
-                                                  : CaNumbers{"1"};
+    CaNumbers goal = !wanted_.ca_numbers.empty() ? wanted_.ca_numbers
+                     : !present_.empty()         ? present_
+                                                 : CaNumbers{"1"};
     absl::Status obstacle = CheckGoal(goal);
     if (!obstacle.ok() && present_.empty()) return obstacle;
     // Whatever holds a rotation up, missing secrets are still created and certificates still renewed.
@@ -211,7 +211,7 @@ class CertificatePass {
     if (known != trusted_.end() && (!needs_key || number == kCaOfRelease02))
       return PemPair{.certificate = known->second};
     absl::StatusOr<KubernetesSecret> read = kubernetes_.ReadSecret(CaSecretName(number));
-    if (absl::IsPermissionDenied(read.status()) && !present_.empty() && wanted_.authorities.empty())
+    if (absl::IsPermissionDenied(read.status()) && !present_.empty() && wanted_.ca_numbers.empty())
       return absl::FailedPreconditionError(
           fmt::format("cannot read the secret {}: set tls.authorities to {{{}}}", CaSecretName(number),
                       WithCommas(present_)));

@@ -20,7 +20,7 @@ struct ChartSecrets {
   std::vector<std::string> peer_hosts{};
   bool has_client_tls = true;
   /// The numbers of the trusted CAs, of which the first signs. Empty: no change.
-  std::vector<std::string> authorities{};
+  std::vector<std::string> ca_numbers{};
   int days = 0;                    ///< how long a certificate is valid
   boost::json::object metadata{};  ///< labels and annotations of each secret
   std::function<void(const std::string& secret)> on_written{};

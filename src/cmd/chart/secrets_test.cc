@@ -36,7 +36,7 @@ class ChartSecretsTest : public ::testing::Test, public Kubernetes {
                              .members_domain = "k-members",
                              .has_root_password = true,
                              .server_hosts = {"k-members", "::1"},
-                             .authorities = std::move(numbers),
+                             .ca_numbers = std::move(numbers),
                              .days = 10,
                              .on_written = [this](const std::string& name) { written_ += name + " "; }},
                             *this);

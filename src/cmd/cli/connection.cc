@@ -49,9 +49,10 @@ absl::StatusOr<std::unique_ptr<Connection>> Connection::OpenTo(Settings settings
   return Open(settings);
 }
 
-client::CallOptions Connection::OptionsFor(Within within, client::Repeat repeat) const {
-  client::CallOptions options{.repeat = within == Within::kAnyTime ? client::Repeat::kUntilAnswered : repeat};
-  if (within != Within::kItsTime) options.timeout = settings_.command_timeout;
+client::CallOptions Connection::OptionsFor(TimeLimit time_limit, client::Retry retry) const {
+  client::CallOptions options{.retry = time_limit == TimeLimit::kRetryForever ? client::Retry::kUntilAnswered
+                                                                              : retry};
+  if (time_limit != TimeLimit::kNoTimeout) options.timeout = settings_.command_timeout;
   return options;
 }
 
@@ -98,10 +99,10 @@ absl::StatusOr<etcdserverpb::AlarmResponse> Connection::ListAlarms() {
   return Read<etcdserverpb::AlarmResponse>("/etcdserverpb.Maintenance/Alarm", etcdserverpb::AlarmRequest());
 }
 
-client::PairReader Connection::ReadPairs(etcdserverpb::RangeRequest range, Within within) {
+client::PairReader Connection::ReadPairs(etcdserverpb::RangeRequest range, TimeLimit time_limit) {
   return client::PairReader(std::make_shared<client::Pages>(
                                 cluster_, std::move(range),
-                                client::Pages::Options{.call = OptionsFor(within, client::Repeat::kYes)}),
+                                client::Pages::Options{.call = OptionsFor(time_limit, client::Retry::kYes)}),
                             [this](const absl::Status& status) { return Explain(status); });
 }
 
@@ -113,8 +114,8 @@ absl::Status Connection::Explain(const absl::Status& status) const {
     text = fmt::format("rpc error: code = {} desc = {}", NameOf(status.code()), text.substr(6));
   }
   std::string advice;
-  const bool nobody = absl::IsUnavailable(status) && !grpc::WasSent(status);
-  if (nobody || absl::IsDeadlineExceeded(status)) {
+  const bool is_unreachable = absl::IsUnavailable(status) && !grpc::WasSent(status);
+  if (is_unreachable || absl::IsDeadlineExceeded(status)) {
     advice = fmt::format("{} did not answer in time{}", absl::StrJoin(settings_.cluster.endpoints, ", "),
                          text == "context deadline exceeded" ? "" : ": " + text);
   }
@@ -127,7 +128,7 @@ absl::Status Connection::Explain(const absl::Status& status) const {
     advice += std::string(advice.empty() ? "" : "\n") +
               "The change may have been made anyway. Check before you try again.";
   }
-  return ExitWith(kExitError, nobody ? "context deadline exceeded" : text, advice);
+  return ExitWith(kExitError, is_unreachable ? "context deadline exceeded" : text, advice);
 }
 
 }  // namespace kvorum::cli

@@ -16,10 +16,10 @@
 namespace kvorum::cli {
 
 /// How long a request may take.
-enum class Within : uint8_t {
+enum class TimeLimit : uint8_t {
   kCommandTimeout,  ///< --command-timeout
-  kItsTime,         ///< as long as the member takes
-  kAnyTime,         ///< even a write is retried until the cluster responds
+  kNoTimeout,       ///< as long as the member takes
+  kRetryForever,    ///< even a write is retried until the cluster responds
 };
 
 /// Blocking calls to a cluster or to one member. Errors come from ExitWith, use etcdctl's wording, and name
@@ -34,19 +34,19 @@ class Connection {
   /// An idempotent call, which is retried on another member after a failure.
   template <typename Response>
   absl::StatusOr<Response> Read(std::string method, const google::protobuf::MessageLite& request,
-                                Within within = Within::kCommandTimeout) {
-    return Call<Response>(std::move(method), request, OptionsFor(within, client::Repeat::kYes));
+                                TimeLimit time_limit = TimeLimit::kCommandTimeout) {
+    return Call<Response>(std::move(method), request, OptionsFor(time_limit, client::Retry::kYes));
   }
   template <typename Response>
   absl::StatusOr<Response> Write(std::string method, const google::protobuf::MessageLite& request,
-                                 Within within = Within::kCommandTimeout) {
-    return Call<Response>(std::move(method), request, OptionsFor(within, client::Repeat::kNo));
+                                 TimeLimit time_limit = TimeLimit::kCommandTimeout) {
+    return Call<Response>(std::move(method), request, OptionsFor(time_limit, client::Retry::kNo));
   }
   /// Unlike Read and Write, returns the original error, for callers that check the code.
   template <typename Response>
   absl::StatusOr<Response> CallRaw(const char* method, const google::protobuf::MessageLite& request,
-                                   client::Repeat repeat) {
-    return cluster_->Await<Response>(method, request, OptionsFor(Within::kCommandTimeout, repeat));
+                                   client::Retry retry) {
+    return cluster_->Await<Response>(method, request, OptionsFor(TimeLimit::kCommandTimeout, retry));
   }
   /// A server-streaming call, without retries. `on_message` runs on the connection's thread.
   absl::Status ReadStream(std::string method, std::string request,
@@ -56,9 +56,10 @@ class Connection {
   absl::StatusOr<etcdserverpb::MemberListResponse> ListMembers();
   absl::StatusOr<etcdserverpb::AlarmResponse> ListAlarms();
   /// Reads a range at one revision. The connection must outlive the reader.
-  client::PairReader ReadPairs(etcdserverpb::RangeRequest range, Within within = Within::kCommandTimeout);
+  client::PairReader ReadPairs(etcdserverpb::RangeRequest range,
+                               TimeLimit time_limit = TimeLimit::kCommandTimeout);
 
-  client::CallOptions OptionsFor(Within within, client::Repeat repeat) const;
+  client::CallOptions OptionsFor(TimeLimit time_limit, client::Retry retry) const;
 
   /// Converts a call's error into a message and advice for the user.
   absl::Status Explain(const absl::Status& status) const;

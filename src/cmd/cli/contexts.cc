@@ -17,7 +17,7 @@
 namespace kvorum::cli {
 namespace {
 
-constexpr std::string_view kEnding = ".yaml";
+constexpr std::string_view kExtension = ".yaml";
 
 std::string ValueIn(const Environment& environment, const std::string& name) {
   const auto found = std::ranges::find_if(
@@ -49,13 +49,13 @@ absl::StatusOr<std::string> Contexts::PathOf(const std::string& name) const {
         kExitBadArguments,
         fmt::format("{} is not a valid context name: use letters, digits and - _ .", config::Quoted(name)));
   }
-  return fmt::format("{}/{}{}", folder_, name, kEnding);
+  return fmt::format("{}/{}{}", folder_, name, kExtension);
 }
 
 std::vector<std::string> Contexts::Names() const {
   std::vector<std::string> names;
   for (const std::string& file : PosixEnv().ListDirectory(folder_).value_or(names)) {
-    if (file.ends_with(kEnding)) names.push_back(file.substr(0, file.size() - kEnding.size()));
+    if (file.ends_with(kExtension)) names.push_back(file.substr(0, file.size() - kExtension.size()));
   }
   return names;
 }
@@ -67,8 +67,8 @@ absl::StatusOr<Contexts::Flags> Contexts::Read(const std::string& name) const {
     return ExitWith(kExitBadArguments, fmt::format("there is no context {}", name),
                     "Run `kvorumctl context list` to see the saved contexts.");
   KVORUM_ASSIGN_OR_RETURN(const std::string content, PosixEnv().ReadFile(path));
-  const auto invalid = [&path](std::string_view what) {
-    return ExitWith(kExitError, fmt::format("{}: {}", path, what));
+  const auto invalid = [&path](std::string_view reason) {
+    return ExitWith(kExitError, fmt::format("{}: {}", path, reason));
   };
   const absl::StatusOr<config::YamlFile> file = config::ReadYaml(content);
   if (!file.ok()) return invalid(std::string(file.status().message()));

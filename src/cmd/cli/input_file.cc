@@ -46,9 +46,9 @@ absl::StatusOr<InputFile> InputFile::Open(const std::string& path) {
 }
 
 std::string InputFile::Stamp() const {
-  struct stat about {};
-  if (fstat(fileno(file_.get()), &about) != 0 || !S_ISREG(about.st_mode)) return "";
-  return fmt::format("{} {} {}", about.st_size, about.st_mtim.tv_sec, about.st_mtim.tv_nsec);
+  struct stat info {};
+  if (fstat(fileno(file_.get()), &info) != 0 || !S_ISREG(info.st_mode)) return "";
+  return fmt::format("{} {} {}", info.st_size, info.st_mtim.tv_sec, info.st_mtim.tv_nsec);
 }
 
 absl::StatusOr<std::string_view> InputFile::Read() {

@@ -20,10 +20,10 @@ using Kind = Token::Kind;
 constexpr size_t kMaxFrames = 16;
 constexpr size_t kShownNameBytes = 60;
 constexpr int64_t kMaxTtl = 9'000'000'000;
-constexpr std::string_view kOfPairs[] = {"key", "value", "key_base64",      "value_base64", "lease",
-                                         "ttl", "flags", "create_revision", "mod_revision", "version"};
+constexpr std::string_view kPairFields[] = {"key", "value", "key_base64",      "value_base64", "lease",
+                                            "ttl", "flags", "create_revision", "mod_revision", "version"};
 /// The top-level fields of `etcdctl get -w json`.
-constexpr std::string_view kOfResponses[] = {"header", "kvs", "count", "more"};
+constexpr std::string_view kResponseFields[] = {"header", "kvs", "count", "more"};
 
 bool IsAmong(std::span<const std::string_view> names, std::string_view name) {
   return std::ranges::find(names, name) != names.end();
@@ -34,8 +34,8 @@ bool IsBase64(const std::string& text) {
   return absl::Base64Unescape(text, &bytes) && absl::Base64Escape(bytes) == text;
 }
 
-absl::Status Invalid(const Token& token, std::string_view name, std::string_view what) {
-  return InvalidLine(token.line, fmt::format("\"{}\" {}", name, what));
+absl::Status Invalid(const Token& token, std::string_view name, std::string_view reason) {
+  return InvalidLine(token.line, fmt::format("\"{}\" {}", name, reason));
 }
 
 absl::StatusOr<std::string> BytesOf(Token token, std::string_view name, bool is_base64) {
@@ -75,7 +75,8 @@ absl::Status PairBuilder::Take(Token token) {
 absl::Status PairBuilder::TakeName(const Token& token) {
   Frame& frame = frames_.back();
   const std::string name = absl::AsciiStrToLower(token.text);
-  const bool is_known = IsAmong(kOfPairs, name) || (frames_.size() == 1 && IsAmong(kOfResponses, name)) ||
+  const bool is_known = IsAmong(kPairFields, name) ||
+                        (frames_.size() == 1 && IsAmong(kResponseFields, name)) ||
                         (name == "<<" && token.kind == Kind::kPlain);
   if (!is_known) {
     return InvalidLine(token.line, fmt::format(R"(unknown field {}: a pair has "key" and "value")",
@@ -103,8 +104,9 @@ absl::Status PairBuilder::TakeValue(Token token) {
 
 absl::Status PairBuilder::Open(const Token& token, Frame::Role role) {
   if (frames_.size() == kMaxFrames) return InvalidLine(token.line, "nested too deeply");
-  const bool is_of_etcd = !frames_.empty() && (role == Frame::Role::kPairs || frames_.back().is_of_etcd);
-  frames_.push_back({.role = role, .line = token.line, .is_of_etcd = is_of_etcd});
+  const bool is_etcd_format =
+      !frames_.empty() && (role == Frame::Role::kPairs || frames_.back().is_etcd_format);
+  frames_.push_back({.role = role, .line = token.line, .is_etcd_format = is_etcd_format});
   return absl::OkStatus();
 }
 
@@ -116,7 +118,7 @@ absl::Status PairBuilder::Close() {
   frame.fields.erase("<<");
   if (frame.role == kMerged || frame.role == kMerges) frames_.back().merged.merge(frame.fields);
   if (frame.role != kPair) return absl::OkStatus();
-  const auto of_response = [](const auto& field) { return IsAmong(kOfResponses, field.first); };
+  const auto of_response = [](const auto& field) { return IsAmong(kResponseFields, field.first); };
   if (const auto odd = std::ranges::find_if(frame.fields, of_response); odd != frame.fields.end()) {
     const bool is_response = std::ranges::all_of(frame.fields, of_response) &&
                              (frame.fields.contains("kvs") || !frame.fields.contains("count"));
@@ -135,10 +137,10 @@ absl::Status PairBuilder::Close() {
 }
 
 /// A pair of `etcdctl get -w json` has the fields of `get -o json`, but in base64 and in another order.
-absl::StatusOr<bool> PairBuilder::IsOfEtcdctl(const Frame& frame) const {
+absl::StatusOr<bool> PairBuilder::IsEtcdFormat(const Frame& frame) const {
   const Fields& fields = frame.fields;
-  if (frame.is_of_etcd || options_.encoding != PairOptions::Encoding::kByForm)
-    return frame.is_of_etcd || options_.encoding == PairOptions::Encoding::kBase64;
+  if (frame.is_etcd_format || options_.encoding != PairOptions::Encoding::kDetect)
+    return frame.is_etcd_format || options_.encoding == PairOptions::Encoding::kBase64;
   const auto key = fields.find("key");
   const auto value = fields.find("value");
   const bool has_revision =
@@ -159,11 +161,11 @@ absl::StatusOr<bool> PairBuilder::IsOfEtcdctl(const Frame& frame) const {
 
 absl::StatusOr<Pair> PairBuilder::PairOf(Frame& frame) {
   Fields& fields = frame.fields;
-  const bool is_of_consul = fields.contains("flags");
-  if (is_of_consul && fields["flags"].value.text != "0" && !options_.ignore_flags)
+  const bool is_consul_format = fields.contains("flags");
+  if (is_consul_format && fields["flags"].value.text != "0" && !options_.ignore_flags)
     return Invalid(fields["flags"].value, "flags",
                    "from Consul cannot be stored: use --ignore-flags to drop them");
-  KVORUM_ASSIGN_OR_RETURN(const bool is_of_etcd, is_of_consul ? false : IsOfEtcdctl(frame));
+  KVORUM_ASSIGN_OR_RETURN(const bool is_etcd_format, is_consul_format ? false : IsEtcdFormat(frame));
   const auto take = [&](const std::string& name, bool is_base64) -> absl::StatusOr<std::string> {
     const auto plain = fields.find(name);
     const auto encoded = fields.find(name + "_base64");
@@ -174,25 +176,25 @@ absl::StatusOr<Pair> PairBuilder::PairOf(Frame& frame) {
     return BytesOf(std::move(plain->second.value), name, is_base64);
   };
   Pair pair;
-  KVORUM_ASSIGN_OR_RETURN(pair.key, take("key", is_of_etcd));
+  KVORUM_ASSIGN_OR_RETURN(pair.key, take("key", is_etcd_format));
   if (pair.key.empty()) return InvalidLine(frame.line, "the key is empty");
-  if (is_of_etcd && !fields.contains("value") && !fields.contains("value_base64")) {
+  if (is_etcd_format && !fields.contains("value") && !fields.contains("value_base64")) {
     ++without_value_;  // etcdctl omits an empty value
   } else {
-    KVORUM_ASSIGN_OR_RETURN(pair.value, take("value", is_of_etcd || is_of_consul));
+    KVORUM_ASSIGN_OR_RETURN(pair.value, take("value", is_etcd_format || is_consul_format));
   }
   if (const size_t bytes = pair.key.size() + pair.value.size(); bytes > options_.max_bytes) {
     return InvalidLine(frame.line,
                        fmt::format("this pair has {} bytes, more than --max-request-bytes allows", bytes));
   }
-  if (!options_.ignore_leases) KVORUM_RETURN_IF_ERROR(SetLease(fields, is_of_etcd, &pair));
+  if (!options_.ignore_leases) KVORUM_RETURN_IF_ERROR(SetLease(fields, is_etcd_format, &pair));
   return pair;
 }
 
-absl::Status PairBuilder::SetLease(const Fields& fields, bool is_of_etcd, Pair* pair) const {
+absl::Status PairBuilder::SetLease(const Fields& fields, bool is_etcd_format, Pair* pair) const {
   if (const auto lease = fields.find("lease"); lease != fields.end()) {
     const Token& token = lease->second.value;
-    const bool is_number = is_of_etcd || (token.kind != Kind::kString && NumberOf(token, 10));
+    const bool is_number = is_etcd_format || (token.kind != Kind::kString && NumberOf(token, 10));
     const std::optional<int64_t> id = NumberOf(token, is_number ? 10 : 16);
     if (!id) return Invalid(token, "lease", "is not a lease ID");
     pair->lease = *id;

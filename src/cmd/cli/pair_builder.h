@@ -49,7 +49,7 @@ class PairBuilder {
     enum class Role : uint8_t { kPairs, kPair, kMerges, kMerged, kIgnored };
     Role role = Role::kPairs;
     int64_t line = 0;
-    bool is_of_etcd = false;            ///< inside of "kvs"
+    bool is_etcd_format = false;        ///< inside of "kvs"
     std::optional<std::string> name{};  ///< whose value comes next
     Fields fields{};
     Fields merged{};  ///< YAML's `<<`
@@ -59,9 +59,9 @@ class PairBuilder {
   absl::Status TakeValue(Token token);
   absl::Status Open(const Token& token, Frame::Role role);
   absl::Status Close();
-  absl::StatusOr<bool> IsOfEtcdctl(const Frame& frame) const;
+  absl::StatusOr<bool> IsEtcdFormat(const Frame& frame) const;
   absl::StatusOr<Pair> PairOf(Frame& frame);
-  absl::Status SetLease(const Fields& fields, bool is_of_etcd, Pair* pair) const;
+  absl::Status SetLease(const Fields& fields, bool is_etcd_format, Pair* pair) const;
 
   const PairOptions& options_;
   const OnPair on_pair_;

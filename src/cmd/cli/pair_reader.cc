@@ -64,22 +64,22 @@ class JsonTokens {
 
   bool on_document_begin(Error&) { return true; }
   bool on_document_end(Error&) { return true; }
-  bool on_object_begin(Error& error) { return Give(Token::Kind::kMap, "", error); }
-  bool on_object_end(size_t, Error& error) { return Give(Token::Kind::kEnd, "", error); }
-  bool on_array_begin(Error& error) { return Give(Token::Kind::kList, "", error); }
-  bool on_array_end(size_t, Error& error) { return Give(Token::Kind::kEnd, "", error); }
+  bool on_object_begin(Error& error) { return Emit(Token::Kind::kMap, "", error); }
+  bool on_object_end(size_t, Error& error) { return Emit(Token::Kind::kEnd, "", error); }
+  bool on_array_begin(Error& error) { return Emit(Token::Kind::kList, "", error); }
+  bool on_array_end(size_t, Error& error) { return Emit(Token::Kind::kEnd, "", error); }
   bool on_key_part(Part part, size_t, Error&) { return Keep(part); }
-  bool on_key(Part part, size_t, Error& error) { return Give(Token::Kind::kString, part, error); }
+  bool on_key(Part part, size_t, Error& error) { return Emit(Token::Kind::kString, part, error); }
   bool on_string_part(Part part, size_t, Error&) { return Keep(part); }
-  bool on_string(Part part, size_t, Error& error) { return Give(Token::Kind::kString, part, error); }
+  bool on_string(Part part, size_t, Error& error) { return Emit(Token::Kind::kString, part, error); }
   bool on_number_part(Part part, Error&) { return Keep(part); }
-  bool on_int64(int64_t, Part part, Error& error) { return Give(Token::Kind::kLiteral, part, error); }
-  bool on_uint64(uint64_t, Part part, Error& error) { return Give(Token::Kind::kLiteral, part, error); }
-  bool on_double(double, Part part, Error& error) { return Give(Token::Kind::kLiteral, part, error); }
+  bool on_int64(int64_t, Part part, Error& error) { return Emit(Token::Kind::kLiteral, part, error); }
+  bool on_uint64(uint64_t, Part part, Error& error) { return Emit(Token::Kind::kLiteral, part, error); }
+  bool on_double(double, Part part, Error& error) { return Emit(Token::Kind::kLiteral, part, error); }
   bool on_bool(bool value, Error& error) {
-    return Give(Token::Kind::kLiteral, value ? "true" : "false", error);
+    return Emit(Token::Kind::kLiteral, value ? "true" : "false", error);
   }
-  bool on_null(Error& error) { return Give(Token::Kind::kNull, "null", error); }
+  bool on_null(Error& error) { return Emit(Token::Kind::kNull, "null", error); }
   bool on_comment_part(Part, Error&) { return true; }
   bool on_comment(Part, Error&) { return true; }
 
@@ -90,7 +90,7 @@ class JsonTokens {
     text_.append(part.data(), part.size());
     return true;
   }
-  bool Give(Token::Kind kind, Part last, Error& error) {
+  bool Emit(Token::Kind kind, Part last, Error& error) {
     Keep(last);
     status =
         source_.builder.Take({.kind = kind, .text = std::exchange(text_, ""), .line = source_.text.line()});
@@ -198,12 +198,12 @@ class YamlTokens {
       case YAML_SCALAR_EVENT:
         return TakeScalar(event, line);
       case YAML_MAPPING_START_EVENT:
-        return Give({.kind = Token::Kind::kMap, .line = line}, TextOf(event.data.mapping_start.anchor));
+        return Emit({.kind = Token::Kind::kMap, .line = line}, TextOf(event.data.mapping_start.anchor));
       case YAML_SEQUENCE_START_EVENT:
-        return Give({.kind = Token::Kind::kList, .line = line}, TextOf(event.data.sequence_start.anchor));
+        return Emit({.kind = Token::Kind::kList, .line = line}, TextOf(event.data.sequence_start.anchor));
       case YAML_MAPPING_END_EVENT:
       case YAML_SEQUENCE_END_EVENT:
-        return Give({.kind = Token::Kind::kEnd, .line = line}, "");
+        return Emit({.kind = Token::Kind::kEnd, .line = line}, "");
       case YAML_ALIAS_EVENT:
         return TakeAlias(TextOf(event.data.alias.anchor), line);
       default:
@@ -226,7 +226,7 @@ class YamlTokens {
     for (const std::string_view null : {"", "~", "null", "Null", "NULL"}) {
       if (token.kind == Token::Kind::kPlain && token.text == null) token.kind = Token::Kind::kNull;
     }
-    return Give(std::move(token), TextOf(scalar.anchor));
+    return Emit(std::move(token), TextOf(scalar.anchor));
   }
 
   absl::Status TakeAlias(const std::string& anchor, int64_t line) {
@@ -234,12 +234,12 @@ class YamlTokens {
     if (found == anchors_.end()) return InvalidLine(line, fmt::format("unknown anchor {}", anchor));
     for (Token token : found->second) {
       token.line = line;
-      KVORUM_RETURN_IF_ERROR(Give(std::move(token), ""));
+      KVORUM_RETURN_IF_ERROR(Emit(std::move(token), ""));
     }
     return absl::OkStatus();
   }
 
-  absl::Status Give(Token token, std::string anchor) {
+  absl::Status Emit(Token token, std::string anchor) {
     if (!anchor.empty()) recordings_.push_back({.anchor = std::move(anchor), .depth = depth_});
     if (token.kind == Token::Kind::kMap || token.kind == Token::Kind::kList) ++depth_;
     if (token.kind == Token::Kind::kEnd) --depth_;

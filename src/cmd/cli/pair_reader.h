@@ -11,8 +11,8 @@ namespace kvorum::cli {
 
 struct PairOptions {
   /// The encoding of "key" and "value", if the file does not specify one.
-  enum class Encoding : uint8_t { kByForm, kText, kBase64 };
-  Encoding encoding = Encoding::kByForm;
+  enum class Encoding : uint8_t { kDetect, kText, kBase64 };
+  Encoding encoding = Encoding::kDetect;
   bool ignore_leases = false;
   bool ignore_flags = false;
   size_t max_bytes = size_t{2} << 20;  ///< for a key and value together

@@ -9,8 +9,8 @@
 
 namespace kvorum::cli {
 
-Progress::Progress(std::string what, Unit unit)
-    : what_(std::move(what)), unit_(unit), shown_(IsTerminal(STDERR_FILENO)), begin_(SystemClock().Now()) {}
+Progress::Progress(std::string label, Unit unit)
+    : label_(std::move(label)), unit_(unit), shown_(IsTerminal(STDERR_FILENO)), begin_(SystemClock().Now()) {}
 
 Progress::~Progress() {
   if (shown_ && last_ != MonotonicTime()) PrintError("\r\x1b[K");
@@ -23,7 +23,7 @@ void Progress::Set(uint64_t done, uint64_t total) {
   const auto amount = [&](uint64_t number) {
     return unit_ == Unit::kBytes ? HumanBytes(number) : fmt::format("{} keys", number);
   };
-  std::string line = fmt::format("\r\x1b[K{} {}", what_, amount(done));
+  std::string line = fmt::format("\r\x1b[K{} {}", label_, amount(done));
   if (total > 0 && done > 0) {
     const double share = static_cast<double>(done) / static_cast<double>(total);
     const double seconds = std::chrono::duration<double>(now - begin_).count();

@@ -11,7 +11,7 @@ namespace kvorum::cli {
 class Progress {
  public:
   enum class Unit : uint8_t { kBytes, kKeys };
-  Progress(std::string what, Unit unit);
+  Progress(std::string label, Unit unit);
   /// Removes the line.
   ~Progress();
   Progress(const Progress&) = delete;
@@ -21,7 +21,7 @@ class Progress {
   void Set(uint64_t done, uint64_t total);
 
  private:
-  const std::string what_;
+  const std::string label_;
   const Unit unit_;
   const bool shown_;
   const MonotonicTime begin_;

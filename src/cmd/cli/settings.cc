@@ -64,7 +64,7 @@ class Values {
     return absl::OkStatus();
   }
 
-  bool HasLoginOfContext() const {
+  bool UsesContextLogin() const {
     return !arguments_.IsGiven("user") && (context_.contains("user") || context_.contains("auth-jwt-token"));
   }
 
@@ -117,7 +117,7 @@ class Values {
   }
 
   /// REQUIRES: every flag has been read
-  void WarnOfOthers() const {
+  void WarnOfUnknownVariables() const {
     for (const auto& [name, value] : variables_) {
       if (name == "ETCDCTL_WATCH_KEY" || name == "ETCDCTL_WATCH_RANGE_END") continue;
       KVORUM_LOG(logger_, kWarn, "unrecognized environment variable",
@@ -173,7 +173,7 @@ absl::Status SetUser(Values& values, client::ClusterOptions* cluster) {
   if (!cluster->password.empty()) return absl::OkStatus();
   const size_t colon = user.find(':');
   if (colon == std::string::npos) {
-    KVORUM_ASSIGN_OR_RETURN(cluster->password, AskPassword("Password: "));
+    KVORUM_ASSIGN_OR_RETURN(cluster->password, PromptPassword("Password: "));
   } else {
     cluster->user = user.substr(0, colon);
     cluster->password = user.substr(colon + 1);
@@ -244,7 +244,7 @@ absl::StatusOr<Settings> ReadSettings(const Arguments& arguments, const Environm
   Values values(arguments, environment, logger);
   KVORUM_RETURN_IF_ERROR(values.ChooseContext(Contexts(environment)));
   Settings settings;
-  settings.has_login_of_context = values.HasLoginOfContext();
+  settings.uses_context_login = values.UsesContextLogin();
   client::ClusterOptions& cluster = settings.cluster;
 
   const discovery::SrvQuery query{.domain = values.Text("discovery-srv"),
@@ -285,7 +285,7 @@ absl::StatusOr<Settings> ReadSettings(const Arguments& arguments, const Environm
   settings.hex = values.IsOn("hex");
   if (values.IsOn("debug")) cluster.logger = &logger;
   absl::Status user = SetUser(values, &cluster);
-  values.WarnOfOthers();
+  values.WarnOfUnknownVariables();
   if (!user.ok()) return user;
   return settings;
 }

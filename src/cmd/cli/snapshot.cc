@@ -28,7 +28,7 @@ constexpr uint32_t kRemaining = 2;
 constexpr uint32_t kBlob = 3;
 constexpr uint32_t kVersion = 4;
 
-constexpr size_t kSumBytes = 32;
+constexpr size_t kChecksumBytes = 32;
 
 /// Writes and verifies a snapshot stream: a database followed by a SHA-256 checksum. Used on the connection's
 /// thread, then on the caller's.
@@ -58,12 +58,12 @@ class Receiver {
 
   absl::Status Finish() {
     KVORUM_RETURN_IF_ERROR(status_);
-    if (size_ % 512 != kSumBytes) {
+    if (size_ % 512 != kChecksumBytes) {
       return absl::DataLossError(fmt::format("sha256 checksum not found [bytes: {}]", size_));
     }
     unsigned char sum[EVP_MAX_MD_SIZE];
     EVP_DigestFinal_ex(digest_.get(), sum, nullptr);
-    if (std::string_view(reinterpret_cast<const char*>(sum), kSumBytes) != tail_) {
+    if (std::string_view(reinterpret_cast<const char*>(sum), kChecksumBytes) != tail_) {
       return absl::DataLossError(
           "the snapshot was corrupted during the download: its SHA-256 checksum does not match");
     }
@@ -89,9 +89,9 @@ class Receiver {
     size_ += bytes.size();
     // The last bytes are the checksum, which is not hashed.
     tail_ += bytes;
-    if (tail_.size() <= kSumBytes) return;
-    EVP_DigestUpdate(digest_.get(), tail_.data(), tail_.size() - kSumBytes);
-    tail_.erase(0, tail_.size() - kSumBytes);
+    if (tail_.size() <= kChecksumBytes) return;
+    EVP_DigestUpdate(digest_.get(), tail_.data(), tail_.size() - kChecksumBytes);
+    tail_.erase(0, tail_.size() - kChecksumBytes);
   }
 
   const std::unique_ptr<WritableFile> file_;
@@ -150,11 +150,11 @@ absl::StatusOr<std::string> Save(Connection& connection, const std::string& path
 }
 
 /// Chooses the endpoint with the highest applied index, because a partitioned member serves stale data.
-absl::StatusOr<std::unique_ptr<Connection>> ConnectToFurthest(const Settings& settings, Logger& logger) {
+absl::StatusOr<std::unique_ptr<Connection>> ConnectToNewest(const Settings& settings, Logger& logger) {
   if (settings.cluster.endpoints.size() <= 1) return Connection::Open(settings);
   absl::Status failure;
-  std::unique_ptr<Connection> furthest;
-  etcdserverpb::StatusResponse of_furthest;
+  std::unique_ptr<Connection> newest;
+  etcdserverpb::StatusResponse newest_status;
   for (const std::string& endpoint : settings.cluster.endpoints) {
     auto connection = Connection::OpenTo(settings, endpoint);
     const auto status = connection.ok() ? (*connection)->ReadStatus() : connection.status();
@@ -164,27 +164,27 @@ absl::StatusOr<std::unique_ptr<Connection>> ConnectToFurthest(const Settings& se
                  {"error", std::string(failure.message())});
       continue;
     }
-    if (furthest != nullptr && status->header().cluster_id() != of_furthest.header().cluster_id()) {
+    if (newest != nullptr && status->header().cluster_id() != newest_status.header().cluster_id()) {
       return ExitWith(kExitInterrupted, fmt::format("{} and {} are members of different clusters",
-                                                    furthest->settings().cluster.endpoints[0], endpoint));
+                                                    newest->settings().cluster.endpoints[0], endpoint));
     }
     // Replicas and standbys make snapshots, and other learners do not.
-    const auto rank = [](const etcdserverpb::StatusResponse& one) {
-      return std::pair(!one.islearner(), one.raftappliedindex());
+    const auto rank = [](const etcdserverpb::StatusResponse& response) {
+      return std::pair(!response.islearner(), response.raftappliedindex());
     };
-    if (furthest != nullptr && rank(*status) <= rank(of_furthest)) continue;
-    furthest = *std::move(connection);
-    of_furthest = *status;
+    if (newest != nullptr && rank(*status) <= rank(newest_status)) continue;
+    newest = *std::move(connection);
+    newest_status = *status;
   }
-  if (furthest == nullptr) return failure;
-  return furthest;
+  if (newest == nullptr) return failure;
+  return newest;
 }
 
 absl::Status SaveToStandardOutput(const Settings& settings, Logger& logger, std::ostream& out) {
   if (IsTerminal(STDOUT_FILENO))
     return ExitWith(kExitBadArguments, "standard output is a terminal, which would corrupt the snapshot",
                     "Redirect the output to a file. With `kubectl exec` or `docker exec`, leave out -t.");
-  KVORUM_ASSIGN_OR_RETURN(const auto connection, ConnectToFurthest(settings, logger));
+  KVORUM_ASSIGN_OR_RETURN(const auto connection, ConnectToNewest(settings, logger));
   Receiver receiver(nullptr, &out);
   if (const absl::Status received = Receive(*connection, receiver); !received.ok())
     return ExitWith(kExitInterrupted, std::string(received.message()), AdviceOf(received));
@@ -200,7 +200,7 @@ absl::Status SaveSnapshot(const Settings& settings, const std::string& path, Env
   if (path == "-") return SaveToStandardOutput(settings, logger, out);
   if (const absl::Status status = CheckReplaceable(path); !status.ok())
     return ExitWith(kExitBadArguments, std::string(status.message()));
-  KVORUM_ASSIGN_OR_RETURN(const auto connection, ConnectToFurthest(settings, logger));
+  KVORUM_ASSIGN_OR_RETURN(const auto connection, ConnectToNewest(settings, logger));
   const absl::StatusOr<std::string> version = Save(*connection, path, env, logger);
   if (!version.ok())
     return ExitWith(kExitInterrupted, std::string(version.status().message()), AdviceOf(version.status()));

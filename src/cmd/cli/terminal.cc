@@ -54,7 +54,7 @@ absl::StatusOr<std::optional<std::string>> ReadInputLine(size_t max_bytes, bool*
   return line;
 }
 
-absl::StatusOr<std::string> AskPassword(std::string_view prompt) {
+absl::StatusOr<std::string> PromptPassword(std::string_view prompt) {
   std::cout << Shown(prompt) << std::flush;
   termios before{};
   const bool is_terminal = tcgetattr(STDIN_FILENO, &before) == 0;

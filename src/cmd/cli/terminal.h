@@ -26,6 +26,6 @@ inline constexpr size_t kMaxPasswordBytes = 64 << 10;
 
 /// Prompts and reads one line of standard input, without echo. Errors: FailedPrecondition if the input has
 /// ended and is not a terminal.
-absl::StatusOr<std::string> AskPassword(std::string_view prompt);
+absl::StatusOr<std::string> PromptPassword(std::string_view prompt);
 
 }  // namespace kvorum::cli

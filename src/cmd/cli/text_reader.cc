@@ -13,7 +13,7 @@ namespace {
 using namespace std::string_view_literals;
 
 /// Marks undecodable input, which Next reports with the line number.
-constexpr char kNoUtf8 = '\xff';
+constexpr char kInvalidUtf8 = '\xff';
 
 void AppendUtf8(uint32_t code, std::string* text) {
   if (code < 0x80) return text->push_back(static_cast<char>(code));
@@ -35,8 +35,8 @@ absl::Status TextReader::Detect() {
       {"\x1f\x8b", "is compressed: pass it through gunzip"},
       {"\x28\xb5\x2f\xfd", "is compressed: pass it through unzstd"},
       {"PK\x03\x04", "is a ZIP archive: unpack it"}};
-  for (const auto& [begin, what] : kOthers) {
-    if (raw_.starts_with(begin)) return InvalidLine(1, fmt::format("the file {}", what));
+  for (const auto& [begin, reason] : kOthers) {
+    if (raw_.starts_with(begin)) return InvalidLine(1, fmt::format("the file {}", reason));
   }
   // Without a byte order mark, the first character shows the encoding: a file of keys begins with ASCII.
   const bool is_wide = raw_.size() >= 2 && (raw_[0] == 0) != (raw_[1] == 0);
@@ -77,7 +77,7 @@ void TextReader::DecodeUtf16() {
     AppendUtf8(code, &text_);  // a lone surrogate becomes invalid UTF-8
   }
   raw_.erase(0, at);
-  if (has_ended_ && !raw_.empty()) text_ += kNoUtf8;
+  if (has_ended_ && !raw_.empty()) text_ += kInvalidUtf8;
 }
 
 absl::StatusOr<std::string_view> TextReader::Peek(size_t bytes) {

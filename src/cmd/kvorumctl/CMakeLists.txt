@@ -1,7 +1,7 @@
 kvorum_library(cmd_kvorumctl UNSANITIZED COLD
   SRCS
     autopilot_commands.cc batch.cc
-    certificate_end.cc
+    certificate_expiry.cc
     check_commands.cc
     cluster_view.cc
     commands.cc
@@ -32,6 +32,7 @@ kvorum_library(cmd_kvorumctl UNSANITIZED COLD
     lock_commands.cc
     maintenance_commands.cc
     member_commands.cc
+    member_probes.cc
     member_table.cc
     members.cc
     metrics.cc
@@ -39,7 +40,6 @@ kvorum_library(cmd_kvorumctl UNSANITIZED COLD
     moved_commands.cc
     open_accounts.cc
     pager.cc
-    patients.cc
     pod_commands.cc
     process.cc
     role_commands.cc

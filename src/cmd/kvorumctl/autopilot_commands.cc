@@ -88,7 +88,7 @@ absl::Status ShowCluster(Session& session, const ClusterHealth& health) {
       .Raw("problems", ProblemsJson(problems));
   if (const health::Report* const report = HistoryIn(health))
     object.Add("oldest_revision", std::max<int64_t>(report->compact_revision, 1));
-  session.Say(cli::Shown(health::Summary(health)) + "\n" + table + Remarks(health, problems), object);
+  session.PrintResult(cli::Shown(health::Summary(health)) + "\n" + table + Remarks(health, problems), object);
   return Works(health) ? absl::OkStatus() : cli::ExitWith(cli::kExitError, "");
 }
 
@@ -101,9 +101,10 @@ absl::Status ShowMember(Session& session, const ClusterHealth& health, const std
   }
   if (!may_stop) return BadArguments(fmt::format("there is no member {}", Quoted(name)));
   const std::string summary = health::Summary(health);
-  session.Say(cli::Shown(fmt::format("{} {}. {}", name,
-                                     *may_stop ? "may be stopped now" : "must not be stopped now", summary)),
-              cli::JsonObject().Text("member", name).Add("may_stop", *may_stop).Text("summary", summary));
+  session.PrintResult(
+      cli::Shown(fmt::format("{} {}. {}", name, *may_stop ? "may be stopped now" : "must not be stopped now",
+                             summary)),
+      cli::JsonObject().Text("member", name).Add("may_stop", *may_stop).Text("summary", summary));
   return *may_stop ? absl::OkStatus() : cli::ExitWith(cli::kExitError, "");
 }
 
@@ -116,14 +117,14 @@ absl::Status ShowStatus(Session& session) {
     return session.words().empty() ? ShowCluster(session, view->health)
                                    : ShowMember(session, view->health, session.words()[0]);
   }
-  const std::optional<Glimpse> glimpse = ReadGlimpse(*settings);
-  if (!glimpse) return view.status();
-  if (!glimpse->failure_tolerance || !session.words().empty())
-    return cli::ExitWith(cli::kExitError, glimpse->what, glimpse->advice);
-  const std::string summary = glimpse->what + ". " + glimpse->advice;
-  session.Say(
+  const std::optional<PublicStatus> public_status = ReadPublicStatus(*settings);
+  if (!public_status) return view.status();
+  if (!public_status->failure_tolerance || !session.words().empty())
+    return cli::ExitWith(cli::kExitError, public_status->summary, public_status->advice);
+  const std::string summary = public_status->summary + ". " + public_status->advice;
+  session.PrintResult(
       cli::Shown(summary),
-      cli::JsonObject().Text("summary", summary).Add("failure_tolerance", *glimpse->failure_tolerance));
+      cli::JsonObject().Text("summary", summary).Add("failure_tolerance", *public_status->failure_tolerance));
   return absl::OkStatus();
 }
 
@@ -132,20 +133,20 @@ absl::Status InitCluster(Session& session) {
   KVORUM_ASSIGN_OR_RETURN(const cli::Settings* settings, session.Configure());
   const MonotonicTime end =
       SystemClock().Now() + (settings->command_timeout_given ? settings->command_timeout : kInitTimeout);
-  for (bool was_asked = false;; cli::Pause(std::chrono::milliseconds(100))) {
-    const absl::StatusOr<http::ClientResponse> asked = cli::CallHttp(*settings, "POST", "/kvorum/init");
-    const bool waits = asked.ok() && asked->status == 202;
-    was_asked = was_asked || waits;
+  for (bool was_accepted = false;; cli::Pause(std::chrono::milliseconds(100))) {
+    const absl::StatusOr<http::ClientResponse> response = cli::CallHttp(*settings, "POST", "/kvorum/init");
+    const bool waits = response.ok() && response->status == 202;
+    was_accepted = was_accepted || waits;
     const absl::StatusOr<http::ClientResponse> health =
-        asked.ok() && !waits ? cli::CallHttp(*settings, "GET", "/readyz") : asked;
+        response.ok() && !waits ? cli::CallHttp(*settings, "GET", "/readyz") : response;
     if (health.ok() && health->status == 200) {
-      session.Say(was_asked ? "The cluster is running" : "The cluster already exists",
-                  cli::JsonObject().Add("existed", !was_asked));
+      session.PrintResult(was_accepted ? "The cluster is running" : "The cluster already exists",
+                          cli::JsonObject().Add("existed", !was_accepted));
       return absl::OkStatus();
     }
     if (SystemClock().Now() < end) continue;
     const std::string why = !health.ok() ? std::string(health.status().message())
-                            : waits      ? Excuse(*settings)
+                            : waits      ? NotServingReason(*settings)
                                          : "the member has joined a cluster, but is not ready";
     return cli::ExitWith(cli::kExitError,
                          fmt::format("{} is not serving clients: {}", settings->cluster.endpoints[0], why));
@@ -158,8 +159,8 @@ absl::Status SetPaused(Session& session, bool is_paused) {
   request.set_pause(is_paused);
   // The request is idempotent.
   KVORUM_RETURN_IF_ERROR(session.Read<kvorumpb::PauseResponse>("/kvorumpb.Console/Pause", request).status());
-  session.Say(is_paused ? "Autopilot is paused" : "Autopilot is resumed",
-              cli::JsonObject().Add("paused", is_paused));
+  session.PrintResult(is_paused ? "Autopilot is paused" : "Autopilot is resumed",
+                      cli::JsonObject().Add("paused", is_paused));
   return absl::OkStatus();
 }
 

@@ -10,10 +10,10 @@
 namespace kvorum::ctl {
 namespace {
 
-constexpr std::chrono::hours kGhostLife(1);
-constexpr std::chrono::milliseconds kQuickestRestore(100);
+constexpr std::chrono::hours kMaxPutDelay(1);
+constexpr std::chrono::milliseconds kMinRestoreTime(100);
 /// A gap of this many revisions between two of our writes indicates --bump-revision.
-constexpr int64_t kLeap = 100'000'000;
+constexpr int64_t kMinRevisionBump = 100'000'000;
 
 const std::string& KeyOf(const etcdserverpb::RequestOp& op) {
   return op.has_request_put() ? op.request_put().key() : op.request_delete_range().key();
@@ -21,7 +21,7 @@ const std::string& KeyOf(const etcdserverpb::RequestOp& op) {
 
 }  // namespace
 
-absl::Status Batch::MakeRoomFor(size_t bytes) {
+absl::Status Batch::FlushIfFull(size_t bytes) {
   const bool full =
       static_cast<size_t>(request_.success_size()) >= max_ops_ || bytes_ + bytes > kMaxBatchBytes;
   if (full && request_.success_size() > 0) KVORUM_RETURN_IF_ERROR(Flush());
@@ -30,7 +30,7 @@ absl::Status Batch::MakeRoomFor(size_t bytes) {
 }
 
 absl::Status Batch::Put(std::string key, std::string value) {
-  KVORUM_RETURN_IF_ERROR(MakeRoomFor(2 * key.size() + value.size()));
+  KVORUM_RETURN_IF_ERROR(FlushIfFull(2 * key.size() + value.size()));
   etcdserverpb::PutRequest* put = request_.add_success()->mutable_request_put();
   put->set_key(std::move(key));
   put->set_value(std::move(value));
@@ -38,7 +38,7 @@ absl::Status Batch::Put(std::string key, std::string value) {
 }
 
 absl::Status Batch::Delete(std::string key) {
-  KVORUM_RETURN_IF_ERROR(MakeRoomFor(2 * key.size()));
+  KVORUM_RETURN_IF_ERROR(FlushIfFull(2 * key.size()));
   request_.add_success()->mutable_request_delete_range()->set_key(std::move(key));
   return absl::OkStatus();
 }
@@ -56,23 +56,24 @@ void Batch::SetGuards() {
   }
 }
 
-void Batch::NoteGhosts(bool is_repeated) {
-  if (!is_repeated && ghosts_.empty()) return;
+void Batch::NoteLatePuts(bool is_retried) {
+  if (!is_retried && late_puts_.empty()) return;
   for (const etcdserverpb::RequestOp& op : request_.success()) {
-    const auto ghost = ghosts_.find(KeyOf(op));
-    if (is_repeated && op.has_request_put()) {
-      ghosts_[KeyOf(op)] = {.until = SystemClock().Now() + kGhostLife};
-    } else if (ghost != ghosts_.end()) {
-      ghost->second.is_deleted = !op.has_request_put();
+    const auto late_put = late_puts_.find(KeyOf(op));
+    if (is_retried && op.has_request_put()) {
+      late_puts_[KeyOf(op)] = {.until = SystemClock().Now() + kMaxPutDelay};
+    } else if (late_put != late_puts_.end()) {
+      late_put->second.is_deleted = !op.has_request_put();
     }
   }
 }
 
-absl::Status Batch::DeleteGhosts() {
-  std::erase_if(ghosts_, [now = SystemClock().Now()](const auto& ghost) { return ghost.second.until < now; });
+absl::Status Batch::UndoLatePuts() {
+  std::erase_if(late_puts_,
+                [now = SystemClock().Now()](const auto& late_put) { return late_put.second.until < now; });
   const uint64_t before = written_;
-  for (const auto& [key, ghost] : ghosts_) {
-    if (ghost.is_deleted) KVORUM_RETURN_IF_ERROR(Delete(key));
+  for (const auto& [key, late_put] : late_puts_) {
+    if (late_put.is_deleted) KVORUM_RETURN_IF_ERROR(Delete(key));
   }
   absl::Status status = Flush();
   written_ = before;
@@ -84,10 +85,10 @@ absl::StatusOr<bool> Batch::HasSameHistory(const etcdserverpb::ResponseHeader& h
   if (revision_ == 0) return true;
   if (header.cluster_id() != cluster_ || header.revision() < revision_) return false;
   if (!guards_ || last_put_.key().empty() || header.revision() <= revision_ + 1 ||
-      SystemClock().Now() < answered_ + kQuickestRestore)
+      SystemClock().Now() < answered_ + kMinRestoreTime)
     return true;
   etcdserverpb::RangeRequest range = last_put_;
-  const client::CallOptions call = to_.OptionsFor(within_, client::Repeat::kYes);
+  const client::CallOptions call = to_.OptionsFor(time_limit_, client::Retry::kYes);
   auto found = to_.cluster()->Await<etcdserverpb::RangeResponse>("/etcdserverpb.KV/Range", range, call);
   if (absl::IsOutOfRange(found.status())) {  // compacted
     if (is_last_put_deleted_) return true;
@@ -95,7 +96,7 @@ absl::StatusOr<bool> Batch::HasSameHistory(const etcdserverpb::ResponseHeader& h
     found = to_.cluster()->Await<etcdserverpb::RangeResponse>("/etcdserverpb.KV/Range", range, call);
     if (absl::IsOutOfRange(found.status())) return true;
     // Another client may have deleted the key.
-    if (found.ok() && found->kvs().empty()) return header.revision() - revision_ < kLeap;
+    if (found.ok() && found->kvs().empty()) return header.revision() - revision_ < kMinRevisionBump;
   }
   if (!found.ok()) return to_.Explain(found.status());
   return !found->kvs().empty() && found->kvs(0).mod_revision() >= last_put_.revision();
@@ -114,11 +115,11 @@ void Batch::NoteLastPut() {
 
 absl::Status Batch::Flush() {
   if (request_.success_size() == 0) return absl::OkStatus();
-  bool is_repeated = false;
+  bool is_retried = false;
   for (bool is_written = false; !is_written;) {
     SetGuards();
-    client::CallOptions call = to_.OptionsFor(within_, client::Repeat::kNo);
-    call.is_wanted = [&is_repeated] { return is_repeated = true; };
+    client::CallOptions call = to_.OptionsFor(time_limit_, client::Retry::kNo);
+    call.is_wanted = [&is_retried] { return is_retried = true; };
     const auto response =
         to_.cluster()->Await<etcdserverpb::TxnResponse>("/etcdserverpb.KV/Txn", request_, call);
     // A user may be allowed to write keys, but not to read them.
@@ -136,7 +137,7 @@ absl::Status Batch::Flush() {
     answered_ = SystemClock().Now();
     is_written = response->succeeded();
   }
-  NoteGhosts(is_repeated);
+  NoteLatePuts(is_retried);
   NoteLastPut();
   written_ += static_cast<uint64_t>(request_.success_size());
   request_.Clear();

@@ -16,8 +16,11 @@ inline constexpr size_t kMaxBatchBytes = size_t{1} << 20;
 /// separate transaction. A key may be written only once between two flushes.
 class Batch {
  public:
-  Batch(cli::Connection& to, size_t max_ops, cli::Within within = cli::Within::kCommandTimeout)
-      : to_(to), max_ops_(max_ops), within_(within), guards_(within == cli::Within::kAnyTime) {}
+  Batch(cli::Connection& to, size_t max_ops, cli::TimeLimit time_limit = cli::TimeLimit::kCommandTimeout)
+      : to_(to),
+        max_ops_(max_ops),
+        time_limit_(time_limit),
+        guards_(time_limit == cli::TimeLimit::kRetryForever) {}
 
   absl::Status Put(std::string key, std::string value);
   absl::Status Delete(std::string key);
@@ -25,25 +28,25 @@ class Batch {
   absl::Status Flush();
   /// A retried put may still be applied after the key was deleted, and no guard can detect that. Deletes such
   /// keys again. Call this periodically, after a flush.
-  absl::Status DeleteGhosts();
+  absl::Status UndoLatePuts();
 
   uint64_t written() const { return written_; }
 
  private:
-  absl::Status MakeRoomFor(size_t bytes);
+  absl::Status FlushIfFull(size_t bytes);
   void SetGuards();
-  void NoteGhosts(bool is_repeated);
+  void NoteLatePuts(bool is_retried);
   void NoteLastPut();
   absl::StatusOr<bool> HasSameHistory(const etcdserverpb::ResponseHeader& header);
 
-  struct Ghost {
+  struct LatePut {
     MonotonicTime until{};
     bool is_deleted = false;
   };
 
   cli::Connection& to_;
   const size_t max_ops_;
-  const cli::Within within_;
+  const cli::TimeLimit time_limit_;
   bool guards_;
   // From the last response.
   uint64_t cluster_ = 0;
@@ -52,7 +55,7 @@ class Batch {
   etcdserverpb::RangeRequest last_put_;  // reads back the last put
   bool is_last_put_deleted_ = false;
   etcdserverpb::TxnRequest request_;
-  std::map<std::string, Ghost> ghosts_;
+  std::map<std::string, LatePut> late_puts_;
   size_t bytes_ = 0;
   uint64_t written_ = 0;
 };

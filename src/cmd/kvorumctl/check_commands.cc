@@ -111,7 +111,7 @@ class Writers : public std::enable_shared_from_this<Writers> {
     request.set_value(std::string(plan_.value_bytes, '\0'));
     const MonotonicTime begin = cluster_->loop().clock().Now();
     cluster_->Call("/etcdserverpb.KV/Put", request.SerializeAsString(),
-                   {.timeout = kCleanUpTimeout, .repeat = client::Repeat::kNo},
+                   {.timeout = kCleanUpTimeout, .retry = client::Retry::kNo},
                    [self = shared_from_this(), begin](const absl::StatusOr<std::string>& result) {
                      if (!result.ok()) ++self->errors_[std::string(result.status().message())];
                      const double took =
@@ -158,7 +158,7 @@ absl::Status CleanUp(Session& session, const std::string& prefix) {
   request.set_key(range.key());
   request.set_range_end(range.range_end());
   const auto deleted = session.Write<etcdserverpb::DeleteRangeResponse>("/etcdserverpb.KV/DeleteRange",
-                                                                        request, cli::Within::kItsTime);
+                                                                        request, cli::TimeLimit::kNoTimeout);
   if (!deleted.ok()) {
     fmt::print(session.out, "FAIL: Cleanup failed during key deletion: ERROR({})\n",
                std::string(deleted.status().message()));
@@ -170,8 +170,8 @@ absl::Status CleanUp(Session& session, const std::string& prefix) {
     compaction.set_physical(true);
     fmt::print(session.out, "Compacting with revision {}\n", compaction.revision());
     KVORUM_RETURN_IF_ERROR(session
-                               .Write<etcdserverpb::CompactionResponse>("/etcdserverpb.KV/Compact",
-                                                                        compaction, cli::Within::kItsTime)
+                               .Write<etcdserverpb::CompactionResponse>(
+                                   "/etcdserverpb.KV/Compact", compaction, cli::TimeLimit::kNoTimeout)
                                .status());
     fmt::print(session.out, "Compacted with revision {}\n", compaction.revision());
   }
@@ -183,7 +183,7 @@ absl::Status CleanUp(Session& session, const std::string& prefix) {
     KVORUM_RETURN_IF_ERROR(member
                                ->Write<etcdserverpb::DefragmentResponse>(
                                    "/etcdserverpb.Maintenance/Defragment", etcdserverpb::DefragmentRequest(),
-                                   cli::Within::kItsTime)
+                                   cli::TimeLimit::kNoTimeout)
                                .status());
     fmt::print(session.out, "Defragmented {}\n", Quoted(endpoint));
   }

@@ -10,7 +10,7 @@
 #include "base/status.h"
 #include "cmd/cli/http_call.h"
 #include "cmd/kvorumctl/endpoints.h"
-#include "cmd/kvorumctl/patients.h"
+#include "cmd/kvorumctl/member_probes.h"
 #include "fmt/format.h"
 #include "health/report_format.h"
 #include "health/summary.h"
@@ -24,35 +24,36 @@ using MaybeView = absl::StatusOr<ClusterView>;
 /// etcd members have no cluster view, so this builds one by probing each member.
 ClusterHealth ViewOfEtcd(Session& session, cli::Connection& connection,
                          const etcdserverpb::MemberListResponse& list) {
-  const std::vector<Patient> patients = LookAtAll(session, list, connection.settings().cluster.endpoints[0]);
-  ClusterHealth view = HealthOf(patients);
+  const std::vector<MemberProbe> probes =
+      ProbeMembers(session, list, connection.settings().cluster.endpoints[0]);
+  ClusterHealth view = HealthOf(probes);
   view.local.id = MemberId(list.header().member_id());
   view.local.report.cluster = ClusterId(list.header().cluster_id());
   if (std::ranges::all_of(view.members, &health::MemberHealth::answers)) return view;
   // The peer metrics cover members whose client URL leads to another member. They are not used for
   // unreachable members, because etcd keeps counting a powered-off peer as active.
   const absl::StatusOr<Metrics> metrics = ReadMetrics(connection.settings());
-  for (size_t i = 0; i < patients.size(); ++i) {
-    if (!patients[i].is_elsewhere) continue;
-    health::MemberHealth& one = view.members[i];
+  for (size_t i = 0; i < probes.size(); ++i) {
+    if (!probes[i].is_wrong_member) continue;
+    health::MemberHealth& member = view.members[i];
     const std::string series = fmt::format(R"(etcd_network_active_peers{{Local="{:x}",Remote="{:x}"}})",
-                                           view.local.id.value(), one.id.value());
-    one.answers = one.answers || (metrics.ok() && metrics->Sum(series) > 0);
+                                           view.local.id.value(), member.id.value());
+    member.answers = member.answers || (metrics.ok() && metrics->Sum(series) > 0);
   }
   return view;
 }
 
 /// etcd members send no reports to their peers, and an etcd leader reports nothing about followers.
-ClusterHealth WithWordOfEtcd(Session& session, const std::string& endpoint, ClusterHealth view,
-                             const etcdserverpb::MemberListResponse& list) {
-  etcdserverpb::MemberListResponse untold;
+ClusterHealth WithEtcdReports(Session& session, const std::string& endpoint, ClusterHealth view,
+                              const etcdserverpb::MemberListResponse& list) {
+  etcdserverpb::MemberListResponse unreported;
   for (const etcdserverpb::Member& listed : list.members()) {
-    const health::MemberHealth& one = *view.Find(MemberId(listed.id()));
-    if (one.answers && !one.report && !one.progress) *untold.add_members() = listed;
+    const health::MemberHealth& member = *view.Find(MemberId(listed.id()));
+    if (member.answers && !member.report && !member.progress) *unreported.add_members() = listed;
   }
-  const ClusterHealth outside = HealthOf(LookAtAll(session, untold, endpoint));
-  for (health::MemberHealth& one : view.members) {
-    if (const health::MemberHealth* const asked = outside.Find(one.id)) one.report = asked->report;
+  const ClusterHealth outside = HealthOf(ProbeMembers(session, unreported, endpoint));
+  for (health::MemberHealth& member : view.members) {
+    if (const health::MemberHealth* const probed = outside.Find(member.id)) member.report = probed->report;
   }
   return view;
 }
@@ -61,12 +62,12 @@ MaybeView ViewThrough(Session& session, cli::Connection& connection) {
   kvorumpb::MembersRequest request;
   request.set_since_unix_seconds(health::kEndOfTime);
   const auto members = connection.CallRaw<kvorumpb::MembersResponse>("/kvorumpb.Console/Members", request,
-                                                                     client::Repeat::kYes);
+                                                                     client::Retry::kYes);
   if (!members.ok() && !absl::IsUnimplemented(members.status())) return connection.Explain(members.status());
   KVORUM_ASSIGN_OR_RETURN(const auto list, connection.ListMembers());
   const std::string& endpoint = connection.settings().cluster.endpoints[0];
   return ClusterView{
-      .health = members.ok() ? WithWordOfEtcd(session, endpoint, health::DecodeView(*members, list), list)
+      .health = members.ok() ? WithEtcdReports(session, endpoint, health::DecodeView(*members, list), list)
                              : ViewOfEtcd(session, connection, list),
       .endpoint = endpoint};
 }
@@ -79,11 +80,11 @@ cli::Settings OnlyAt(cli::Settings settings, const std::string& endpoint) {
 /// Returns Cancelled for an unreachable endpoint, on which a gRPC call would wait for the whole timeout.
 std::vector<MaybeView> ViewsAt(Session& session, const cli::Settings& settings,
                                const std::vector<std::string>& endpoints) {
-  return AskEach<MaybeView>(endpoints, [&](const std::string& endpoint) -> MaybeView {
-    const absl::StatusOr<http::ClientResponse> probe =
+  return CallEach<MaybeView>(endpoints, [&](const std::string& endpoint) -> MaybeView {
+    const absl::StatusOr<http::ClientResponse> version =
         cli::CallHttp(OnlyAt(settings, endpoint), "GET", "/version");
-    if (!probe.ok()) return absl::CancelledError("");
-    if (probe->status == 503)
+    if (!version.ok()) return absl::CancelledError("");
+    if (version->status == 503)
       return cli::ExitWith(cli::kExitError, fmt::format("{} is not serving clients yet", endpoint));
     KVORUM_ASSIGN_OR_RETURN(const auto connection, session.ConnectTo(endpoint));
     return ViewThrough(session, *connection);
@@ -101,13 +102,13 @@ void KeepBest(const std::vector<MaybeView>& views, MaybeView& best) {
 }
 
 /// Members that cannot reach each other may all respond here. Their own reports then show that none leads.
-void AddOwnWords(const std::vector<MaybeView>& views, ClusterHealth& best) {
+void AddSelfReports(const std::vector<MaybeView>& views, ClusterHealth& best) {
   for (const MaybeView& view : views) {
     if (!view.ok() || view->health.local.report.cluster != best.local.report.cluster) continue;
     const health::MemberHealth* const own = view->health.Find(view->health.local.id);
     if (own == nullptr || !own->report || own->report->leader != MemberId(0)) continue;
-    for (health::MemberHealth& one : best.members) {
-      if (one.id == own->id && !one.answers) one = *own;
+    for (health::MemberHealth& member : best.members) {
+      if (member.id == own->id && !member.answers) member = *own;
     }
   }
 }
@@ -138,14 +139,14 @@ absl::StatusOr<ClusterView> ReadView(Session& session) {
   }
   if (!best.ok() || best->health.service() == ClusterHealth::Service::kWorks) return best;
   std::set<std::string> others;
-  for (const health::MemberHealth& one : best->health.members) {
-    if (one.id != best->health.local.id && one.votes() && !one.client_urls.empty() &&
-        std::ranges::count(given, one.client_urls[0]) == 0)
-      others.insert(one.client_urls[0]);
+  for (const health::MemberHealth& member : best->health.members) {
+    if (member.id != best->health.local.id && member.votes() && !member.client_urls.empty() &&
+        std::ranges::count(given, member.client_urls[0]) == 0)
+      others.insert(member.client_urls[0]);
   }
   std::ranges::move(ViewsAt(session, *settings, {others.begin(), others.end()}), std::back_inserter(views));
   KeepBest(views, best);
-  if (best->health.service() == ClusterHealth::Service::kUnknown) AddOwnWords(views, best->health);
+  if (best->health.service() == ClusterHealth::Service::kUnknown) AddSelfReports(views, best->health);
   return best;
 }
 
@@ -156,52 +157,53 @@ absl::Status RefuseProxy(const ClusterView& view) {
                        "Pass the client URLs of the members in --endpoints.");
 }
 
-std::string Excuse(const cli::Settings& settings) {
+std::string NotServingReason(const cli::Settings& settings) {
   const absl::StatusOr<http::ClientResponse> response = cli::CallHttp(settings, "GET", "/version");
   return response.ok() && response->status == 503 ? std::string(absl::StripAsciiWhitespace(response->body))
                                                   : "";
 }
 
-std::optional<Glimpse> ReadGlimpse(const cli::Settings& settings) {
-  const auto glimpses = AskEach<std::optional<Glimpse>>(
-      settings.cluster.endpoints, [&](const std::string& endpoint) -> std::optional<Glimpse> {
-        const cli::Settings there = OnlyAt(settings, endpoint);
-        const absl::StatusOr<Metrics> metrics = ReadMetrics(there);
+std::optional<PublicStatus> ReadPublicStatus(const cli::Settings& settings) {
+  const auto statuses = CallEach<std::optional<PublicStatus>>(
+      settings.cluster.endpoints, [&](const std::string& endpoint) -> std::optional<PublicStatus> {
+        const cli::Settings target = OnlyAt(settings, endpoint);
+        const absl::StatusOr<Metrics> metrics = ReadMetrics(target);
         const bool lacks_leader = metrics.ok() && metrics->Has("etcd_server_has_leader") &&
                                   metrics->Sum("etcd_server_has_leader") == 0;
-        if (const std::string excuse = lacks_leader ? "" : Excuse(there); !excuse.empty())
-          return Glimpse{.code = health::Code::kMemberStarting,
-                         .what = fmt::format("{} is not serving clients yet: {}", endpoint, excuse),
-                         .advice = "Startup continues automatically once the problem above is fixed."};
+        if (const std::string reason = lacks_leader ? "" : NotServingReason(target); !reason.empty())
+          return PublicStatus{.code = health::Code::kMemberStarting,
+                              .summary = fmt::format("{} is not serving clients yet: {}", endpoint, reason),
+                              .advice = "Startup continues automatically once the problem above is fixed."};
         if (!metrics.ok() || !metrics->Has("etcd_server_has_leader")) return std::nullopt;
         if (lacks_leader) {
-          return Glimpse{.code = metrics->Sum(R"(kvorum_problem_severity{code="no-leader"})") > 0
-                                     ? health::Code::kNoLeader
-                                     : health::Code::kQuorumLost,
-                         .what = fmt::format("{} has no leader: the cluster may have lost quorum{}", endpoint,
-                                             MissingPeers(*metrics)),
-                         .advice = fmt::format("The other members may still have quorum: pass all members in "
-                                               "--endpoints. If no member has a leader: {}",
-                                               health::AdviceOn(health::ClusterHealth::Service::kUnknown))};
+          return PublicStatus{
+              .code = metrics->Sum(R"(kvorum_problem_severity{code="no-leader"})") > 0
+                          ? health::Code::kNoLeader
+                          : health::Code::kQuorumLost,
+              .summary = fmt::format("{} has no leader: the cluster may have lost quorum{}", endpoint,
+                                     MissingPeers(*metrics)),
+              .advice = fmt::format("The other members may still have quorum: pass all members in "
+                                    "--endpoints. If no member has a leader: {}",
+                                    health::AdviceOn(health::ClusterHealth::Service::kUnknown))};
         }
         const auto tolerance = metrics->Has("kvorum_cluster_failure_tolerance")
                                    ? static_cast<int>(metrics->Sum("kvorum_cluster_failure_tolerance"))
                                    : -1;
-        Glimpse glimpse{.works = true,
-                        .what = fmt::format("{} has a leader", endpoint),
-                        .advice = "Log in with --user to see more."};
-        if (tolerance < 0) return glimpse;
-        glimpse.failure_tolerance = tolerance;
-        glimpse.what +=
+        PublicStatus public_status{.works = true,
+                                   .summary = fmt::format("{} has a leader", endpoint),
+                                   .advice = "Log in with --user to see more."};
+        if (tolerance < 0) return public_status;
+        public_status.failure_tolerance = tolerance;
+        public_status.summary +=
             fmt::format(", and reports that the cluster {}", health::DescribeTolerance(tolerance));
-        return glimpse;
+        return public_status;
       });
-  std::optional<Glimpse> best;
-  for (const std::optional<Glimpse>& one : glimpses) {
-    if (one && (!best || (one->works && !best->works))) best = one;
+  std::optional<PublicStatus> best;
+  for (const std::optional<PublicStatus>& candidate : statuses) {
+    if (candidate && (!best || (candidate->works && !best->works))) best = candidate;
   }
-  for (size_t i = 0; best && i < glimpses.size(); ++i) {
-    if (!glimpses[i]) best->what += fmt::format(". {} is unreachable", settings.cluster.endpoints[i]);
+  for (size_t i = 0; best && i < statuses.size(); ++i) {
+    if (!statuses[i]) best->summary += fmt::format(". {} is unreachable", settings.cluster.endpoints[i]);
   }
   return best && best->works && !settings.cluster.user.empty() ? std::nullopt : best;
 }

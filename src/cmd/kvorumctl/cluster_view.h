@@ -21,17 +21,17 @@ absl::StatusOr<ClusterView> ReadView(Session& session);
 absl::Status RefuseProxy(const ClusterView& view);
 
 /// The status that is available without a login, or before a member serves clients.
-struct Glimpse {
+struct PublicStatus {
   health::Code code = health::Code::kNotChecked;
   bool works = false;
   std::optional<int> failure_tolerance{};
-  std::string what;  ///< "10.0.0.1:2379 has no leader: …"
+  std::string summary;  ///< "10.0.0.1:2379 has no leader: …"
   std::string advice;
 };
 /// The fallback after ReadView has failed. Returns nullopt for other failures, such as a wrong password.
-std::optional<Glimpse> ReadGlimpse(const cli::Settings& settings);
+std::optional<PublicStatus> ReadPublicStatus(const cli::Settings& settings);
 
 /// Why the first endpoint is not serving clients yet; empty if the endpoint gives no reason.
-std::string Excuse(const cli::Settings& settings);
+std::string NotServingReason(const cli::Settings& settings);
 
 }  // namespace kvorum::ctl

@@ -15,9 +15,9 @@ enum class Group : uint8_t { kKeys, kCluster, kConcurrency, kUsers, kUtility, kH
 
 /// What a command does with --write-out.
 enum class Output : uint8_t {
-  kOfEtcdctl,  ///< as in etcdctl, with a warning if the flag has no effect
-  kText,       ///< simple or json; others are refused
-  kTable,      ///< the same, and table for simple
+  kLikeEtcdctl,  ///< as in etcdctl, with a warning if the flag has no effect
+  kText,         ///< simple or json; others are refused
+  kTable,        ///< the same, and table for simple
 };
 
 struct Command {
@@ -28,7 +28,7 @@ struct Command {
   Group group = Group::kUtility;
   std::vector<CommandFlag> flags{};  ///< besides cli::GlobalFlags
   bool is_long = false;              ///< the output may need a pager
-  Output output = Output::kOfEtcdctl;
+  Output output = Output::kLikeEtcdctl;
   int error_status = cli::kExitError;  ///< replaces kExitError, for commands whose result can be 1
   absl::Status (*run)(Session& session) = nullptr;
 };

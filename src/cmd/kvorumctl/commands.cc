@@ -71,7 +71,7 @@ absl::Status Version(std::string_view program, std::ostream& out) {
 }
 
 /// The commands that need no cluster. RunBuiltin runs them.
-std::vector<Command> OwnCommands() {
+std::vector<Command> BuiltinCommands() {
   return {
       {.name = "completion",
        .usage = "bash|zsh|fish|powershell",
@@ -85,8 +85,8 @@ std::vector<Command> OwnCommands() {
   };
 }
 
-absl::Status RunOwn(const Command& command, const Arguments& arguments, std::string_view program,
-                    std::ostream& out) {
+absl::Status RunBuiltin(const Command& command, const Arguments& arguments, std::string_view program,
+                        std::ostream& out) {
   if (command.name == "version") return Version(program, out);
   if (command.name == "options") {
     out << GlobalHelp();
@@ -105,14 +105,14 @@ absl::Status RunFound(const Command& command, const Arguments& arguments, std::o
   const std::string& format = arguments.Text("write-out");
   const bool is_known =
       format == "simple" || format == "json" || (format == "table" && command.output == Output::kTable);
-  if (command.output != Output::kOfEtcdctl && !is_known)
+  if (command.output != Output::kLikeEtcdctl && !is_known)
     return cli::ExitWith(cli::kExitBadFeature, fmt::format("{} not supported as output format", format));
   Pager pager(&out);
   std::ostream paged(&pager);
   Session session(arguments, command.is_long && cli::TerminalHeight() > 0 ? paged : out, logger);
   absl::Status status = command.run(session);
   pager.Finish();
-  if (status.ok() && command.output == Output::kOfEtcdctl && format != "simple" && !session.has_shown())
+  if (status.ok() && command.output == Output::kLikeEtcdctl && format != "simple" && !session.has_shown())
     cli::PrintNotice(fmt::format("Warning: as in etcdctl, {} does not print {}\n", command.name, format));
   return status;
 }
@@ -129,7 +129,7 @@ absl::Status ParseAndRun(const Command& command, Words words, std::string_view p
     out << CommandHelp(program, command);
     return absl::OkStatus();
   }
-  return command.run == nullptr ? RunOwn(command, *arguments, program, out)
+  return command.run == nullptr ? RunBuiltin(command, *arguments, program, out)
                                 : RunFound(command, *arguments, out, logger);
 }
 
@@ -180,7 +180,7 @@ const std::vector<Command>& Commands() {
           &AutopilotCommands, &SettingsCommands, &MemberCommands, &EndpointCommands, &MaintenanceCommands,
           &SnapshotCommands,  &DoctorCommands,   &TopCommands,    &LockCommands,     &UserCommands,
           &RoleCommands,      &CheckCommands,    &MirrorCommands, &ContextCommands,  &PodCommands,
-          &OwnCommands}) {
+          &BuiltinCommands}) {
       std::ranges::move(list(), std::back_inserter(all));
     }
     return all;

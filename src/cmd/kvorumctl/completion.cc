@@ -16,17 +16,17 @@ namespace {
 
 using Candidates = std::vector<std::string>;
 
-constexpr size_t kMostKeys = 200;
+constexpr size_t kMaxKeys = 200;
 
 absl::StatusOr<Candidates> KeysFor(Session& session, const std::string& typed) {
   KVORUM_ASSIGN_OR_RETURN(cli::Connection * connection, session.Connect());
   Candidates names;
   KVORUM_RETURN_IF_ERROR(ForEachName(*connection, typed, 1, [&names](const std::string& name, bool) {
     names.push_back(name);
-    return names.size() < kMostKeys;
+    return names.size() < kMaxKeys;
   }));
   // Keeps the shell from inserting a common prefix that the unlisted keys may not share.
-  if (names.size() == kMostKeys) names.push_back(typed.empty() ? "…" : typed);
+  if (names.size() == kMaxKeys) names.push_back(typed.empty() ? "…" : typed);
   return names;
 }
 

@@ -13,7 +13,7 @@ cli::Contexts UserContexts() { return cli::Contexts(cli::ProcessEnvironment()); 
 /// These commands must work while the current context is broken, so they read no settings.
 bool WantsJson(const Session& session) { return session.Text("write-out") == "json"; }
 
-absl::Status SayDone(Session& session, std::string_view text, const std::string& name) {
+absl::Status PrintDone(Session& session, std::string_view text, const std::string& name) {
   WantsJson(session) ? session.PrintJson(cli::JsonObject().Text("context", name).text())
                      : static_cast<void>(session.out << text << '\n');
   return absl::OkStatus();
@@ -39,7 +39,7 @@ absl::Status SetContext(Session& session) {
   if (!flags.contains("endpoints") && !flags.contains("discovery-srv"))
     return BadArguments("a context needs --endpoints or --discovery-srv");
   KVORUM_RETURN_IF_ERROR(contexts.Write(name, flags));
-  return SayDone(session, fmt::format("Context {} saved", name), name);
+  return PrintDone(session, fmt::format("Context {} saved", name), name);
 }
 
 absl::Status UseContext(Session& session) {
@@ -47,14 +47,14 @@ absl::Status UseContext(Session& session) {
     return BadArguments("context use takes one name, or --none");
   const std::string name = session.IsOn("none") ? "" : session.words()[0];
   KVORUM_RETURN_IF_ERROR(UserContexts().SetCurrent(name));
-  return SayDone(session, name.empty() ? "No context is in use" : fmt::format("Context {} is in use", name),
-                 name);
+  return PrintDone(session, name.empty() ? "No context is in use" : fmt::format("Context {} is in use", name),
+                   name);
 }
 
 absl::Status DeleteContext(Session& session) {
   if (session.words().size() != 1) return BadArguments("context delete takes one name");
   KVORUM_RETURN_IF_ERROR(UserContexts().Remove(session.words()[0]));
-  return SayDone(session, fmt::format("Context {} deleted", session.words()[0]), session.words()[0]);
+  return PrintDone(session, fmt::format("Context {} deleted", session.words()[0]), session.words()[0]);
 }
 
 absl::Status ListContexts(Session& session) {

@@ -4,7 +4,7 @@
 #include "cmd/kvorumctl/batch.h"
 #include "cmd/kvorumctl/command.h"
 #include "cmd/kvorumctl/differences.h"
-#include "cmd/kvorumctl/point.h"
+#include "cmd/kvorumctl/history_commands.h"
 #include "fmt/format.h"
 
 namespace kvorum::ctl {
@@ -44,7 +44,7 @@ absl::StatusOr<cli::Settings> SettingsOfOther(const std::string& with, cli::Sett
     return cli::ReadSettings(arguments, environment, NullLogger());
   }
   first.cluster.endpoints = cli::EndpointsIn(with);
-  if (first.has_login_of_context) first.cluster.user = first.cluster.password = first.cluster.token = "";
+  if (first.uses_context_login) first.cluster.user = first.cluster.password = first.cluster.token = "";
   return first;
 }
 

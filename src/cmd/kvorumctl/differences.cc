@@ -17,7 +17,7 @@ using TextLines = std::span<const std::string>;
 
 constexpr size_t kContextLines = 2;
 /// Above this many pairs of lines, the whole changed part is shown as replaced.
-constexpr size_t kMostComparisons = 16 << 20;
+constexpr size_t kMaxComparisons = 16 << 20;
 
 struct Edit {
   char sign = ' ';
@@ -28,7 +28,7 @@ struct Edit {
 void AddEdits(TextLines a, TextLines b, std::vector<Edit>* edits) {
   size_t i = 0;
   size_t j = 0;
-  if (a.size() * b.size() <= kMostComparisons) {
+  if (a.size() * b.size() <= kMaxComparisons) {
     const size_t width = b.size() + 1;
     std::vector<uint16_t> common((a.size() + 1) * width);
     const auto at = [&](size_t row, size_t column) -> uint16_t& { return common[row * width + column]; };

@@ -5,13 +5,13 @@
 #include "base/status.h"
 #include "cmd/cli/readable.h"
 #include "cmd/kvorumctl/batch.h"
-#include "cmd/kvorumctl/certificate_end.h"
+#include "cmd/kvorumctl/certificate_expiry.h"
 #include "cmd/kvorumctl/cluster_view.h"
 #include "cmd/kvorumctl/command.h"
 #include "cmd/kvorumctl/load_findings.h"
+#include "cmd/kvorumctl/member_probes.h"
 #include "cmd/kvorumctl/member_table.h"
 #include "cmd/kvorumctl/open_accounts.h"
-#include "cmd/kvorumctl/patients.h"
 #include "fmt/format.h"
 #include "fmt/ostream.h"
 #include "health/summary.h"
@@ -20,33 +20,34 @@ namespace kvorum::ctl {
 namespace {
 
 /// etcd and earlier releases have no certificate metrics, so this reads the certificates from a handshake.
-void AddCertificates(Patient* patient) {
-  if (!patient->error.empty() ||
-      (patient->metrics && patient->metrics->Sum("kvorum_certificate_expiry_timestamp_seconds") > 0))
+void AddCertificates(MemberProbe* probe) {
+  if (!probe->error.empty() ||
+      (probe->metrics && probe->metrics->Sum("kvorum_certificate_expiry_timestamp_seconds") > 0))
     return;
-  const std::string peer = patient->member.peerurls().empty() ? "" : patient->member.peerurls(0);
-  for (const auto& [url, kind] : {std::pair(patient->endpoint, "server"), std::pair(peer, "peer")}) {
-    if (const http::ExpiryTime end = ServerCertificateEnd(url))
-      patient->certificates[kind] = {TimeUntil(end->end).count(), end->lifetime.count()};
+  const std::string peer = probe->member.peerurls().empty() ? "" : probe->member.peerurls(0);
+  for (const auto& [url, kind] : {std::pair(probe->endpoint, "server"), std::pair(peer, "peer")}) {
+    if (const http::ExpiryTime end = ServerCertificateExpiry(url))
+      probe->certificates[kind] = {TimeUntil(end->end).count(), end->lifetime.count()};
   }
 }
 
 void ExamineOwnCertificates(const cli::Settings& settings, std::vector<Problem>& problems) {
   const http::Expiry own =
       settings.cluster.tls == nullptr ? http::Expiry() : http::ExpiryOf(*settings.cluster.tls);
-  for (const auto& [end, kind, whose] :
+  for (const auto& [end, kind, flag] :
        {std::tuple(own.certificate, "server", "--cert"), std::tuple(own.authority, "ca", "--cacert")}) {
     if (!end) continue;
     if (std::optional<Problem> problem =
-            health::JudgeCertificate(kind, {TimeUntil(end->end).count(), end->lifetime.count()}, whose))
+            health::JudgeCertificate(kind, {TimeUntil(end->end).count(), end->lifetime.count()}, flag))
       problems.push_back(*std::move(problem));
   }
 }
 
 void NoteUnmeasuredDisks(const health::ClusterHealth& health, std::vector<Problem>& problems) {
   std::vector<std::string> names;
-  for (const health::MemberHealth& one : health.members) {
-    if (one.report && one.report->vitals && one.report->vitals->mean_sync == 0) names.push_back(one.label());
+  for (const health::MemberHealth& member : health.members) {
+    if (member.report && member.report->vitals && member.report->vitals->mean_sync == 0)
+      names.push_back(member.label());
   }
   if (names.empty()) return;
   problems.push_back(
@@ -68,17 +69,17 @@ absl::Status ReadAlarms(cli::Connection& connection, health::ClusterHealth& heal
 
 struct KeyCount {
   int64_t keys = 0;
-  Ranking most;  ///< empty if there are too many keys to list
+  Ranking largest;  ///< empty if there are too many keys to list
 };
 
 absl::StatusOr<KeyCount> CountKeys(cli::Connection& connection) {
-  constexpr int64_t kMostListedKeys = 200'000;
+  constexpr int64_t kMaxListedKeys = 200'000;
   etcdserverpb::RangeRequest range = PrefixRange("");
   range.set_count_only(true);
   range.set_serializable(true);
   KVORUM_ASSIGN_OR_RETURN(const auto all,
                           connection.Read<etcdserverpb::RangeResponse>("/etcdserverpb.KV/Range", range));
-  if (all.count() > kMostListedKeys) return KeyCount{all.count(), {}};
+  if (all.count() > kMaxListedKeys) return KeyCount{all.count(), {}};
   range.set_count_only(false);
   range.set_keys_only(true);
   std::map<std::string, uint64_t> keys;
@@ -90,26 +91,26 @@ absl::StatusOr<KeyCount> CountKeys(cli::Connection& connection) {
 }
 
 /// Subtracts the live data from the size of a full database. Stops early if history is not the main cause.
-std::optional<History> MeasureHistory(cli::Connection& connection, const std::vector<Patient>& patients,
+std::optional<History> MeasureHistory(cli::Connection& connection, const std::vector<MemberProbe>& probes,
                                       const std::vector<Problem>& problems) {
   constexpr int64_t kRecordOverhead = 60;
-  const auto full = std::ranges::find_if(patients, [&problems](const Patient& patient) {
-    return patient.error.empty() && std::ranges::any_of(problems, [&patient](const Problem& one) {
-             return one.code == Code::kDatabaseFull && one.member.value() == patient.member.id();
+  const auto full = std::ranges::find_if(probes, [&problems](const MemberProbe& probe) {
+    return probe.error.empty() && std::ranges::any_of(problems, [&probe](const Problem& problem) {
+             return problem.code == Code::kDatabaseFull && problem.member.value() == probe.member.id();
            });
   });
-  if (full == patients.end()) return std::nullopt;
+  if (full == probes.end()) return std::nullopt;
   History history{.bytes = full->status.dbsizeinuse(), .revision = full->status.header().revision()};
   etcdserverpb::RangeRequest range = PrefixRange("");
   range.set_serializable(true);
-  const absl::Status is_most = connection.ReadPairs(range).ForEach([&](const mvccpb::KeyValue& pair) {
+  const absl::Status scan = connection.ReadPairs(range).ForEach([&](const mvccpb::KeyValue& pair) {
     history.bytes -= static_cast<int64_t>(pair.ByteSizeLong()) + kRecordOverhead;
     // Pages may be half empty.
     return 5 * history.bytes > 3 * full->status.dbsizeinuse() ? absl::OkStatus() : absl::CancelledError("");
   });
   const auto compacted =
       full->metrics ? static_cast<int64_t>(full->metrics->Sum("etcd_debugging_mvcc_compact_revision")) : 0;
-  return is_most.ok() && compacted < history.revision ? std::optional(history) : std::nullopt;
+  return scan.ok() && compacted < history.revision ? std::optional(history) : std::nullopt;
 }
 
 void PrintFindings(Session& session, const std::vector<Problem>& findings) {
@@ -120,7 +121,7 @@ void PrintFindings(Session& session, const std::vector<Problem>& findings) {
     fmt::print(session.out, "\n{}: {}\n  {} [{}]\n", head, cli::Shown(finding.what),
                cli::Shown(finding.Advice()), health::NameOf(finding.code));
   }
-  if (std::ranges::any_of(findings, [](const Problem& one) { return !one.commands.empty(); }))
+  if (std::ranges::any_of(findings, [](const Problem& problem) { return !problem.commands.empty(); }))
     session.out << "\nRun each command once, with the same endpoints and credentials as this one.\n";
 }
 
@@ -131,29 +132,29 @@ void PrintReport(Session& session, const health::ClusterHealth& health,
     fmt::print(session.out, "The cluster {}.\n", health::DescribeTolerance(health.FailureTolerance()));
   session.out << MemberTable(health);
   if (count.ok()) {
-    std::vector<std::string> most;
-    for (const auto& [prefix, keys] : count->most)
-      most.push_back(fmt::format("{} ({})", cli::ReadableKey(prefix), keys));
+    std::vector<std::string> largest;
+    for (const auto& [prefix, keys] : count->largest)
+      largest.push_back(fmt::format("{} ({})", cli::ReadableKey(prefix), keys));
     fmt::print(session.out, "{} keys{}{}\n", count->keys,
-               most.empty() ? "" : "; most are under: ", absl::StrJoin(most, ", "));
+               largest.empty() ? "" : "; most are under: ", absl::StrJoin(largest, ", "));
   } else {
     fmt::print(session.out, "failed to count the keys: {}\n",
                cli::Shown(std::string(count.status().message())));
   }
 }
 
-cli::JsonObject JsonReport(const std::vector<Patient>& patients, const absl::StatusOr<KeyCount>& count,
+cli::JsonObject JsonReport(const std::vector<MemberProbe>& probes, const absl::StatusOr<KeyCount>& count,
                            const std::vector<Problem>& findings) {
   std::vector<std::string> members;
-  for (const Patient& patient : patients) {
+  for (const MemberProbe& probe : probes) {
     cli::JsonObject member;
-    member.Text("name", patient.member.name())
-        .Text("id", fmt::format("{:x}", patient.member.id()))
-        .Text("endpoint", patient.endpoint)
-        .Add("answers", patient.error.empty());
-    if (patient.error.empty()) {
-      member.Text("version", patient.status.version()).Add("database_bytes", patient.status.dbsize());
-      member.Add("leader", patient.status.leader() == patient.status.header().member_id());
+    member.Text("name", probe.member.name())
+        .Text("id", fmt::format("{:x}", probe.member.id()))
+        .Text("endpoint", probe.endpoint)
+        .Add("answers", probe.error.empty());
+    if (probe.error.empty()) {
+      member.Text("version", probe.status.version()).Add("database_bytes", probe.status.dbsize());
+      member.Add("leader", probe.status.leader() == probe.status.header().member_id());
     }
     members.push_back(member.text());
   }
@@ -164,10 +165,11 @@ cli::JsonObject JsonReport(const std::vector<Patient>& patients, const absl::Sta
 }
 
 /// The report when no cluster view is available.
-absl::Status ShowGlimpse(Session& session, const Glimpse& glimpse) {
+absl::Status ShowPublicStatus(Session& session, const PublicStatus& public_status) {
   const std::vector<Problem> findings = {
-      {glimpse.code, glimpse.works ? Severity::kWarning : Severity::kCritical, MemberId(0),
-       glimpse.what + (glimpse.works ? "; nothing else could be checked" : ""), glimpse.advice}};
+      {public_status.code, public_status.works ? Severity::kWarning : Severity::kCritical, MemberId(0),
+       public_status.summary + (public_status.works ? "; nothing else could be checked" : ""),
+       public_status.advice}};
   session.json()
       ? session.PrintJson(JsonReport({}, absl::UnavailableError(""), findings).Add("healthy", false).text())
       : PrintFindings(session, findings);
@@ -179,23 +181,23 @@ absl::Status Doctor(Session& session) {
   KVORUM_ASSIGN_OR_RETURN(const cli::Settings* settings, session.Configure());
   absl::StatusOr<ClusterView> view = ReadView(session);
   if (!view.ok()) {
-    const std::optional<Glimpse> glimpse = ReadGlimpse(*settings);
-    return glimpse ? ShowGlimpse(session, *glimpse) : view.status();
+    const std::optional<PublicStatus> public_status = ReadPublicStatus(*settings);
+    return public_status ? ShowPublicStatus(session, *public_status) : view.status();
   }
   KVORUM_RETURN_IF_ERROR(RefuseProxy(*view));
   const bool works = view->health.service() == health::ClusterHealth::Service::kWorks;
   KVORUM_ASSIGN_OR_RETURN(const auto connection, session.ConnectTo(view->endpoint));
-  KVORUM_ASSIGN_OR_RETURN(std::vector<Patient> patients, LookAtAll(session, *connection));
-  for (Patient& patient : patients) AddCertificates(&patient);
+  KVORUM_ASSIGN_OR_RETURN(std::vector<MemberProbe> probes, ProbeMembers(session, *connection));
+  for (MemberProbe& probe : probes) AddCertificates(&probe);
   health::ClusterHealth& health = view->health;
   const health::MemberHealth* const observer = health.Find(health.local.id);
   const bool has_alarms = observer != nullptr && observer->report && observer->report->vitals;
   const absl::Status alarms = works && !has_alarms ? ReadAlarms(*connection, health) : absl::OkStatus();
   const absl::StatusOr<KeyCount> count = CountKeys(*connection);
-  AddUnreported(health, patients);
+  AddUnreported(health, probes);
 
-  std::vector<Problem> findings = Examine(health, patients);
-  if (const std::optional<History> history = MeasureHistory(*connection, patients, findings))
+  std::vector<Problem> findings = Examine(health, probes);
+  if (const std::optional<History> history = MeasureHistory(*connection, probes, findings))
     findings.push_back(ProblemOf(*history));
   if (!alarms.ok()) {
     findings.push_back(
@@ -204,23 +206,23 @@ absl::Status Doctor(Session& session) {
          "Run the command again. If this persists, check that member's server log."});
   }
   if (works) NoteUnmeasuredDisks(health, findings);
-  ExamineLoads(patients, findings);
+  ExamineLoads(probes, findings);
   ExamineOwnCertificates(connection->settings(), findings);
   if (works) std::ranges::move(FindOpenAccounts(*connection), std::back_inserter(findings));
   health::SortBySeverity(findings);
-  const bool ill = !findings.empty() && findings[0].severity != Severity::kNote;
+  const bool is_unhealthy = !findings.empty() && findings[0].severity != Severity::kNote;
   if (session.json()) {
-    session.PrintJson(JsonReport(patients, count, findings).Add("healthy", !ill).text());
+    session.PrintJson(JsonReport(probes, count, findings).Add("healthy", !is_unhealthy).text());
   } else {
     PrintReport(session, view->health, count);
     PrintFindings(session, findings);
-    const bool has_checked_all = std::ranges::all_of(patients, &std::string::empty, &Patient::error) &&
+    const bool has_checked_all = std::ranges::all_of(probes, &std::string::empty, &MemberProbe::error) &&
                                  std::ranges::count(findings, Code::kNotChecked, &Problem::code) == 0;
-    if (!ill)
+    if (!is_unhealthy)
       session.out << (has_checked_all ? "\nNo problems found.\n"
                                       : "\nNo problems found in what could be checked from here.\n");
   }
-  return ill ? cli::ExitWith(cli::kExitError, "") : absl::OkStatus();
+  return is_unhealthy ? cli::ExitWith(cli::kExitError, "") : absl::OkStatus();
 }
 
 }  // namespace

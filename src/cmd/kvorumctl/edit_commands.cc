@@ -60,7 +60,7 @@ absl::Status Edit(Session& session) {
   if (!old.ends_with('\n') && text.ends_with('\n')) text.pop_back();
   if (text == old) {
     PosixEnv().RemoveFile(path).IgnoreError();
-    session.Say("not changed", cli::JsonObject().Add("changed", false));
+    session.PrintResult("not changed", cli::JsonObject().Add("changed", false));
     return absl::OkStatus();
   }
 
@@ -78,7 +78,7 @@ absl::Status Edit(Session& session) {
                          fmt::format("Your text is in {}", path));
   }
   PosixEnv().RemoveFile(path).IgnoreError();
-  session.Say("OK", cli::JsonObject().Add("changed", true));
+  session.PrintResult("OK", cli::JsonObject().Add("changed", true));
   return absl::OkStatus();
 }
 
@@ -99,16 +99,16 @@ etcdserverpb::RangeRequest SourceOf(Session& session, const std::string& from) {
   return range;
 }
 
-absl::Status SayCount(Session& session, const Names& names, const absl::Status& status, uint64_t count,
-                      const char* done) {
+absl::Status PrintCount(Session& session, const Names& names, const absl::Status& status, uint64_t count,
+                        const char* done) {
   if (!status.ok()) {
     return cli::WithAdvice(
         status,
         fmt::format("{} keys were {} before the error. Run the command again for the rest.", count, done));
   }
   if (count == 0) return cli::ExitWith(cli::kExitError, fmt::format("{} does not exist", Quoted(names.from)));
-  session.Say(fmt::format("{} {} {}", done, count, count == 1 ? "key" : "keys"),
-              cli::JsonObject().Add(done, count));
+  session.PrintResult(fmt::format("{} {} {}", done, count, count == 1 ? "key" : "keys"),
+                      cli::JsonObject().Add(done, count));
   return absl::OkStatus();
 }
 
@@ -128,7 +128,7 @@ absl::Status Copy(Session& session) {
                             });
   if (status.ok()) status = batch.Flush();
   if (leased > 0) cli::PrintNotice(fmt::format("{} keys have a lease, but their copies have none\n", leased));
-  return SayCount(session, names, status, batch.written(), "copied");
+  return PrintCount(session, names, status, batch.written(), "copied");
 }
 
 /// Each key moves atomically, unless changed concurrently. After an error, earlier keys stay moved.
@@ -162,7 +162,7 @@ absl::Status Move(Session& session) {
             ++moved;
             return absl::OkStatus();
           });
-  return SayCount(session, names, status, moved, "moved");
+  return PrintCount(session, names, status, moved, "moved");
 }
 
 }  // namespace

@@ -37,10 +37,10 @@ struct Answer {
 };
 
 template <typename Response>
-std::vector<Answer<Response>> Answered(std::vector<Answer<Response>> answers, std::string_view what) {
+std::vector<Answer<Response>> Answered(std::vector<Answer<Response>> answers, std::string_view subject) {
   std::erase_if(answers, [&](const Answer<Response>& answer) {
     if (answer.response.ok()) return false;
-    cli::PrintNotice(fmt::format("Failed to get the {} of endpoint {} ({})\n", what, answer.endpoint,
+    cli::PrintNotice(fmt::format("Failed to get the {} of endpoint {} ({})\n", subject, answer.endpoint,
                                  std::string(answer.response.status().message())));
     return true;
   });
@@ -48,10 +48,10 @@ std::vector<Answer<Response>> Answered(std::vector<Answer<Response>> answers, st
 }
 
 /// The results of several endpoints have no protobuf form.
-absl::Status ShowEndpoints(Session& session, const Shown& shown) {
+absl::Status ShowEndpoints(Session& session, const Printers& printers) {
   if (session.format() == cli::Format::kProtobuf)
     return cli::ExitWith(cli::kExitBadFeature, "protobuf not supported as output format");
-  return session.Show(etcdserverpb::ResponseHeader(), shown);
+  return session.Show(etcdserverpb::ResponseHeader(), printers);
 }
 
 struct Health {
@@ -62,7 +62,7 @@ struct Health {
 };
 
 /// See health::WhyNoHealthyEndpoint.
-std::string TroubleOf(const etcdserverpb::StatusResponse& status) {
+std::string HealthErrorOf(const etcdserverpb::StatusResponse& status) {
   const auto found = std::ranges::find_if(
       status.errors(), [](const std::string& error) { return error.starts_with("kvorum: "); });
   return found == status.errors().end() ? "" : *found;
@@ -75,15 +75,15 @@ Health HealthOf(Session& session, const std::string& endpoint) {
     health.error = std::string(connection.status().message());
     return health;
   }
-  const MonotonicTime asked = SystemClock().Now();
+  const MonotonicTime start = SystemClock().Now();
   const auto status = (*connection)->ReadStatus();
-  if (status.ok()) health.error = TroubleOf(*status);
+  if (status.ok()) health.error = HealthErrorOf(*status);
   if (status.ok()) health.answered_by = MemberId(status->header().member_id());
   // The endpoint is unreachable, so the read would time out too.
   if (status.status().message() == "context deadline exceeded")
     health.error = std::string(status.status().message());
   if (!health.error.empty()) {
-    health.took = FormatDuration(SystemClock().Now() - asked);
+    health.took = FormatDuration(SystemClock().Now() - start);
     return health;
   }
   // Any key will do: a linearizable read needs a round of consensus.
@@ -130,7 +130,7 @@ absl::Status CompareWithView(Session& session, std::vector<Health>& all) {
 absl::Status ShowHealth(Session& session) {
   KVORUM_ASSIGN_OR_RETURN(const std::vector<std::string> endpoints, EndpointsOf(session));
   std::vector<Health> all =
-      AskEach<Health>(endpoints, [&](const std::string& endpoint) { return HealthOf(session, endpoint); });
+      CallEach<Health>(endpoints, [&](const std::string& endpoint) { return HealthOf(session, endpoint); });
   if (session.IsOn("cluster") && std::ranges::any_of(all, &std::string::empty, &Health::error))
     KVORUM_RETURN_IF_ERROR(CompareWithView(session, all));
   const auto simple = [&] {
@@ -213,10 +213,10 @@ absl::Status ShowStatus(Session& session) {
   using StatusAnswer = Answer<etcdserverpb::StatusResponse>;
   KVORUM_ASSIGN_OR_RETURN(const std::vector<std::string> endpoints, EndpointsOf(session));
   const std::vector<StatusAnswer> all =
-      Answered(AskEach<StatusAnswer>(endpoints,
-                                     [&](const std::string& endpoint) {
-                                       return StatusAnswer{endpoint, StatusOf(session, endpoint)};
-                                     }),
+      Answered(CallEach<StatusAnswer>(endpoints,
+                                      [&](const std::string& endpoint) {
+                                        return StatusAnswer{endpoint, StatusOf(session, endpoint)};
+                                      }),
                "status");
   Rows rows;
   for (const StatusAnswer& answer : all) rows.push_back(StatusRow(answer.endpoint, *answer.response));
@@ -249,7 +249,7 @@ absl::Status ShowHash(Session& session) {
   request.set_revision(revision);
   absl::Status failure;
   std::vector<HashAnswer> answers =
-      AskEach<HashAnswer>(endpoints, [&](const std::string& endpoint) -> HashAnswer {
+      CallEach<HashAnswer>(endpoints, [&](const std::string& endpoint) -> HashAnswer {
         const auto connection = session.ConnectTo(endpoint);
         if (!connection.ok()) return {endpoint, connection.status()};
         return {

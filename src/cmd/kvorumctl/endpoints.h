@@ -15,12 +15,12 @@ inline constexpr CommandFlag kAllOfCluster = {"cluster", "false", "Ask all membe
 absl::StatusOr<std::vector<std::string>> EndpointsOf(Session& session);
 
 /// Runs `call` for all endpoints, each on a separate thread. The results are in the endpoints' order.
-template <typename Result, typename Endpoint, typename Ask>
-std::vector<Result> AskEach(const std::vector<Endpoint>& endpoints, const Ask& ask) {
+template <typename Result, typename Endpoint, typename Function>
+std::vector<Result> CallEach(const std::vector<Endpoint>& endpoints, const Function& call) {
   std::vector<Result> results(endpoints.size());
   std::vector<std::thread> threads;
   for (size_t i = 0; i < endpoints.size(); ++i) {
-    threads.emplace_back([&, i] { results[i] = ask(endpoints[i]); });
+    threads.emplace_back([&, i] { results[i] = call(endpoints[i]); });
   }
   for (std::thread& thread : threads) thread.join();
   return results;

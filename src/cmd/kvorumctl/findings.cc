@@ -13,12 +13,12 @@
 namespace kvorum::ctl {
 namespace {
 
-constexpr std::chrono::seconds kClockOff(2);  // a Date header has whole seconds
+constexpr std::chrono::seconds kMaxClockSkew(2);  // a Date header has whole seconds
 
-health::Report ReportOf(const Patient& patient) {
-  const etcdserverpb::StatusResponse& status = patient.status;
+health::Report ReportOf(const MemberProbe& probe) {
+  const etcdserverpb::StatusResponse& status = probe.status;
   // etcd before 3.6 has the quota only among its metrics.
-  const bool by_metric = status.dbsizequota() == 0 && patient.metrics;
+  const bool by_metric = status.dbsizequota() == 0 && probe.metrics;
   return {.leader = MemberId(status.leader()),
           .term = status.raftterm(),
           .committed_index = status.raftindex(),
@@ -26,50 +26,50 @@ health::Report ReportOf(const Patient& patient) {
           .database_bytes = status.dbsize(),
           .database_bytes_in_use = status.dbsizeinuse(),
           .quota_bytes = by_metric
-                             ? static_cast<int64_t>(patient.metrics->Sum("etcd_server_quota_backend_bytes"))
+                             ? static_cast<int64_t>(probe.metrics->Sum("etcd_server_quota_backend_bytes"))
                              : status.dbsizequota()};
 }
 
 /// Adds the problems that a probe of one member's client URL reveals.
-class Visit {
+class ProbeFindings {
  public:
-  Visit(const Patient& patient, std::vector<Problem>* problems)
-      : patient_(patient), id_(patient.member.id()), problems_(*problems) {}
+  ProbeFindings(const MemberProbe& probe, std::vector<Problem>* problems)
+      : probe_(probe), id_(probe.member.id()), problems_(*problems) {}
 
   void Reached(const health::MemberHealth& seen) {
     if (Problem* const problem = Find(Code::kMemberUnreachable)) {
       problem->what = fmt::format("{} responds to clients, but is unreachable for the other members: {}",
-                                  NameOf(patient_), seen.error);
+                                  NameOf(probe_), seen.error);
       problem->remedy = "Check the network between the members' peer URLs, and the peer certificates.";
     }
     if (Problem* const problem = Find(Code::kArchiveFailing);
-        problem != nullptr && !patient_.archive_error.empty())
-      problem->what += ": " + cli::ReadableKey(patient_.archive_error);
+        problem != nullptr && !probe_.archive_error.empty())
+      problem->what += ": " + cli::ReadableKey(probe_.archive_error);
     // The view already has what a Kvorum member would list here, and etcd's alarms.
-    for (const std::string& error : patient_.status.errors()) {
-      if (patient_.release.empty() && error.find("alarm:") == std::string::npos &&
+    for (const std::string& error : probe_.status.errors()) {
+      if (probe_.release.empty() && error.find("alarm:") == std::string::npos &&
           !error.starts_with("kvorum: "))
-        Add(Code::kMemberError, Severity::kWarning, fmt::format("{} reports: {}", NameOf(patient_), error),
+        Add(Code::kMemberError, Severity::kWarning, fmt::format("{} reports: {}", NameOf(probe_), error),
             "Check the member's server log.");
     }
-    if (!patient_.metrics) return;
-    Clock(*patient_.metrics);
-    if (patient_.status.leader() == id_.value()) ArchiveRange(*patient_.metrics);
+    if (!probe_.metrics) return;
+    Clock(*probe_.metrics);
+    if (probe_.status.leader() == id_.value()) ArchiveRange(*probe_.metrics);
   }
 
   void Unreached(bool are_others_reached) {
     Add(Code::kNotChecked,
-        are_others_reached && !patient_.is_elsewhere ? Severity::kWarning : Severity::kNote,
-        fmt::format("{} is healthy, but its client URL is unreachable from here: {}", NameOf(patient_),
-                    patient_.error),
+        are_others_reached && !probe_.is_wrong_member ? Severity::kWarning : Severity::kNote,
+        fmt::format("{} is healthy, but its client URL is unreachable from here: {}", NameOf(probe_),
+                    probe_.error),
         "Run `kvorumctl doctor` on that machine, or check --advertise-client-urls.");
   }
 
  private:
   void Clock(const Metrics& metrics) {
-    if (!metrics.clock_ahead || std::chrono::abs(*metrics.clock_ahead) <= kClockOff) return;
+    if (!metrics.clock_ahead || std::chrono::abs(*metrics.clock_ahead) <= kMaxClockSkew) return;
     Add(Code::kClockSkew, Severity::kWarning,
-        fmt::format("the clock of {} is {} s {} this machine's clock", NameOf(patient_),
+        fmt::format("the clock of {} is {} s {} this machine's clock", NameOf(probe_),
                     std::abs(metrics.clock_ahead->count()),
                     metrics.clock_ahead->count() > 0 ? "ahead of" : "behind"),
         "Synchronize both machines with the same time servers. Certificate checks and log timestamps "
@@ -90,53 +90,53 @@ class Visit {
 
   Problem* Find(Code code) {
     const auto found = std::ranges::find_if(
-        problems_, [&](const Problem& one) { return one.code == code && one.member == id_; });
+        problems_, [&](const Problem& problem) { return problem.code == code && problem.member == id_; });
     return found == problems_.end() ? nullptr : &*found;
   }
   void Add(Code code, Severity severity, std::string what, std::string remedy) {
     problems_.push_back({code, severity, id_, std::move(what), std::move(remedy)});
   }
 
-  const Patient& patient_;
+  const MemberProbe& probe_;
   const MemberId id_;
   std::vector<Problem>& problems_;
 };
 
 }  // namespace
 
-std::string NameOf(const Patient& patient) {
-  return patient.member.name().empty() ? patient.endpoint
-                                       : fmt::format("{} ({})", patient.member.name(), patient.endpoint);
+std::string NameOf(const MemberProbe& probe) {
+  return probe.member.name().empty() ? probe.endpoint
+                                     : fmt::format("{} ({})", probe.member.name(), probe.endpoint);
 }
 
-health::ClusterHealth HealthOf(const std::vector<Patient>& patients) {
+health::ClusterHealth HealthOf(const std::vector<MemberProbe>& probes) {
   health::ClusterHealth health;
-  for (const Patient& patient : patients) {
+  for (const MemberProbe& probe : probes) {
     health::MemberHealth& member = health.members.emplace_back();
-    member.id = MemberId(patient.member.id());
-    member.name = patient.member.name();
-    member.client_urls = {patient.member.clienturls().begin(), patient.member.clienturls().end()};
-    member.role = patient.member.islearner() ? cluster::Role::kLearner : cluster::Role::kVoter;
-    member.error = patient.error;
-    member.answers = patient.error.empty();
+    member.id = MemberId(probe.member.id());
+    member.name = probe.member.name();
+    member.client_urls = {probe.member.clienturls().begin(), probe.member.clienturls().end()};
+    member.role = probe.member.islearner() ? cluster::Role::kLearner : cluster::Role::kVoter;
+    member.error = probe.error;
+    member.answers = probe.error.empty();
     if (!member.answers) continue;
-    member.versions = {.server = patient.status.version(), .kvorum = patient.release};
-    member.report = ReportOf(patient);
+    member.versions = {.server = probe.status.version(), .kvorum = probe.release};
+    member.report = ReportOf(probe);
   }
   return health;
 }
 
-void AddUnreported(health::ClusterHealth& health, const std::vector<Patient>& patients) {
-  for (const Patient& patient : patients) {
+void AddUnreported(health::ClusterHealth& health, const std::vector<MemberProbe>& probes) {
+  for (const MemberProbe& probe : probes) {
     const auto member =
-        std::ranges::find(health.members, MemberId(patient.member.id()), &health::MemberHealth::id);
-    if (member == health.members.end() || !member->answers || !patient.error.empty()) continue;
-    if (!member->report) member->report = ReportOf(patient);
+        std::ranges::find(health.members, MemberId(probe.member.id()), &health::MemberHealth::id);
+    if (member == health.members.end() || !member->answers || !probe.error.empty()) continue;
+    if (!member->report) member->report = ReportOf(probe);
     std::optional<health::Vitals>& vitals = member->report->vitals;
     const std::optional<health::Vitals> reported = vitals;
-    if (patient.metrics || !vitals)
-      vitals = patient.metrics ? health::ReadVitals(*patient.metrics, nullptr, SystemClock().WallNow())
-                               : health::Vitals();
+    if (probe.metrics || !vitals)
+      vitals = probe.metrics ? health::ReadVitals(*probe.metrics, nullptr, SystemClock().WallNow())
+                             : health::Vitals();
     // The metrics are newer than the report, but only the report has values for a recent window.
     if (reported) {
       vitals->mean_sync = reported->mean_sync;
@@ -145,22 +145,22 @@ void AddUnreported(health::ClusterHealth& health, const std::vector<Patient>& pa
       vitals->refused_requests = reported->refused_requests;
       vitals->refused_connections = reported->refused_connections;
     }
-    vitals->certificates.insert(patient.certificates.begin(), patient.certificates.end());
+    vitals->certificates.insert(probe.certificates.begin(), probe.certificates.end());
   }
 }
 
-std::vector<Problem> Examine(const health::ClusterHealth& health, const std::vector<Patient>& patients) {
+std::vector<Problem> Examine(const health::ClusterHealth& health, const std::vector<MemberProbe>& probes) {
   std::vector<Problem> problems = health::FindProblems(health);
-  const bool are_others_reached = std::ranges::any_of(patients, [&health](const Patient& one) {
-    return one.error.empty() && one.member.id() != health.local.id.value();
+  const bool are_others_reached = std::ranges::any_of(probes, [&health](const MemberProbe& other) {
+    return other.error.empty() && other.member.id() != health.local.id.value();
   });
-  for (const Patient& patient : patients) {
-    const health::MemberHealth* const seen = health.Find(MemberId(patient.member.id()));
+  for (const MemberProbe& probe : probes) {
+    const health::MemberHealth* const seen = health.Find(MemberId(probe.member.id()));
     if (seen == nullptr) continue;
-    if (patient.error.empty()) {
-      Visit(patient, &problems).Reached(*seen);
+    if (probe.error.empty()) {
+      ProbeFindings(probe, &problems).Reached(*seen);
     } else if (health.IsWell(*seen)) {
-      Visit(patient, &problems).Unreached(are_others_reached);
+      ProbeFindings(probe, &problems).Unreached(are_others_reached);
     }
   }
   health::SortBySeverity(problems);

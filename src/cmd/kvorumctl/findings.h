@@ -19,11 +19,11 @@ using health::Problem;
 using health::Severity;
 
 /// The result of querying a member at a client URL.
-struct Patient {
+struct MemberProbe {
   etcdserverpb::Member member;
   std::string endpoint;
-  std::string error{};        ///< empty if the member responded
-  bool is_elsewhere = false;  ///< another member responds at the client URL
+  std::string error{};           ///< empty if the member responded
+  bool is_wrong_member = false;  ///< another member responds at the client URL
   etcdserverpb::StatusResponse status{};
   std::optional<Metrics> metrics{};
   /// As in health::Vitals, from connecting to a member whose metrics have no certificates.
@@ -35,7 +35,7 @@ struct Patient {
 };
 
 /// "m1 (http://10.0.0.1:2379)".
-std::string NameOf(const Patient& patient);
+std::string NameOf(const MemberProbe& probe);
 
 /// The old versions of keys, in a database that consists mostly of them.
 struct History {
@@ -44,14 +44,14 @@ struct History {
 };
 
 /// The cluster as seen from here, for members that run etcd.
-health::ClusterHealth HealthOf(const std::vector<Patient>& patients);
+health::ClusterHealth HealthOf(const std::vector<MemberProbe>& probes);
 
 /// Adds to the view what etcd and releases up to 0.3 do not report to their peers, and the newest
 /// measurements.
-void AddUnreported(health::ClusterHealth& health, const std::vector<Patient>& patients);
+void AddUnreported(health::ClusterHealth& health, const std::vector<MemberProbe>& probes);
 
 /// health::FindProblems, plus the problems that only the probes reveal. The most severe first.
-std::vector<Problem> Examine(const health::ClusterHealth& health, const std::vector<Patient>& patients);
+std::vector<Problem> Examine(const health::ClusterHealth& health, const std::vector<MemberProbe>& probes);
 Problem ProblemOf(const History& history);
 std::string ProblemsJson(const std::vector<Problem>& problems);
 

@@ -11,69 +11,68 @@ using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 using ::testing::IsEmpty;
 
-std::vector<Patient> Healthy(int members) {
-  std::vector<Patient> patients;
+std::vector<MemberProbe> Healthy(int members) {
+  std::vector<MemberProbe> probes;
   for (int i = 1; i <= members; ++i) {
-    Patient patient;
-    patient.member.set_name(std::string(1, static_cast<char>('a' + i - 1)));
-    patient.endpoint = "http://" + patient.member.name();
-    patient.member.set_id(static_cast<uint64_t>(i));
-    patient.member.add_clienturls(patient.endpoint);
-    patient.status.mutable_header()->set_member_id(static_cast<uint64_t>(i));
-    patient.status.set_leader(1);
-    patient.status.set_version("3.7.1");
-    patient.status.set_raftindex(10'000);
-    patient.status.set_raftappliedindex(10'000);
-    patients.push_back(patient);
+    MemberProbe probe;
+    probe.member.set_name(std::string(1, static_cast<char>('a' + i - 1)));
+    probe.endpoint = "http://" + probe.member.name();
+    probe.member.set_id(static_cast<uint64_t>(i));
+    probe.member.add_clienturls(probe.endpoint);
+    probe.status.mutable_header()->set_member_id(static_cast<uint64_t>(i));
+    probe.status.set_leader(1);
+    probe.status.set_version("3.7.1");
+    probe.status.set_raftindex(10'000);
+    probe.status.set_raftappliedindex(10'000);
+    probes.push_back(probe);
   }
-  return patients;
+  return probes;
 }
 
-std::vector<std::string> Texts(const std::vector<Patient>& patients) {
-  health::ClusterHealth health = HealthOf(patients);
-  AddUnreported(health, patients);
+std::vector<std::string> Texts(const std::vector<MemberProbe>& probes) {
+  health::ClusterHealth health = HealthOf(probes);
+  AddUnreported(health, probes);
   std::vector<std::string> texts;
-  for (const Problem& problem : Examine(health, patients)) texts.push_back(problem.what);
+  for (const Problem& problem : Examine(health, probes)) texts.push_back(problem.what);
   return texts;
 }
 
 TEST(KvorumctlFindings, SayNothingOfAHealthyCluster) { EXPECT_THAT(Texts(Healthy(3)), IsEmpty()); }
 
 TEST(KvorumctlFindings, ComeWorstFirst) {
-  std::vector<Patient> patients = Healthy(3);
-  patients[0].status.set_version("3.6.0");
-  patients[1].status.set_raftappliedindex(1);
-  patients[2].error = "connection refused";
-  EXPECT_THAT(Texts(patients), ElementsAre(HasSubstr("tolerates 0 failures"),
-                                           HasSubstr("c is unreachable: connection refused"),
-                                           HasSubstr("b is 9999 entries behind"),
-                                           HasSubstr("different versions: etcd 3.6.0 (a), etcd 3.7.1 (b)")));
-  patients[1].error = "connection refused";
-  EXPECT_THAT(Texts(patients)[0],
-              HasSubstr("b is unreachable, c is unreachable. The unreachable members may"));
+  std::vector<MemberProbe> probes = Healthy(3);
+  probes[0].status.set_version("3.6.0");
+  probes[1].status.set_raftappliedindex(1);
+  probes[2].error = "connection refused";
+  EXPECT_THAT(Texts(probes), ElementsAre(HasSubstr("tolerates 0 failures"),
+                                         HasSubstr("c is unreachable: connection refused"),
+                                         HasSubstr("b is 9999 entries behind"),
+                                         HasSubstr("different versions: etcd 3.6.0 (a), etcd 3.7.1 (b)")));
+  probes[1].error = "connection refused";
+  EXPECT_THAT(Texts(probes)[0], HasSubstr("b is unreachable, c is unreachable. The unreachable members may"));
 }
 
 TEST(KvorumctlFindings, KnowWhatWearsOut) {
-  std::vector<Patient> patients = Healthy(3);
-  patients[0].certificates = {{"server", {20L * 86400}}};
-  patients[1].certificates = {{"server", {-3600}}};
-  patients[2].status.set_dbsize(1'000'000'000);
-  patients[2].status.set_dbsizeinuse(300'000'000);
-  for (Patient& patient : patients) patient.status.set_dbsizequota(2'000'000'000);
-  EXPECT_THAT(Texts(patients),
+  std::vector<MemberProbe> probes = Healthy(3);
+  probes[0].certificates = {{"server", {20L * 86400}}};
+  probes[1].certificates = {{"server", {-3600}}};
+  probes[2].status.set_dbsize(1'000'000'000);
+  probes[2].status.set_dbsizeinuse(300'000'000);
+  for (MemberProbe& probe : probes) probe.status.set_dbsizequota(2'000'000'000);
+  EXPECT_THAT(Texts(probes),
               ElementsAre(HasSubstr("the certificate of b has expired"), HasSubstr("expires in 20 days"),
                           HasSubstr("takes 1.0 GB, but only 300 MB are in use")));
 }
 
 TEST(KvorumctlFindings, JudgeADiskByManyFlushes) {
   const auto texts_after = [](std::string_view flushes, std::string_view fast) {
-    std::vector<Patient> patients = Healthy(3);
+    std::vector<MemberProbe> probes = Healthy(3);
     const std::string name = "etcd_disk_wal_fsync_duration_seconds";
-    patients[0].metrics.emplace(
+    probes[0].metrics.emplace(
         fmt::format("{0}_bucket{{le=\"0.004\"}} {2}\n{0}_bucket{{le=\"0.128\"}} {1}\n"
                     "{0}_bucket{{le=\"+Inf\"}} {1}\n{0}_count {1}\n",
                     name, flushes, fast));
-    return Texts(patients);
+    return Texts(probes);
   };
   EXPECT_THAT(texts_after("20", "19"), IsEmpty()) << "a new member";
   EXPECT_THAT(texts_after("2000", "1900"), ElementsAre(HasSubstr("the disk of a is slow")));

@@ -10,7 +10,7 @@
 #include "cmd/cli/terminal.h"
 #include "cmd/kvorumctl/command.h"
 #include "cmd/kvorumctl/differences.h"
-#include "cmd/kvorumctl/point.h"
+#include "cmd/kvorumctl/history_commands.h"
 #include "config/time_text.h"
 #include "fmt/format.h"
 #include "fmt/ostream.h"
@@ -37,11 +37,11 @@ void PrintChange(Session& session, const Change& change, bool without_value) {
   if (change.time) object.Add("unix_seconds", std::chrono::system_clock::to_time_t(*change.time));
   if (!change.user.empty()) object.Text("user", change.user);
   if (!deleted && session.json()) object.Text("value", pair.value);
-  session.Say(fmt::format("{:>10}  {:19}  {}{}{}", pair.mod_revision,
-                          change.time ? config::TimeText(*change.time) : "-",
-                          change.user.empty() ? "" : cli::Shown(change.user) + "  ", verb,
-                          deleted || without_value ? "" : "  " + Short(pair.value)),
-              object);
+  session.PrintResult(fmt::format("{:>10}  {:19}  {}{}{}", pair.mod_revision,
+                                  change.time ? config::TimeText(*change.time) : "-",
+                                  change.user.empty() ? "" : cli::Shown(change.user) + "  ", verb,
+                                  deleted || without_value ? "" : "  " + Short(pair.value)),
+                      object);
 }
 
 absl::Status ShowHistory(Session& session) {
@@ -83,7 +83,7 @@ void PrintPlanned(Session& session, const KeyValue* now, const KeyValue* then) {
 }
 
 absl::Status PrintRolledBack(Session& session, const RollbackResult& result, int64_t revision, bool dry_run) {
-  session.Say(
+  session.PrintResult(
       fmt::format("{} keys {} rolled back to revision {}{}", result.changed, dry_run ? "would be" : "were",
                   revision, dry_run && result.changed > 0 ? "; to do it, add --yes" : ""),
       cli::JsonObject()
@@ -99,13 +99,14 @@ absl::Status PrintRolledBack(Session& session, const RollbackResult& result, int
   }
   if (result.conflicts.empty()) return absl::OkStatus();
   for (const std::string& key : result.conflicts)
-    session.Say("! " + cli::ReadableKey(key), cli::JsonObject().Text("key", key).Add("conflict", true));
+    session.PrintResult("! " + cli::ReadableKey(key),
+                        cli::JsonObject().Text("key", key).Add("conflict", true));
   return cli::ExitWith(
       cli::kExitError,
       fmt::format("{} keys were changed in the meantime and not rolled back", result.conflicts.size()));
 }
 
-absl::Status Roll(Session& session) {
+absl::Status RollbackCommand(Session& session) {
   if (session.words().size() != 1) return BadArguments("rollback takes one prefix, or one key with --exact");
   if (!session.arguments().IsGiven("to")) return BadArguments("--to REVISION or --to TIME is required");
   KVORUM_ASSIGN_OR_RETURN(const int64_t max_ops, IntegerOf(session.arguments(), "max-txn-ops"));
@@ -126,8 +127,8 @@ absl::Status Roll(Session& session) {
     if (options.dry_run) PrintPlanned(session, now, then);
   };
   const auto leave_out = [&session](std::string_view reason, const KeyValue& pair) {
-    session.Say(fmt::format("~ {}: left out, because {}", cli::ReadableKey(pair.key), reason),
-                cli::JsonObject().Text("key", pair.key).Add("left_out", true));
+    session.PrintResult(fmt::format("~ {}: left out, because {}", cli::ReadableKey(pair.key), reason),
+                        cli::JsonObject().Text("key", pair.key).Add("left_out", true));
   };
   options.on_left_out = std::bind_front(leave_out, "its lease has ended");
   options.on_possible_lock = std::bind_front(leave_out, "it has a lease and may be a lock");
@@ -194,7 +195,7 @@ std::vector<Command> HistoryCommands() {
                  {"exact", "false", "Only this key, not all keys that begin with it", true},
                  {"max-txn-ops", "64", "Maximum number of keys per transaction"}},
        .output = Output::kText,
-       .run = &Roll},
+       .run = &RollbackCommand},
   };
 }
 

@@ -18,7 +18,7 @@ absl::StatusOr<cli::PairOptions> PairOptionsOf(Session& session) {
   if (!encoding.empty() && encoding != "text" && encoding != "base64")
     return BadArguments(fmt::format("unknown encoding {}: use text or base64", Quoted(encoding)));
   KVORUM_ASSIGN_OR_RETURN(const cli::Settings* settings, session.Configure());
-  return cli::PairOptions{.encoding = encoding.empty()     ? kByForm
+  return cli::PairOptions{.encoding = encoding.empty()     ? kDetect
                                       : encoding == "text" ? kText
                                                            : kBase64,
                           .ignore_leases = session.IsOn("ignore-leases"),
@@ -43,8 +43,8 @@ absl::StatusOr<Contents> CheckFile(cli::InputFile& file, const cli::PairOptions&
         if (!hashes.insert(std::hash<std::string>()(pair.key)).second)
           contents.last_pairs[pair.key] = contents.pairs;
         if (pair.lease == 0 || pair.ttl) return absl::OkStatus();
-        KVORUM_ASSIGN_OR_RETURN(const bool lives, importer.Lives(pair.lease));
-        if (lives) return absl::OkStatus();
+        KVORUM_ASSIGN_OR_RETURN(const bool is_alive, importer.IsLeaseAlive(pair.lease));
+        if (is_alive) return absl::OkStatus();
         return cli::WithAdvice(
             cli::InvalidLine(
                 line, fmt::format("there is no lease {:x}, and the file has no \"ttl\" for it", pair.lease)),
@@ -72,7 +72,7 @@ absl::Status WriteFile(cli::InputFile& file, const cli::PairOptions& options, Im
   return importer.Flush();
 }
 
-void TellOfLeases(const Importer& importer, bool dry_run) {
+void PrintLeaseNotices(const Importer& importer, bool dry_run) {
   if (importer.granted_leases() > 0) {
     cli::PrintNotice(fmt::format("{} leases {} granted: their keys expire unless the leases are renewed\n",
                                  importer.granted_leases(), dry_run ? "would be" : "were"));
@@ -93,7 +93,7 @@ absl::Status Import(Session& session) {
   Importer importer(session, *connection,
                     {.max_ops = max_ops, .dry_run = dry_run, .ignore_leases = options.ignore_leases});
   const absl::Status status = WriteFile(file, options, importer);
-  TellOfLeases(importer, dry_run);
+  PrintLeaseNotices(importer, dry_run);
   const Importer::Counts& counts = importer.counts();
   if (!status.ok()) {
     return cli::WithAdvice(
@@ -102,7 +102,7 @@ absl::Status Import(Session& session) {
             "{} keys were written before the error{}.", dry_run ? 0 : counts.written,
             counts.uncertain == 0 ? "" : fmt::format(", and {} more may have been", counts.uncertain)));
   }
-  session.Say(
+  session.PrintResult(
       fmt::format("{} {} keys, {} are the same{}", dry_run ? "would write" : "wrote", counts.written,
                   counts.same, counts.left_out == 0 ? "" : fmt::format(", {} are left out", counts.left_out)),
       cli::JsonObject()

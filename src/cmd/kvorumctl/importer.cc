@@ -15,7 +15,7 @@ namespace {
 
 constexpr char kTxnMethod[] = "/etcdserverpb.KV/Txn";
 /// A lease may end between the check and the write.
-constexpr int kMostFlushes = 10;
+constexpr int kMaxFlushes = 10;
 
 }  // namespace
 
@@ -32,8 +32,8 @@ absl::Status Importer::Add(cli::Pair pair) {
 absl::Status Importer::Flush() {
   if (waiting_.empty()) return absl::OkStatus();
   absl::Status status = TryFlush();
-  for (int i = 1; i < kMostFlushes && absl::StrContains(status.message(), "lease not found"); ++i) {
-    lives_.clear();
+  for (int i = 1; i < kMaxFlushes && absl::StrContains(status.message(), "lease not found"); ++i) {
+    is_lease_alive_.clear();
     status = TryFlush();
   }
   waiting_.clear();
@@ -41,13 +41,13 @@ absl::Status Importer::Flush() {
   return status;
 }
 
-absl::StatusOr<bool> Importer::Lives(int64_t lease) {
-  if (const auto known = lives_.find(lease); known != lives_.end()) return known->second;
+absl::StatusOr<bool> Importer::IsLeaseAlive(int64_t lease) {
+  if (const auto known = is_lease_alive_.find(lease); known != is_lease_alive_.end()) return known->second;
   etcdserverpb::LeaseTimeToLiveRequest request;
   request.set_id(lease);
   KVORUM_ASSIGN_OR_RETURN(const auto response, to_.Read<etcdserverpb::LeaseTimeToLiveResponse>(
                                                    "/etcdserverpb.Lease/LeaseTimeToLive", request));
-  return lives_[lease] = response.grantedttl() > 0;
+  return is_lease_alive_[lease] = response.grantedttl() > 0;
 }
 
 absl::StatusOr<int64_t> Importer::Grant(int64_t lease, int64_t ttl) {
@@ -61,7 +61,7 @@ absl::StatusOr<int64_t> Importer::Grant(int64_t lease, int64_t ttl) {
     if (!absl::StrContains(status.message(), "lease already exists")) KVORUM_RETURN_IF_ERROR(status);
   }
   granted_.insert(request.id());
-  lives_[request.id()] = true;
+  is_lease_alive_[request.id()] = true;
   return request.id();
 }
 
@@ -69,8 +69,8 @@ absl::StatusOr<std::optional<int64_t>> Importer::LeaseFor(const cli::Pair& pair)
   const int64_t ttl = pair.ttl.value_or(0);
   int64_t own = pair.lease;
   int64_t& lease = own != 0 ? own : by_ttl_[ttl];
-  KVORUM_ASSIGN_OR_RETURN(const bool lives, lease == 0 ? false : Lives(lease));
-  if (lives) return lease;
+  KVORUM_ASSIGN_OR_RETURN(const bool is_alive, lease == 0 ? false : IsLeaseAlive(lease));
+  if (is_alive) return lease;
   if (pair.lease != 0 && (ttl == 0 || granted_.contains(lease))) return std::nullopt;
   KVORUM_ASSIGN_OR_RETURN(lease, Grant(pair.lease, ttl));
   return lease;
@@ -79,21 +79,21 @@ absl::StatusOr<std::optional<int64_t>> Importer::LeaseFor(const cli::Pair& pair)
 absl::StatusOr<std::vector<mvccpb::KeyValue>> Importer::ReadWaiting() {
   etcdserverpb::TxnRequest all;
   for (const auto& [key, pair] : waiting_) all.add_success()->mutable_request_range()->set_key(key);
-  client::CallOptions call = to_.OptionsFor(cli::Within::kCommandTimeout, client::Repeat::kYes);
+  client::CallOptions call = to_.OptionsFor(cli::TimeLimit::kCommandTimeout, client::Retry::kYes);
   call.max_response_bytes = 8 * kMaxBatchBytes;
   auto together = to_.cluster()->Await<etcdserverpb::TxnResponse>(kTxnMethod, all, call);
   if (!together.ok() && !absl::IsResourceExhausted(together.status())) return to_.Explain(together.status());
   std::vector<mvccpb::KeyValue> found;
   for (const auto& [key, pair] : waiting_) {
     const auto at = static_cast<int>(found.size());
-    etcdserverpb::RangeResponse one;
+    etcdserverpb::RangeResponse response;
     if (together.ok()) {
-      one = std::move(*together->mutable_responses(at)->mutable_response_range());
+      response = std::move(*together->mutable_responses(at)->mutable_response_range());
     } else {
-      KVORUM_ASSIGN_OR_RETURN(one, to_.Read<etcdserverpb::RangeResponse>("/etcdserverpb.KV/Range",
-                                                                         all.success(at).request_range()));
+      KVORUM_ASSIGN_OR_RETURN(response, to_.Read<etcdserverpb::RangeResponse>(
+                                            "/etcdserverpb.KV/Range", all.success(at).request_range()));
     }
-    found.push_back(one.kvs().empty() ? mvccpb::KeyValue() : std::move(*one.mutable_kvs(0)));
+    found.push_back(response.kvs().empty() ? mvccpb::KeyValue() : std::move(*response.mutable_kvs(0)));
     // A longer value is truncated, because only the fact that the values differ matters.
     if (found.back().value().size() > pair.value.size()) {
       found.back().mutable_value()->resize(pair.value.size() + 1);
@@ -104,10 +104,10 @@ absl::StatusOr<std::vector<mvccpb::KeyValue>> Importer::ReadWaiting() {
 }
 
 absl::Status Importer::Write(const etcdserverpb::TxnRequest& txn) {
-  const client::CallOptions call = to_.OptionsFor(cli::Within::kCommandTimeout, client::Repeat::kNo);
+  const client::CallOptions call = to_.OptionsFor(cli::TimeLimit::kCommandTimeout, client::Retry::kNo);
   absl::Status status = to_.cluster()->Await<etcdserverpb::TxnResponse>(kTxnMethod, txn, call).status();
   if (client::MayHaveHappened(status)) counts_.uncertain = static_cast<uint64_t>(txn.success_size());
-  if (!client::IsTooLarge(status)) return status.ok() ? status : to_.Explain(status);
+  if (!client::IsRequestTooLarge(status)) return status.ok() ? status : to_.Explain(status);
   // A put alone is a few bytes smaller than any transaction.
   for (const etcdserverpb::RequestOp& op : txn.success()) {
     status = to_.cluster()
@@ -125,9 +125,9 @@ absl::Status Importer::TryFlush() {
   Counts counts = counts_;
   etcdserverpb::TxnRequest txn;
   std::string left_out;
-  auto there = found.begin();
+  auto next_old = found.begin();
   for (const auto& [key, pair] : waiting_) {
-    const mvccpb::KeyValue& old = *there++;
+    const mvccpb::KeyValue& old = *next_old++;
     const bool names_lease = pair.lease != 0 || pair.ttl;
     std::optional<int64_t> lease = options_.ignore_leases ? 0 : old.lease();
     if (names_lease) {
@@ -143,8 +143,8 @@ absl::Status Importer::TryFlush() {
       if (!names_lease && *lease != 0) ++counts.kept_leases;
       const bool is_new = old.key().empty();
       if (options_.dry_run) {
-        session_.Say(fmt::format("{} {}", is_new ? "+" : "~", cli::ReadableKey(key)),
-                     cli::JsonObject().Text("key", key).Text("change", is_new ? "create" : "update"));
+        session_.PrintResult(fmt::format("{} {}", is_new ? "+" : "~", cli::ReadableKey(key)),
+                             cli::JsonObject().Text("key", key).Text("change", is_new ? "create" : "update"));
         continue;
       }
       etcdserverpb::PutRequest& put = *txn.add_success()->mutable_request_put();

@@ -35,7 +35,7 @@ class Importer {
   /// Writes the pending pairs. Also call this at the end.
   absl::Status Flush();
 
-  absl::StatusOr<bool> Lives(int64_t lease);
+  absl::StatusOr<bool> IsLeaseAlive(int64_t lease);
 
   const Counts& counts() const { return counts_; }
   size_t granted_leases() const { return granted_.size(); }
@@ -55,7 +55,7 @@ class Importer {
   std::map<std::string, cli::Pair> waiting_;
   size_t bytes_ = 0;
   Counts counts_;
-  std::map<int64_t, bool> lives_;
+  std::map<int64_t, bool> is_lease_alive_;
   std::set<int64_t> granted_;
   std::map<int64_t, int64_t> by_ttl_;  // leases of pairs that have only a TTL
 };

@@ -127,7 +127,7 @@ absl::Status Put(Session& session) {
     request.set_lease(lease);
   }
   const auto response =
-      connection->CallRaw<etcdserverpb::PutResponse>("/etcdserverpb.KV/Put", request, client::Repeat::kNo);
+      connection->CallRaw<etcdserverpb::PutResponse>("/etcdserverpb.KV/Put", request, client::Retry::kNo);
   if (response.ok()) return ShowKeys(session, *response);
   if (has_ttl && !client::MayHaveHappened(response.status())) {
     etcdserverpb::LeaseRevokeRequest unused;

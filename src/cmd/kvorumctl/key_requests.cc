@@ -190,7 +190,7 @@ absl::StatusOr<etcdserverpb::PutRequest> PutRequest(const Arguments& arguments, 
   } else {
     return BadArguments(kUsage);
   }
-  KVORUM_ASSIGN_OR_RETURN(const uint64_t lease, IdFrom(IdOf::kLease, arguments.Text("lease"),
+  KVORUM_ASSIGN_OR_RETURN(const uint64_t lease, IdFrom(IdKind::kLease, arguments.Text("lease"),
                                                        "bad lease ID ({}), expecting ID in Hex"));
   request.set_lease(static_cast<int64_t>(lease));
   return request;

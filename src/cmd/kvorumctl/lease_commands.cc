@@ -16,11 +16,11 @@ namespace {
 
 using etcdserverpb::LeaseKeepAliveResponse;
 
-constexpr std::chrono::seconds kFirstRenewalPatience(60);
+constexpr std::chrono::seconds kFirstRenewalTimeout(60);
 
 absl::StatusOr<int64_t> LeaseOf(Session& session, std::string_view usage) {
   if (session.words().size() != 1) return BadArguments(usage);
-  KVORUM_ASSIGN_OR_RETURN(const uint64_t id, IdFrom(IdOf::kLease, session.words()[0],
+  KVORUM_ASSIGN_OR_RETURN(const uint64_t id, IdFrom(IdKind::kLease, session.words()[0],
                                                     "bad lease ID arg ({}), expecting ID in Hex"));
   return static_cast<int64_t>(id);
 }
@@ -87,7 +87,7 @@ absl::Status TimeToLive(Session& session) {
   request.set_id(id);
   request.set_keys(session.IsOn("keys"));
   const auto response = session.Read<etcdserverpb::LeaseTimeToLiveResponse>(
-      "/etcdserverpb.Lease/LeaseTimeToLive", request, cli::Within::kItsTime);
+      "/etcdserverpb.Lease/LeaseTimeToLive", request, cli::TimeLimit::kNoTimeout);
   if (!response.ok()) return AsConnectionError(response.status());
   const auto simple = [&] {
     if (response->grantedttl() == 0 && response->ttl() == -1) {
@@ -120,7 +120,7 @@ absl::Status TimeToLive(Session& session) {
 
 absl::Status List(Session& session) {
   const auto response = session.Read<etcdserverpb::LeaseLeasesResponse>(
-      "/etcdserverpb.Lease/LeaseLeases", etcdserverpb::LeaseLeasesRequest(), cli::Within::kItsTime);
+      "/etcdserverpb.Lease/LeaseLeases", etcdserverpb::LeaseLeasesRequest(), cli::TimeLimit::kNoTimeout);
   if (!response.ok()) return AsConnectionError(response.status());
   const auto simple = [&] {
     fmt::print(session.out, "found {} leases\n", response->leases_size());
@@ -182,11 +182,11 @@ absl::Status KeepAlive(Session& session) {
     end.Set(is_simple ? cli::ExitWith(cli::kExitBadConnection, "") : AsConnectionError(why));
   };
   // The remaining TTL is unknown until the first response.
-  const auto patience = once ? connection->settings().command_timeout
-                             : std::max<std::chrono::nanoseconds>(connection->settings().command_timeout,
-                                                                  kFirstRenewalPatience);
+  const auto timeout =
+      once ? connection->settings().command_timeout
+           : std::max<std::chrono::nanoseconds>(connection->settings().command_timeout, kFirstRenewalTimeout);
   const auto renewer =
-      client::Renewer::Start(connection->cluster(), id, SystemClock().Now() + patience, std::move(callbacks));
+      client::Renewer::Start(connection->cluster(), id, SystemClock().Now() + timeout, std::move(callbacks));
   absl::Status status = end.Wait();
   renewer->End();
   connection->cluster()->Stop();

@@ -15,7 +15,7 @@ absl::Status ListNames(Session& session) {
   return ForEachName(
       *connection, session.words().empty() ? "" : session.words()[0],
       depth == 0 ? SIZE_MAX : static_cast<size_t>(depth), [&](const std::string& name, bool is_prefix) {
-        session.Say(cli::Shown(name), cli::JsonObject().Text(is_prefix ? "prefix" : "key", name));
+        session.PrintResult(cli::Shown(name), cli::JsonObject().Text(is_prefix ? "prefix" : "key", name));
         return session.out.good();
       });
 }

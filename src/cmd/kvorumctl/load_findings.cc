@@ -44,52 +44,52 @@ std::string ClientList(const std::vector<kvorumpb::Load>& clients,
   return cli::ReadableKey(absl::StrJoin(texts, ", "));
 }
 
-bool IsDenied(const Patient& patient) { return absl::IsPermissionDenied(patient.clients.status()); }
+bool IsDenied(const MemberProbe& probe) { return absl::IsPermissionDenied(probe.clients.status()); }
 
 /// The metric is public, but does not say when the requests were refused.
-std::optional<Problem> ExamineRefusalCount(const Patient& patient) {
-  const double refused = patient.metrics ? patient.metrics->Sum("kvorum_requests_refused_total") : 0;
+std::optional<Problem> ExamineRefusalCount(const MemberProbe& probe) {
+  const double refused = probe.metrics ? probe.metrics->Sum("kvorum_requests_refused_total") : 0;
   if (refused == 0) return std::nullopt;
   return Problem{
-      Code::kOverloaded, Severity::kNote, MemberId(patient.member.id()),
+      Code::kOverloaded, Severity::kNote, MemberId(probe.member.id()),
       fmt::format("{} has refused requests because of overload since it started (requests: {:.0f})",
-                  NameOf(patient), refused),
+                  NameOf(probe), refused),
       std::string(kAdviceToLogIn)};
 }
 
-std::optional<Problem> ExamineMember(const Patient& patient) {
-  if (IsDenied(patient)) return ExamineRefusalCount(patient);
-  const Loads loads = MergeLoads({&patient, 1});
+std::optional<Problem> ExamineMember(const MemberProbe& probe) {
+  if (IsDenied(probe)) return ExamineRefusalCount(probe);
+  const Loads loads = MergeLoads({&probe, 1});
   const std::vector<kvorumpb::Load> refused = Heaviest(loads.clients, {Measure::kRefused}, kNamedClients);
   const std::vector<kvorumpb::Load> heaviest =
       Heaviest(loads.clients, {Measure::kMemory, Measure::kBusy}, refused.empty() ? 1 : kNamedClients);
   if (!refused.empty()) {
     return Problem{
-        Code::kOverloaded, Severity::kWarning, MemberId(patient.member.id()),
+        Code::kOverloaded, Severity::kWarning, MemberId(probe.member.id()),
         fmt::format(
             "{} is overloaded, and has refused requests in the last {:.0f} s. Refused: {}. Heaviest: {}",
-            NameOf(patient), loads.seconds, ClientList(refused, &RefusalsText),
+            NameOf(probe), loads.seconds, ClientList(refused, &RefusalsText),
             ClientList(heaviest, &WeightText)),
         "Make the heaviest clients send fewer or smaller requests, or give the member more memory and CPU: "
         "see \"Sizing and overload\" in the manual. `kvorumctl top` shows the current load."};
   }
   double delays_per_second = 0;
   for (const kvorumpb::Load& client : loads.clients) delays_per_second += client.delayed_per_second();
-  const bool are_waiting = patient.metrics && patient.metrics->Sum("kvorum_requests_waiting") > 0;
+  const bool are_waiting = probe.metrics && probe.metrics->Sum("kvorum_requests_waiting") > 0;
   if (heaviest.empty() || (delays_per_second < kNotableDelaysPerSecond && !are_waiting)) return std::nullopt;
-  return Problem{Code::kOverloaded, Severity::kNote, MemberId(patient.member.id()),
-                 fmt::format("{} is busy, so requests wait for their turn. Heaviest: {}", NameOf(patient),
+  return Problem{Code::kOverloaded, Severity::kNote, MemberId(probe.member.id()),
+                 fmt::format("{} is busy, so requests wait for their turn. Heaviest: {}", NameOf(probe),
                              ClientList(heaviest, &WeightText)),
                  "No requests are refused, and light clients are served first. `kvorumctl top` shows the "
                  "current load."};
 }
 
-std::optional<Problem> ExamineWriters(const std::vector<Patient>& patients) {
-  const Loads loads = MergeLoads(patients);
+std::optional<Problem> ExamineWriters(const std::vector<MemberProbe>& probes) {
+  const Loads loads = MergeLoads(probes);
   const std::vector<kvorumpb::Load> writers =
       Heaviest(loads.clients, {Measure::kTotalWritten}, kNamedClients);
   if (writers.empty()) {
-    if (std::ranges::none_of(patients, &IsDenied)) return std::nullopt;
+    if (std::ranges::none_of(probes, &IsDenied)) return std::nullopt;
     return Problem{Code::kNotChecked, Severity::kNote, MemberId(0),
                    "only administrators can see which clients have written most",
                    std::string(kAdviceToLogIn)};
@@ -105,12 +105,12 @@ std::optional<Problem> ExamineWriters(const std::vector<Patient>& patients) {
 
 }  // namespace
 
-void ExamineLoads(const std::vector<Patient>& patients, std::vector<Problem>& problems) {
-  for (const Patient& patient : patients) {
-    std::optional<Problem> detailed = ExamineMember(patient);
+void ExamineLoads(const std::vector<MemberProbe>& probes, std::vector<Problem>& problems) {
+  for (const MemberProbe& probe : probes) {
+    std::optional<Problem> detailed = ExamineMember(probe);
     if (!detailed) continue;
-    const auto known = std::ranges::find_if(problems, [&](const Problem& one) {
-      return one.code == Code::kOverloaded && one.member == detailed->member;
+    const auto known = std::ranges::find_if(problems, [&](const Problem& problem) {
+      return problem.code == Code::kOverloaded && problem.member == detailed->member;
     });
     if (known == problems.end()) {
       problems.push_back(*std::move(detailed));
@@ -119,7 +119,7 @@ void ExamineLoads(const std::vector<Patient>& patients, std::vector<Problem>& pr
     }
   }
   if (health::Contains(problems, Code::kNoSpaceAlarm) || health::Contains(problems, Code::kDatabaseFull)) {
-    if (std::optional<Problem> writers = ExamineWriters(patients)) problems.push_back(*std::move(writers));
+    if (std::optional<Problem> writers = ExamineWriters(probes)) problems.push_back(*std::move(writers));
   }
 }
 

@@ -8,6 +8,6 @@ namespace kvorum::ctl {
 
 /// Adds to `problems` the clients that overload a member or fill the quota. Only recent refusals are a
 /// warning: a member that is merely busy gets a note.
-void ExamineLoads(const std::vector<Patient>& patients, std::vector<Problem>& problems);
+void ExamineLoads(const std::vector<MemberProbe>& probes, std::vector<Problem>& problems);
 
 }  // namespace kvorum::ctl

@@ -43,14 +43,14 @@ std::vector<kvorumpb::Load> SumByName(std::vector<kvorumpb::Load> parts) {
   return sums;
 }
 
-std::string WhyMissing(const Patient& patient) {
-  if (patient.is_elsewhere) return "a proxy or another member responds at the client URL";
-  if (!patient.error.empty()) return "unreachable";
-  const absl::Status& status = patient.clients.status();
+std::string WhyMissing(const MemberProbe& probe) {
+  if (probe.is_wrong_member) return "a proxy or another member responds at the client URL";
+  if (!probe.error.empty()) return "unreachable";
+  const absl::Status& status = probe.clients.status();
   if (absl::IsPermissionDenied(status)) return "only users with the root role may list clients";
   if (!absl::IsUnimplemented(status)) return std::string(status.message());
-  return patient.release.empty() ? "etcd and proxies do not report clients"
-                                 : fmt::format("Kvorum {} does not report clients", patient.release);
+  return probe.release.empty() ? "etcd and proxies do not report clients"
+                               : fmt::format("Kvorum {} does not report clients", probe.release);
 }
 
 double Amount(const kvorumpb::Load& load, Measure measure) {
@@ -69,16 +69,16 @@ double Amount(const kvorumpb::Load& load, Measure measure) {
 
 }  // namespace
 
-Loads MergeLoads(std::span<const Patient> patients) {
+Loads MergeLoads(std::span<const MemberProbe> probes) {
   Loads loads;
   std::map<std::string, std::vector<std::string>> members_by_reason;
-  for (const Patient& patient : patients) {
-    if (!patient.clients.ok()) {
-      const std::string& name = patient.member.name();
-      members_by_reason[WhyMissing(patient)].push_back(name.empty() ? patient.endpoint : name);
+  for (const MemberProbe& probe : probes) {
+    if (!probe.clients.ok()) {
+      const std::string& name = probe.member.name();
+      members_by_reason[WhyMissing(probe)].push_back(name.empty() ? probe.endpoint : name);
       continue;
     }
-    const kvorumpb::ClientsResponse& report = *patient.clients;
+    const kvorumpb::ClientsResponse& report = *probe.clients;
     loads.clients.insert(loads.clients.end(), report.clients().begin(), report.clients().end());
     loads.prefixes.insert(loads.prefixes.end(), report.prefixes().begin(), report.prefixes().end());
     loads.seconds = std::max(loads.seconds, report.seconds());

@@ -24,7 +24,7 @@ struct Loads {
 
 /// Adds up the members' reports by name. A client's prefix and address come from the member on which the
 /// client is busiest.
-Loads MergeLoads(std::span<const Patient> patients);
+Loads MergeLoads(std::span<const MemberProbe> probes);
 
 enum class Measure : uint8_t { kBusy, kRefused, kMemory, kTotalWritten };
 

@@ -8,8 +8,8 @@
 #include "client/observer.h"
 #include "cmd/cli/ending.h"
 #include "cmd/kvorumctl/command.h"
+#include "cmd/kvorumctl/history_commands.h"
 #include "cmd/kvorumctl/key_output.h"
-#include "cmd/kvorumctl/point.h"
 #include "cmd/kvorumctl/process.h"
 #include "config/go_text.h"
 #include "fmt/format.h"
@@ -23,35 +23,37 @@ constexpr std::chrono::seconds kElectionTtl(60);
 
 /// Holds a lock or leadership until a signal arrives, a program exits, or the lock is lost. Shared with the
 /// threads that report these events.
-class Holding : public std::enable_shared_from_this<Holding> {
+class LockHolder : public std::enable_shared_from_this<LockHolder> {
  public:
-  Holding(Session& session, cli::Connection& connection) : session_(session), client_(ClientOf(connection)) {}
+  LockHolder(Session& session, cli::Connection& connection)
+      : session_(session), client_(ClientOf(connection)) {}
 
   /// Waits for the lock. `lost` is the error message for a later loss.
   absl::Status Acquire(const Signals& signals, std::chrono::seconds ttl, const std::string& value,
                        const char* lost) {
-    signals.Handle(std::bind_front(&Holding::OnSignal, shared_from_this()));
+    signals.Handle(std::bind_front(&LockHolder::OnSignal, shared_from_this()));
     absl::StatusOr<Lock> lock =
         Lock::Acquire(*client_, session_.words()[0], ttl, value, stop_.get_token()).Wait();
     if (!lock.ok()) return cli::ExitWith(cli::kExitError, std::string(lock.status().message()));
     lock_ = std::make_unique<Lock>(*std::move(lock));
     lock_->OnLost(
-        [self = shared_from_this(), lost] { self->over_.Set(cli::ExitWith(cli::kExitError, lost)); });
+        [self = shared_from_this(), lost] { self->finished_.Set(cli::ExitWith(cli::kExitError, lost)); });
     return absl::OkStatus();
   }
 
   /// Prints the key as `get` does, and holds the lock until a signal or a loss.
   absl::Status Hold() {
     absl::Status status = PrintKey();
-    if (status.ok()) status = over_.Wait();
+    if (status.ok()) status = finished_.Wait();
     status.Update(Release());
     return status;
   }
 
   /// Holds the lock while a program runs. With `kill_after`, a loss sends SIGTERM, and later SIGKILL.
-  absl::Status Run(const std::vector<std::string>& words, std::optional<std::chrono::nanoseconds> patience) {
-    absl::Status status = Start(words, patience.has_value());
-    if (status.ok()) status = Await(patience);
+  absl::Status Run(const std::vector<std::string>& words,
+                   std::optional<std::chrono::nanoseconds> kill_after) {
+    absl::Status status = Start(words, kill_after.has_value());
+    if (status.ok()) status = Await(kill_after);
     // The watch may not have reported a deletion yet.
     const absl::StatusOr<etcdserverpb::RangeResponse> key = ReadKey();
     const bool is_lost = !lock_->held() || (key.ok() && key->kvs().empty());
@@ -68,7 +70,7 @@ class Holding : public std::enable_shared_from_this<Holding> {
     const absl::MutexLock lock(&mutex_);
     if (program_ == 0) {
       stop_.request_stop();
-      over_.Set(absl::OkStatus());
+      finished_.Set(absl::OkStatus());
     } else if (!signal.by_terminal) {
       stops_all_ ? SignalDescendants(signal.number) : kill(program_, signal.number);
     }
@@ -78,7 +80,7 @@ class Holding : public std::enable_shared_from_this<Holding> {
     const absl::MutexLock lock(&mutex_);
     stops_all_ = stops_all;
     if (stops_all) AdoptOrphans();
-    if (over_.IsSet()) return cli::ExitWith(cli::kExitError, "context canceled");
+    if (finished_.IsSet()) return cli::ExitWith(cli::kExitError, "context canceled");
     KVORUM_ASSIGN_OR_RETURN(
         const pid_t program,
         StartProgram(words, {.variables = {"ETCD_LOCK_KEY=" + lock_->key(),
@@ -86,19 +88,19 @@ class Holding : public std::enable_shared_from_this<Holding> {
     program_ = program;
     std::thread([self = shared_from_this(), program] {
       self->exit_.Set(AwaitProgram(program));
-      self->over_.Set(absl::OkStatus());
+      self->finished_.Set(absl::OkStatus());
     }).detach();
     return absl::OkStatus();
   }
 
-  absl::Status Await(std::optional<std::chrono::nanoseconds> patience) {
-    if (!over_.Wait().ok()) {
+  absl::Status Await(std::optional<std::chrono::nanoseconds> kill_after) {
+    if (!finished_.Wait().ok()) {
       // Standard error may be a pipe that nobody reads.
       const std::jthread notice(
           &cli::PrintNotice, fmt::format("Warning: the lock was lost, and another client may hold it; {}\n",
-                                         patience ? "stopping the program"
-                                                  : "the program keeps running (see --stop-when-lost)"));
-      if (patience) StopAll(*patience);
+                                         kill_after ? "stopping the program"
+                                                    : "the program keeps running (see --stop-when-lost)"));
+      if (kill_after) StopAll(*kill_after);
     }
     absl::Status status = exit_.Wait();
     const absl::MutexLock lock(&mutex_);
@@ -107,8 +109,8 @@ class Holding : public std::enable_shared_from_this<Holding> {
   }
 
   /// Signals all descendants, because the program's children may outlive the program.
-  static void StopAll(std::chrono::nanoseconds patience) {
-    const MonotonicTime end = SystemClock().Now() + patience;
+  static void StopAll(std::chrono::nanoseconds kill_after) {
+    const MonotonicTime end = SystemClock().Now() + kill_after;
     SignalDescendants(SIGTERM);
     SignalDescendants(SIGCONT);
     while (SignalDescendants(SystemClock().Now() < end ? 0 : SIGKILL))
@@ -145,8 +147,8 @@ class Holding : public std::enable_shared_from_this<Holding> {
   const std::unique_ptr<Client> client_;
   std::unique_ptr<Lock> lock_;
   std::stop_source stop_;
-  cli::Ending over_;  // OK unless the lock was lost first
-  cli::Ending exit_;  // of the program
+  cli::Ending finished_;  // OK unless the lock was lost first
+  cli::Ending exit_;      // of the program
   absl::Mutex mutex_;
   pid_t program_ ABSL_GUARDED_BY(mutex_) = 0;
   bool stops_all_ ABSL_GUARDED_BY(mutex_) = false;
@@ -158,24 +160,26 @@ absl::Status LockCommand(Session& session) {
     return BadArguments("lock takes a lock name argument and an optional command to execute");
   KVORUM_ASSIGN_OR_RETURN(const int64_t ttl, IntegerOf(session.arguments(), "ttl"));
   const bool stops = session.IsOn("stop-when-lost");
-  const std::optional<std::chrono::nanoseconds> patience = config::ParseDuration(session.Text("kill-after"));
-  if (!patience || patience->count() < 0) return BadArguments("--kill-after takes a duration, such as 10s");
+  const std::optional<std::chrono::nanoseconds> kill_after =
+      config::ParseDuration(session.Text("kill-after"));
+  if (!kill_after || kill_after->count() < 0)
+    return BadArguments("--kill-after takes a duration, such as 10s");
   if (session.arguments().IsGiven("kill-after") && !stops)
     return BadArguments("--kill-after needs --stop-when-lost");
   KVORUM_RETURN_IF_ERROR(session.Configure().status());  // before Signals, so Ctrl-C ends the password prompt
   const Signals signals;
   KVORUM_ASSIGN_OR_RETURN(cli::Connection * connection, session.Connect());
-  const auto holding = std::make_shared<Holding>(session, *connection);
-  KVORUM_RETURN_IF_ERROR(holding->Acquire(signals, std::chrono::seconds(ttl), "", "session expired"));
-  if (words.size() == 1) return holding->Hold();
-  return holding->Run({words.begin() + 1, words.end()}, stops ? patience : std::nullopt);
+  const auto holder = std::make_shared<LockHolder>(session, *connection);
+  KVORUM_RETURN_IF_ERROR(holder->Acquire(signals, std::chrono::seconds(ttl), "", "session expired"));
+  if (words.size() == 1) return holder->Hold();
+  return holder->Run({words.begin() + 1, words.end()}, stops ? kill_after : std::nullopt);
 }
 
 absl::Status Campaign(Session& session, cli::Connection& connection, const Signals& signals) {
-  const auto holding = std::make_shared<Holding>(session, connection);
+  const auto holder = std::make_shared<LockHolder>(session, connection);
   KVORUM_RETURN_IF_ERROR(
-      holding->Acquire(signals, kElectionTtl, session.words()[1], "elect: session expired"));
-  return holding->Hold();
+      holder->Acquire(signals, kElectionTtl, session.words()[1], "elect: session expired"));
+  return holder->Hold();
 }
 
 /// Prints each new leader and proposal, until a signal arrives.

@@ -60,7 +60,7 @@ absl::Status Disarm(Session& session) {
 
 absl::Status DefragmentMember(Session& session, cli::Connection* connection) {
   // A long timeout is meant for the work, not for a member that is down.
-  client::CallOptions brief = connection->OptionsFor(cli::Within::kCommandTimeout, client::Repeat::kYes);
+  client::CallOptions brief = connection->OptionsFor(cli::TimeLimit::kCommandTimeout, client::Retry::kYes);
   constexpr std::chrono::seconds kConnectTimeout(10);
   if (session.IsOn("cluster") && connection->settings().command_timeout > kConnectTimeout) {
     brief.timeout = kConnectTimeout;

@@ -10,7 +10,7 @@ namespace kvorum::ctl {
 absl::StatusOr<uint64_t> MemberFrom(Session& session, const std::string& text, std::string_view error) {
   // Names such as "db1" are hexadecimal, too, but not as long as nearly all IDs.
   constexpr size_t kDigitsOfIds = 14;
-  absl::StatusOr<uint64_t> id = IdFrom(IdOf::kMember, text, error);
+  absl::StatusOr<uint64_t> id = IdFrom(IdKind::kMember, text, error);
   if (id.ok() && text.size() >= kDigitsOfIds) return id;
   etcdserverpb::MemberListRequest request;
   request.set_linearizable(true);  // a name may have gone to a new member

@@ -17,7 +17,7 @@ namespace kvorum::ctl {
 namespace {
 
 constexpr std::chrono::seconds kReportInterval(30);
-constexpr std::chrono::seconds kGhostInterval(1);
+constexpr std::chrono::seconds kUndoInterval(1);
 constexpr int64_t kProbeSeconds = 60;
 
 /// Connects to the destination with the --dest-… flags.
@@ -34,7 +34,7 @@ absl::StatusOr<std::unique_ptr<cli::Connection>> Destination(Session& session, c
     cluster.password = cluster.user.substr(colon + 1);
     cluster.user.resize(colon);
   } else if (cluster.password.empty() && !cluster.user.empty()) {
-    KVORUM_ASSIGN_OR_RETURN(cluster.password, cli::AskPassword("Destination Password: "));
+    KVORUM_ASSIGN_OR_RETURN(cluster.password, cli::PromptPassword("Destination Password: "));
   }
   http::TlsOptions tls;
   tls.cert_file = session.Text("dest-cert");
@@ -57,14 +57,14 @@ class Mirror {
   Mirror(cli::Connection& from, cli::Connection& to, std::string prefix, std::string new_prefix,
          size_t max_ops)
       : from_(from),
-        batch_(to, max_ops, cli::Within::kAnyTime),
+        batch_(to, max_ops, cli::TimeLimit::kRetryForever),
         prefix_(std::move(prefix)),
         new_prefix_(std::move(new_prefix)) {}
 
   /// Copies the changes from `revision` on. 0 copies the existing keys first.
   absl::Status Run(int64_t revision) {
     if (revision == 0) {
-      client::PairReader pairs = from_.ReadPairs(PrefixRange(prefix_), cli::Within::kAnyTime);
+      client::PairReader pairs = from_.ReadPairs(PrefixRange(prefix_), cli::TimeLimit::kRetryForever);
       KVORUM_RETURN_IF_ERROR(pairs.ForEach([&](mvccpb::KeyValue& pair) -> absl::Status {
         KVORUM_ASSIGN_OR_RETURN(std::string key, Renamed(pair.key()));
         return batch_.Put(std::move(key), std::move(*pair.mutable_value()));
@@ -82,7 +82,7 @@ class Mirror {
     callbacks.on_response = [this](etcdserverpb::WatchResponse& response) { End(OnResponse(response)); };
     callbacks.on_error = [this](const absl::Status& status) { End(from_.Explain(status)); };
     const auto watcher = client::Watcher::Start(from_.cluster(), std::move(request), std::move(callbacks));
-    DeleteGhostsLater();
+    ScheduleUndoLatePuts();
     while (!ended_.WaitFor(kReportInterval)) {
       std::cout << written_ << std::endl;  // NOLINT(performance-avoid-endl): is read now
     }
@@ -92,12 +92,12 @@ class Mirror {
   }
 
  private:
-  void DeleteGhostsLater() {
+  void ScheduleUndoLatePuts() {
     from_.cluster()->loop().Post([this] {
-      from_.cluster()->loop().PostAfter(kGhostInterval, [this] {
+      from_.cluster()->loop().PostAfter(kUndoInterval, [this] {
         if (ended_.IsSet()) return;
-        End(batch_.DeleteGhosts());
-        DeleteGhostsLater();
+        End(batch_.UndoLatePuts());
+        ScheduleUndoLatePuts();
       });
     });
   }
@@ -154,36 +154,36 @@ class Mirror {
 };
 
 /// Whether both connections reach the same keyspace. Two clusters can share an ID, but not a lease.
-absl::StatusOr<bool> AreOne(cli::Connection& a, cli::Connection& b, const std::string& prefix) {
-  const auto is_of_a = [&a](const std::string& one) {
-    return std::ranges::count(a.settings().cluster.endpoints, one) != 0;
+absl::StatusOr<bool> ShareKeyspace(cli::Connection& a, cli::Connection& b, const std::string& prefix) {
+  const auto is_of_a = [&a](const std::string& endpoint) {
+    return std::ranges::count(a.settings().cluster.endpoints, endpoint) != 0;
   };
   if (std::ranges::any_of(b.settings().cluster.endpoints, is_of_a)) return true;
-  etcdserverpb::LeaseTimeToLiveRequest look;
-  look.set_id(static_cast<int64_t>(SystemEntropy() >> 1 | 1));
-  const auto look_in = [&look](cli::Connection& one) {
-    return one.Read<etcdserverpb::LeaseTimeToLiveResponse>("/etcdserverpb.Lease/LeaseTimeToLive", look,
-                                                           cli::Within::kAnyTime);
+  etcdserverpb::LeaseTimeToLiveRequest lookup;
+  lookup.set_id(static_cast<int64_t>(SystemEntropy() >> 1 | 1));
+  const auto look_up = [&lookup](cli::Connection& connection) {
+    return connection.Read<etcdserverpb::LeaseTimeToLiveResponse>("/etcdserverpb.Lease/LeaseTimeToLive",
+                                                                  lookup, cli::TimeLimit::kRetryForever);
   };
-  KVORUM_ASSIGN_OR_RETURN(const auto of_a, look_in(a));
-  KVORUM_ASSIGN_OR_RETURN(const auto of_b, look_in(b));
+  KVORUM_ASSIGN_OR_RETURN(const auto of_a, look_up(a));
+  KVORUM_ASSIGN_OR_RETURN(const auto of_b, look_up(b));
   if (of_a.header().cluster_id() != of_b.header().cluster_id()) return false;
   etcdserverpb::LeaseGrantRequest grant;
-  grant.set_id(look.id());
+  grant.set_id(lookup.id());
   grant.set_ttl(kProbeSeconds);
   KVORUM_RETURN_IF_ERROR(
       b.Write<etcdserverpb::LeaseGrantResponse>("/etcdserverpb.Lease/LeaseGrant", grant).status());
-  const absl::Cleanup revoke = [&b, &look] {
+  const absl::Cleanup revoke = [&b, &lookup] {
     etcdserverpb::LeaseRevokeRequest request;
-    request.set_id(look.id());
+    request.set_id(lookup.id());
     b.Write<etcdserverpb::LeaseRevokeResponse>("/etcdserverpb.Lease/LeaseRevoke", request).IgnoreError();
   };
-  KVORUM_ASSIGN_OR_RETURN(const auto granted, look_in(a));
+  KVORUM_ASSIGN_OR_RETURN(const auto granted, look_up(a));
   if (granted.grantedttl() <= 0) return false;
   // Proxies may show different namespaces of one cluster.
   etcdserverpb::PutRequest probe;
-  probe.set_key(fmt::format("{}make-mirror-{:x}", prefix, look.id()));
-  probe.set_lease(look.id());
+  probe.set_key(fmt::format("{}make-mirror-{:x}", prefix, lookup.id()));
+  probe.set_lease(lookup.id());
   KVORUM_RETURN_IF_ERROR(b.Write<etcdserverpb::PutResponse>("/etcdserverpb.KV/Put", probe).status());
   etcdserverpb::RangeRequest range;
   range.set_key(probe.key());
@@ -207,7 +207,7 @@ absl::Status MakeMirror(Session& session) {
   std::string new_prefix = session.Text("dest-prefix");
   if (new_prefix.empty() && !bare) new_prefix = prefix;
   KVORUM_ASSIGN_OR_RETURN(const bool loops,
-                          new_prefix.starts_with(prefix) ? AreOne(*from, *to, new_prefix) : false);
+                          new_prefix.starts_with(prefix) ? ShareKeyspace(*from, *to, new_prefix) : false);
   if (loops)
     return BadArguments("the mirror would copy its own output: choose another cluster or --dest-prefix");
   return Mirror(*from, *to, prefix, new_prefix, max_ops).Run(std::max<int64_t>(revision, 0));

@@ -26,9 +26,9 @@ namespace {
 using chart::CallKubernetes;
 using chart::TextAt;
 
-constexpr std::chrono::seconds kAskEvery(1);
+constexpr std::chrono::seconds kPollInterval(1);
 /// Longer than an election or a short stall. After this time, there is no quorum to protect.
-constexpr std::chrono::seconds kOutagePatience(30);
+constexpr std::chrono::seconds kOutageTimeout(30);
 /// Gives Services time to stop routing to the pod.
 constexpr std::chrono::seconds kLinger(2);
 /// The member waits for unreachable voters several times before responding.
@@ -79,21 +79,22 @@ absl::Status AwaitStop(Session& session) {
   const char* const own_service = std::getenv("CHART_MEMBERS_DOMAIN");  // NOLINT(concurrency-mt-unsafe)
   const std::string service = own_service != nullptr ? fmt::format("{}.", own_service) : session.words()[0];
   const MonotonicTime begin = SystemClock().Now();
-  MonotonicTime worked = begin;
-  Random chance(SystemEntropy());  // jitter, so that two pods that both yielded do not collide again
+  MonotonicTime last_quorum = begin;
+  Random jitter(SystemEntropy());  // jitter, so that two pods that both yielded do not collide again
   absl::Status turn;
   for (; SystemClock().Now() - begin < *limit;
-       cli::Pause(kAskEvery + std::chrono::milliseconds(chance.Below(1000)))) {
+       cli::Pause(kPollInterval + std::chrono::milliseconds(jitter.Below(1000)))) {
     const PodState own = ReadPodState(kOwnHost);
-    if (own == PodState::kSpare || own == PodState::kNeeded) worked = SystemClock().Now();
+    if (own == PodState::kSpare || own == PodState::kNeeded) last_quorum = SystemClock().Now();
     // The DNS name disappears when the release is uninstalled.
     const bool is_uninstalled = absl::IsNotFound(http::LookupHost(service).status());
-    if (own != PodState::kNotVoting && !is_uninstalled && SystemClock().Now() - worked <= kOutagePatience) {
+    if (own != PodState::kNotVoting && !is_uninstalled &&
+        SystemClock().Now() - last_quorum <= kOutageTimeout) {
       turn = RequestTurn();
       if (!turn.ok()) continue;
       cli::Pause(kLinger);
     }
-    session.Say("This pod can be stopped now", cli::JsonObject().Add("may_stop", true));
+    session.PrintResult("This pod can be stopped now", cli::JsonObject().Add("may_stop", true));
     return absl::OkStatus();
   }
   return cli::ExitWith(cli::kExitError, "stopping this member would still cause quorum loss",
@@ -125,7 +126,7 @@ absl::Status CheckRollback(Session& session) {
     return refuse(fmt::format("the rollback would stop {} first, and cause quorum loss", pods[0]),
                   "Then fix the pod that is not ready.");
   }
-  session.Say("No reachable pod blocks the rollback", cli::JsonObject().Add("may_roll_back", true));
+  session.PrintResult("No reachable pod blocks the rollback", cli::JsonObject().Add("may_roll_back", true));
   return absl::OkStatus();
 }
 
@@ -148,16 +149,16 @@ absl::Status ReplaceOutdatedPods(Session& session, const boost::json::value& gro
     boost::json::object options;
     options["preconditions"].emplace_object()["uid"] = TextAt(pod, "/metadata/uid");
     KVORUM_RETURN_IF_ERROR(CallKubernetes("DELETE", "api/v1", path, options).status());
-    session.Say(fmt::format("Deleted {}, which has outdated values", path),
-                cli::JsonObject().Text("deleted", path));
+    session.PrintResult(fmt::format("Deleted {}, which has outdated values", path),
+                        cli::JsonObject().Text("deleted", path));
   }
 }
 
-absl::Status NoteFounding(Session& session) {
+absl::Status RecordBootstrap(Session& session) {
   if (session.words().size() != 2)
     return BadArguments("pod note-founding takes the names of a StatefulSet and a ConfigMap");
   // Asks Kubernetes, because the reachable members may belong to an earlier release that is still stopping.
-  for (;; cli::Pause(kAskEvery)) {
+  for (;; cli::Pause(kPollInterval)) {
     KVORUM_ASSIGN_OR_RETURN(const boost::json::value group,
                             CallKubernetes("GET", "apis/apps/v1", "statefulsets/" + session.words()[0]));
     // Kubernetes leaves a count of 0 out.
@@ -170,8 +171,8 @@ absl::Status NoteFounding(Session& session) {
   patch["data"].emplace_object()["ETCD_INITIAL_CLUSTER_STATE"] = "existing";
   KVORUM_RETURN_IF_ERROR(
       CallKubernetes("PATCH", "api/v1", "configmaps/" + session.words()[1], patch).status());
-  session.Say("The cluster is bootstrapped: from now on, empty pods only join it",
-              cli::JsonObject().Add("noted", true));
+  session.PrintResult("The cluster is bootstrapped: from now on, empty pods only join it",
+                      cli::JsonObject().Add("noted", true));
   return absl::OkStatus();
 }
 
@@ -192,15 +193,15 @@ absl::Status MakeSecrets(Session& session) {
                                    .server_hosts = SplitList(session.Text("server-hosts")),
                                    .peer_hosts = SplitList(session.Text("peer-hosts")),
                                    .has_client_tls = !session.IsOn("plain-clients"),
-                                   .authorities = SplitList(session.Text("authorities")),
+                                   .ca_numbers = SplitList(session.Text("authorities")),
                                    .days = static_cast<int>(days),
                                    .metadata = metadata.get_object(),
                                    .on_written = [&session](const std::string& secret) {
-                                     session.Say("Wrote the secret " + secret,
-                                                 cli::JsonObject().Text("wrote", secret));
+                                     session.PrintResult("Wrote the secret " + secret,
+                                                         cli::JsonObject().Text("wrote", secret));
                                    }};
   const MonotonicTime end = SystemClock().Now() + *limit;
-  for (absl::Status previous;; cli::Pause(2 * kAskEvery)) {
+  for (absl::Status previous;; cli::Pause(2 * kPollInterval)) {
     const absl::Status status = chart::ReconcileSecrets(wanted, chart::InClusterKubernetes());
     if (status.ok()) break;
     const std::string why(status.message());
@@ -210,7 +211,7 @@ absl::Status MakeSecrets(Session& session) {
     if (std::exchange(previous, status) != status) cli::PrintNotice(why + "\n");
     KVORUM_RETURN_IF_ERROR(session.Flush());
   }
-  session.Say("The secrets are up to date", cli::JsonObject().Add("up_to_date", true));
+  session.PrintResult("The secrets are up to date", cli::JsonObject().Add("up_to_date", true));
   return absl::OkStatus();
 }
 
@@ -240,7 +241,7 @@ std::vector<Command> PodCommands() {
            .example = "pod note-founding kvorum kvorum-founded",
            .group = Group::kHidden,
            .output = Output::kText,
-           .run = &NoteFounding},
+           .run = &RecordBootstrap},
           {.name = "pod make-secrets",
            .usage = "STATEFULSET SERVICE",
            .summary = "For the Helm chart: creates missing secrets, renews certificates and rotates CAs",

@@ -33,7 +33,7 @@ std::vector<char*> Pointers(const std::vector<std::string>& texts) {
 }
 
 /// As in Go, SIGINT and SIGTERM count even if they were ignored; under nohup, SIGHUP does not.
-std::vector<int> Ends() {
+std::vector<int> TerminationSignals() {
   std::vector<int> numbers = {SIGINT, SIGTERM};
   for (const int number : {SIGHUP, SIGQUIT, SIGUSR1, SIGUSR2}) {
     struct sigaction now {};
@@ -139,16 +139,16 @@ bool SignalDescendants(int number) {
 }
 
 Signals::Signals() {
-  sigset_t ends = SetOf(Ends());
-  sigaddset(&ends, SIGPIPE);
-  pthread_sigmask(SIG_BLOCK, &ends, nullptr);
+  sigset_t signals = SetOf(TerminationSignals());
+  sigaddset(&signals, SIGPIPE);
+  pthread_sigmask(SIG_BLOCK, &signals, nullptr);
 }
 
 void Signals::Handle(std::function<void(Signal)> on_signal) const {
-  std::thread([on_signal = std::move(on_signal), ends = SetOf(Ends())] {
+  std::thread([on_signal = std::move(on_signal), signals = SetOf(TerminationSignals())] {
     for (siginfo_t info;;) {
       // When a terminal hangs up, possibly only the session leader gets SIGHUP.
-      if (sigwaitinfo(&ends, &info) > 0)
+      if (sigwaitinfo(&signals, &info) > 0)
         on_signal({info.si_signo, info.si_code == SI_KERNEL && info.si_signo != SIGHUP});
     }
   }).detach();
@@ -158,7 +158,7 @@ void CatchInterrupts() {
   struct sigaction action {};
   action.sa_handler = [](int) { is_interrupted = true; };
   action.sa_flags = static_cast<int>(SA_RESTART | SA_RESETHAND);
-  for (const int number : Ends()) sigaction(number, &action, nullptr);
+  for (const int number : TerminationSignals()) sigaction(number, &action, nullptr);
 }
 
 absl::Status CheckInterrupt() {

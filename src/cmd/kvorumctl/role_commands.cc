@@ -13,7 +13,7 @@ namespace {
 
 using authpb::Permission;
 
-constexpr cli::Within kItsTime = cli::Within::kItsTime;
+constexpr cli::TimeLimit kNoTimeout = cli::TimeLimit::kNoTimeout;
 const std::string kOpenEnd(1, '\0');
 
 void PrintRange(Session& session, const Permission& permission) {
@@ -69,9 +69,9 @@ absl::Status Get(Session& session) {
 
 absl::Status List(Session& session) {
   if (!session.words().empty()) return BadArguments("role list command requires no arguments");
-  KVORUM_ASSIGN_OR_RETURN(const auto response,
-                          session.Read<etcdserverpb::AuthRoleListResponse>(
-                              "/etcdserverpb.Auth/RoleList", etcdserverpb::AuthRoleListRequest(), kItsTime));
+  KVORUM_ASSIGN_OR_RETURN(const auto response, session.Read<etcdserverpb::AuthRoleListResponse>(
+                                                   "/etcdserverpb.Auth/RoleList",
+                                                   etcdserverpb::AuthRoleListRequest(), kNoTimeout));
   const auto simple = [&] {
     for (const std::string& role : response.roles()) session.out << cli::Shown(role) << '\n';
   };
@@ -134,15 +134,15 @@ absl::Status Revoke(Session& session) {
   KVORUM_ASSIGN_OR_RETURN(const Range range, RangeOf(session, 1));
   request.set_key(range.key);
   request.set_range_end(range.end);
-  std::string what = fmt::format("key {}", words[1]);
+  std::string target = fmt::format("key {}", words[1]);
   if (range.end == kOpenEnd) {
-    what = fmt::format("range [{}, <open ended>", words[1]);
+    target = fmt::format("range [{}, <open ended>", words[1]);
   } else if (!range.end.empty()) {
-    what = fmt::format("range [{}, {})", words[1], range.end);
+    target = fmt::format("range [{}, {})", words[1], range.end);
   }
   return ChangeAuth<etcdserverpb::AuthRoleRevokePermissionResponse>(
       session, "/etcdserverpb.Auth/RoleRevokePermission", request,
-      fmt::format("Permission of {} is revoked from role {}", what, words[0]));
+      fmt::format("Permission of {} is revoked from role {}", target, words[0]));
 }
 
 }  // namespace
@@ -151,7 +151,7 @@ absl::Status ShowRole(Session& session, const std::string& role) {
   etcdserverpb::AuthRoleGetRequest request;
   request.set_role(role);
   KVORUM_ASSIGN_OR_RETURN(const auto response, session.Read<etcdserverpb::AuthRoleGetResponse>(
-                                                   "/etcdserverpb.Auth/RoleGet", request, kItsTime));
+                                                   "/etcdserverpb.Auth/RoleGet", request, kNoTimeout));
   const auto fields = [&] {
     session.PrintFields(response.header());
     for (const Permission& permission : response.perm()) {

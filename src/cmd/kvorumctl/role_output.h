@@ -14,7 +14,7 @@ template <typename Response>
 absl::Status ChangeAuth(Session& session, const char* method, const google::protobuf::Message& request,
                         const std::string& line) {
   KVORUM_ASSIGN_OR_RETURN(const Response response,
-                          session.Write<Response>(method, request, cli::Within::kItsTime));
+                          session.Write<Response>(method, request, cli::TimeLimit::kNoTimeout));
   return session.Show(response, {.simple = [&] { session.out << cli::Shown(line) << '\n'; },
                                  .fields = [&] { session.PrintFields(response.header()); }});
 }

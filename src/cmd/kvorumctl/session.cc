@@ -60,12 +60,12 @@ std::string Lines(const Rows& rows) {
   return text;
 }
 
-absl::StatusOr<uint64_t> IdFrom(IdOf what, const std::string& text, std::string_view error) {
+absl::StatusOr<uint64_t> IdFrom(IdKind kind, const std::string& text, std::string_view error) {
   const std::optional<uint64_t> id = ParseHex(text);
-  const bool fits = id && (what == IdOf::kMember || *id <= INT64_MAX);
+  const bool fits = id && (kind == IdKind::kMember || *id <= INT64_MAX);
   if (fits) return *id;
   const std::string cause =
-      fmt::format("strconv.{}: parsing {}: {}", what == IdOf::kMember ? "ParseUint" : "ParseInt",
+      fmt::format("strconv.{}: parsing {}: {}", kind == IdKind::kMember ? "ParseUint" : "ParseInt",
                   Quoted(text), id ? "value out of range" : "invalid syntax");
   return BadArguments(fmt::format(fmt::runtime(error), cause));
 }
@@ -89,25 +89,25 @@ absl::StatusOr<cli::Connection*> Session::Connect() {
   return connection_.get();
 }
 
-absl::Status Session::Show(const google::protobuf::Message& response, const Shown& shown) {
+absl::Status Session::Show(const google::protobuf::Message& response, const Printers& printers) {
   const auto unsupported = [](std::string_view name) {
     return cli::ExitWith(cli::kExitBadFeature, fmt::format("{} not supported as output format", name));
   };
   has_shown_ = true;
   switch (format_) {
     case cli::Format::kSimple:
-      shown.simple();
+      printers.simple();
       break;
     case cli::Format::kFields:
-      if (!shown.fields) return unsupported("fields");
-      shown.fields();
+      if (!printers.fields) return unsupported("fields");
+      printers.fields();
       break;
     case cli::Format::kTable:
-      if (!shown.table) return unsupported("table");
-      out << shown.table();
+      if (!printers.table) return unsupported("table");
+      out << printers.table();
       break;
     case cli::Format::kJson:
-      PrintJson(shown.json ? shown.json() : GoJson(response));
+      PrintJson(printers.json ? printers.json() : GoJson(response));
       break;
     case cli::Format::kProtobuf:
       out << cli::Shown(response.SerializeAsString());
@@ -116,7 +116,7 @@ absl::Status Session::Show(const google::protobuf::Message& response, const Show
   return absl::OkStatus();
 }
 
-void Session::Say(std::string_view text, const cli::JsonObject& object) {
+void Session::PrintResult(std::string_view text, const cli::JsonObject& object) {
   json() ? PrintJson(object.text()) : static_cast<void>(out << text << '\n');
 }
 

@@ -22,7 +22,7 @@
 namespace kvorum::ctl {
 
 /// A printer for each output format. As in etcdctl, a format without a printer is refused.
-struct Shown {
+struct Printers {
   std::function<void()> simple;
   std::function<void()> fields = nullptr;
   std::function<std::string()> table = nullptr;
@@ -65,17 +65,17 @@ class Session {
   /// Both connect if necessary.
   template <typename Response>
   absl::StatusOr<Response> Read(const char* method, const google::protobuf::Message& request,
-                                cli::Within within = cli::Within::kCommandTimeout) {
+                                cli::TimeLimit time_limit = cli::TimeLimit::kCommandTimeout) {
     const absl::StatusOr<cli::Connection*> connection = Connect();
     if (!connection.ok()) return connection.status();
-    return (*connection)->Read<Response>(method, request, within);
+    return (*connection)->Read<Response>(method, request, time_limit);
   }
   template <typename Response>
   absl::StatusOr<Response> Write(const char* method, const google::protobuf::Message& request,
-                                 cli::Within within = cli::Within::kCommandTimeout) {
+                                 cli::TimeLimit time_limit = cli::TimeLimit::kCommandTimeout) {
     const absl::StatusOr<cli::Connection*> connection = Connect();
     if (!connection.ok()) return connection.status();
-    return (*connection)->Write<Response>(method, request, within);
+    return (*connection)->Write<Response>(method, request, time_limit);
   }
 
   // The output. REQUIRES: Configure was OK
@@ -84,11 +84,11 @@ class Session {
   bool hex() const { return settings_->hex; }
   bool json() const { return format_ == cli::Format::kJson; }
   /// Prints the response in the format of --write-out.
-  absl::Status Show(const google::protobuf::Message& response, const Shown& shown);
+  absl::Status Show(const google::protobuf::Message& response, const Printers& printers);
 
   bool has_shown() const { return has_shown_; }
   /// Prints a line: the text, or with -w json the object.
-  void Say(std::string_view text, const cli::JsonObject& object);
+  void PrintResult(std::string_view text, const cli::JsonObject& object);
   /// Prints a line of JSON. On a terminal, control characters are escaped.
   void PrintJson(std::string_view json);
   /// Flushes. Errors: OutputError.
@@ -126,9 +126,9 @@ absl::StatusOr<int64_t> IntegerOf(const Arguments& arguments, std::string_view f
 absl::StatusOr<size_t> CountOf(const Arguments& arguments, std::string_view flag);
 
 /// Determines the range of an ID.
-enum class IdOf : uint8_t { kMember, kLease };
+enum class IdKind : uint8_t { kMember, kLease };
 /// Parses a hexadecimal ID. Errors: kExitBadArguments with `error`, in which "{}" stands for the cause.
-absl::StatusOr<uint64_t> IdFrom(IdOf what, const std::string& text, std::string_view error);
+absl::StatusOr<uint64_t> IdFrom(IdKind kind, const std::string& text, std::string_view error);
 
 /// The text in double quotes with Go's escapes.
 std::string Quoted(std::string_view text);

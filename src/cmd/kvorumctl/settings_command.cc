@@ -13,11 +13,11 @@ cli::JsonObject JsonOf(const kvorumpb::SettingsResponse& response) {
   std::vector<std::string> list;
   for (const kvorumpb::Setting& setting : response.settings()) {
     std::vector<std::string> deviations;
-    for (const kvorumpb::Setting::Deviation& one : setting.deviations()) {
+    for (const kvorumpb::Setting::Deviation& deviation : setting.deviations()) {
       deviations.push_back(cli::JsonObject()
-                               .Text("id", fmt::format("{:x}", one.id()))
-                               .Text("name", one.name())
-                               .Text("flag", one.flag())
+                               .Text("id", fmt::format("{:x}", deviation.id()))
+                               .Text("name", deviation.name())
+                               .Text("flag", deviation.flag())
                                .text());
     }
     list.push_back(cli::JsonObject()
@@ -38,8 +38,8 @@ std::string TableOf(const kvorumpb::SettingsResponse& response) {
   for (const kvorumpb::Setting& setting : response.settings()) {
     std::vector<std::string> flags;
     if (!setting.flag().empty()) flags.push_back(setting.flag());
-    for (const kvorumpb::Setting::Deviation& one : setting.deviations())
-      flags.push_back(fmt::format("{} on {}", one.flag(), one.name()));
+    for (const kvorumpb::Setting::Deviation& deviation : setting.deviations())
+      flags.push_back(fmt::format("{} on {}", deviation.flag(), deviation.name()));
     rows.push_back({setting.name(), setting.value(), setting.source(), absl::StrJoin(flags, "; ")});
   }
   std::string text = Table({"name", "value", "source", "members' flags"}, std::move(rows));
@@ -69,13 +69,13 @@ absl::Status Settings(Session& session) {
   KVORUM_ASSIGN_OR_RETURN(cli::Connection * connection, session.Connect());
   // A change is idempotent.
   const auto response = connection->CallRaw<kvorumpb::SettingsResponse>("/kvorumpb.Console/Settings", request,
-                                                                        client::Repeat::kYes);
+                                                                        client::Retry::kYes);
   if (absl::IsUnimplemented(response.status()))
     return cli::ExitWith(
         cli::kExitError,
         "the member that answered runs etcd or Kvorum 0.3 or earlier, which have only flags");
   if (!response.ok()) return connection->Explain(response.status());
-  session.Say(TableOf(*response), JsonOf(*response));
+  session.PrintResult(TableOf(*response), JsonOf(*response));
   return absl::OkStatus();
 }
 

@@ -10,7 +10,7 @@
 #include "cmd/kvorumctl/batch.h"
 #include "cmd/kvorumctl/command.h"
 #include "cmd/kvorumctl/load_output.h"
-#include "cmd/kvorumctl/patients.h"
+#include "cmd/kvorumctl/member_probes.h"
 #include "fmt/format.h"
 #include "fmt/ostream.h"
 
@@ -59,16 +59,16 @@ class HotPrefixes {
 };
 
 /// Prints the members' rates since the previous probe.
-void PrintMembers(Session& session, const std::vector<Patient>& all, const std::vector<Patient>& earlier,
-                  double seconds) {
+void PrintMembers(Session& session, const std::vector<MemberProbe>& all,
+                  const std::vector<MemberProbe>& earlier, double seconds) {
   static constexpr std::pair<const char*, const char*> kRates[] = {
       {"puts_per_second", "etcd_mvcc_put_total"},
       {"deletes_per_second", "etcd_mvcc_delete_total"},
       {"reads_per_second", "etcd_mvcc_range_total"},
       {"txns_per_second", "etcd_mvcc_txn_total"}};
   Rows rows;
-  for (const Patient& now : all) {
-    const auto before = std::ranges::find(earlier, now.endpoint, &Patient::endpoint);
+  for (const MemberProbe& now : all) {
+    const auto before = std::ranges::find(earlier, now.endpoint, &MemberProbe::endpoint);
     const bool is_known = now.metrics && before != earlier.end() && before->metrics;
     const char* const role = !now.error.empty()                                       ? "down"
                              : now.status.leader() == now.status.header().member_id() ? "leader"
@@ -114,19 +114,19 @@ absl::Status Top(Session& session) {
   std::unique_ptr<HotPrefixes> prefixes;
   if (session.IsOn("prefixes")) prefixes = std::make_unique<HotPrefixes>(*connection);
   const std::chrono::seconds pause(std::max<int64_t>(interval, 1));
-  KVORUM_ASSIGN_OR_RETURN(std::vector<Patient> before, LookAtAll(session, *connection));
+  KVORUM_ASSIGN_OR_RETURN(std::vector<MemberProbe> before, ProbeMembers(session, *connection));
   MonotonicTime last = SystemClock().Now();
   for (int64_t i = 0; count == 0 || i < count; ++i) {
     cli::Pause(pause);
-    KVORUM_ASSIGN_OR_RETURN(std::vector<Patient> now, LookAtAll(session, *connection));
+    KVORUM_ASSIGN_OR_RETURN(std::vector<MemberProbe> now, ProbeMembers(session, *connection));
     const MonotonicTime time = SystemClock().Now();
     const double seconds = std::chrono::duration<double>(time - std::exchange(last, time)).count();
     PrintMembers(session, now, before, seconds);
     KVORUM_ASSIGN_OR_RETURN(const Ranking hottest, prefixes == nullptr ? Ranking() : prefixes->Take());
     for (const auto& [prefix, events] : hottest) {
       const std::string rate = fmt::format("{:.0f}", static_cast<double>(events) / seconds);
-      session.Say(fmt::format("{:>8} changes/s  {}", rate, cli::ReadableKey(prefix)),
-                  cli::JsonObject().Text("prefix", prefix).Raw("changes_per_second", rate));
+      session.PrintResult(fmt::format("{:>8} changes/s  {}", rate, cli::ReadableKey(prefix)),
+                          cli::JsonObject().Text("prefix", prefix).Raw("changes_per_second", rate));
     }
     if (heaviest > 0) PrintLoads(session, MergeLoads(now), static_cast<size_t>(heaviest));
     KVORUM_RETURN_IF_ERROR(session.Flush());

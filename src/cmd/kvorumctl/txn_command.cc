@@ -64,8 +64,9 @@ absl::Status Txn(Session& session) {
   KVORUM_RETURN_IF_ERROR(ReadPart(&OperationFrom, request.mutable_success(), max_bytes));
   prompt("failure requests (get, put, del):");
   KVORUM_RETURN_IF_ERROR(ReadPart(&OperationFrom, request.mutable_failure(), max_bytes));
-  KVORUM_ASSIGN_OR_RETURN(const auto response, session.Write<etcdserverpb::TxnResponse>(
-                                                   "/etcdserverpb.KV/Txn", request, cli::Within::kItsTime));
+  KVORUM_ASSIGN_OR_RETURN(
+      const auto response,
+      session.Write<etcdserverpb::TxnResponse>("/etcdserverpb.KV/Txn", request, cli::TimeLimit::kNoTimeout));
   return session.Show(response, {.simple = [&] { PrintSimple(session, response); },
                                  .fields = [&] { PrintFields(session, response); }});
 }

@@ -11,7 +11,7 @@
 namespace kvorum::ctl {
 namespace {
 
-constexpr cli::Within kItsTime = cli::Within::kItsTime;
+constexpr cli::TimeLimit kNoTimeout = cli::TimeLimit::kNoTimeout;
 
 absl::Status CheckWords(Session& session, size_t count, std::string_view error) {
   return session.words().size() == count ? absl::OkStatus() : BadArguments(error);
@@ -76,7 +76,7 @@ absl::StatusOr<std::string> NewPassword(Session& session, const std::string& use
     }
   }
   const auto ask = [&](const std::string& prompt) -> absl::StatusOr<std::string> {
-    absl::StatusOr<std::string> password = cli::AskPassword(prompt);
+    absl::StatusOr<std::string> password = cli::PromptPassword(prompt);
     if (password.ok()) return password;
     return BadArguments(fmt::format("failed to ask password: {}", std::string(password.status().message())));
   };
@@ -123,7 +123,7 @@ absl::Status GetUser(Session& session) {
   etcdserverpb::AuthUserGetRequest request;
   request.set_name(session.words()[0]);
   KVORUM_ASSIGN_OR_RETURN(const auto response, session.Read<etcdserverpb::AuthUserGetResponse>(
-                                                   "/etcdserverpb.Auth/UserGet", request, kItsTime));
+                                                   "/etcdserverpb.Auth/UserGet", request, kNoTimeout));
   if (!session.IsOn("detail")) {
     return session.Show(response, {.simple = [&] {
                           fmt::print(session.out, "User: {}\nRoles:", cli::Shown(request.name()));
@@ -142,9 +142,9 @@ absl::Status GetUser(Session& session) {
 
 absl::Status ListUsers(Session& session) {
   KVORUM_RETURN_IF_ERROR(CheckWords(session, 0, "user list command requires no arguments"));
-  KVORUM_ASSIGN_OR_RETURN(const auto response,
-                          session.Read<etcdserverpb::AuthUserListResponse>(
-                              "/etcdserverpb.Auth/UserList", etcdserverpb::AuthUserListRequest(), kItsTime));
+  KVORUM_ASSIGN_OR_RETURN(const auto response, session.Read<etcdserverpb::AuthUserListResponse>(
+                                                   "/etcdserverpb.Auth/UserList",
+                                                   etcdserverpb::AuthUserListRequest(), kNoTimeout));
   return session.Show(response, {.simple = [&] {
                         for (const std::string& user : response.users())
                           session.out << cli::Shown(user) << '\n';

@@ -35,7 +35,7 @@ const std::vector<CommandFlag>& Flags() {
 }
 
 /// A watch, and the program to run for each event.
-struct Wanted {
+struct WatchSpec {
   etcdserverpb::WatchCreateRequest request;
   std::vector<std::string> program;
 };
@@ -46,7 +46,7 @@ const char* Variable(const char* name) {
 }
 
 /// Parses "[KEY [END]] [-- PROGRAM …]". The keys may come from the environment.
-absl::StatusOr<Wanted> WantedFrom(const Arguments& arguments) {
+absl::StatusOr<WatchSpec> ParseWatchSpec(const Arguments& arguments) {
   const std::string key = Variable("ETCDCTL_WATCH_KEY");
   const std::string end = Variable("ETCDCTL_WATCH_RANGE_END");
   if (key.empty() && !end.empty()) {
@@ -56,9 +56,9 @@ absl::StatusOr<Wanted> WantedFrom(const Arguments& arguments) {
   const std::vector<std::string>& words = arguments.rest();
   const auto dashes = static_cast<ptrdiff_t>(arguments.before_dashes().value_or(words.size()));
   std::vector<std::string> keys(words.begin(), words.begin() + dashes);
-  Wanted wanted;
-  wanted.program.assign(words.begin() + dashes, words.end());
-  if (arguments.before_dashes() && wanted.program.empty()) {
+  WatchSpec spec;
+  spec.program.assign(words.begin() + dashes, words.end());
+  if (arguments.before_dashes() && spec.program.empty()) {
     return BadArguments("bad number of arguments (found separator --, but no commands)");
   }
   if (!key.empty()) {
@@ -68,7 +68,7 @@ absl::StatusOr<Wanted> WantedFrom(const Arguments& arguments) {
   }
   if (keys.empty()) return BadArguments(kBadNumber);
 
-  etcdserverpb::WatchCreateRequest& request = wanted.request;
+  etcdserverpb::WatchCreateRequest& request = spec.request;
   request.set_key(keys[0]);
   if (keys.size() == 2) {
     if (arguments.IsOn("prefix")) return BadArguments("`range_end` and `--prefix` are mutually exclusive");
@@ -82,7 +82,7 @@ absl::StatusOr<Wanted> WantedFrom(const Arguments& arguments) {
   request.set_start_revision(revision);
   request.set_prev_kv(arguments.IsOn("prev-kv"));
   request.set_progress_notify(arguments.IsOn("progress-notify"));
-  return wanted;
+  return spec;
 }
 
 std::string Json(const WatchResponse& response) {
@@ -135,8 +135,8 @@ absl::Status RunForEach(const std::vector<std::string>& program, const WatchResp
 }
 
 absl::Status Print(Session& session, const WatchResponse& response) {
-  const bool over = response.canceled() || response.compact_revision() != 0;
-  if (over) {
+  const bool is_canceled = response.canceled() || response.compact_revision() != 0;
+  if (is_canceled) {
     const std::string reason = response.compact_revision() != 0
                                    ? "etcdserver: mvcc: required revision has been compacted"
                                    : response.cancel_reason();
@@ -149,14 +149,15 @@ absl::Status Print(Session& session, const WatchResponse& response) {
                                                  .fields = [&] { PrintFields(session, response); },
                                                  .json = [&] { return Json(response); }}));
   KVORUM_RETURN_IF_ERROR(session.Flush());
-  return over ? cli::ExitWith(cli::kExitInterrupted, "watch is canceled by the server") : absl::OkStatus();
+  return is_canceled ? cli::ExitWith(cli::kExitInterrupted, "watch is canceled by the server")
+                     : absl::OkStatus();
 }
 
 /// Output and programs run on the connection's thread, so slow ones apply backpressure to the server.
-std::shared_ptr<client::Watcher> Start(Session& session, cli::Connection& connection, Wanted wanted,
+std::shared_ptr<client::Watcher> Start(Session& session, cli::Connection& connection, WatchSpec spec,
                                        const std::shared_ptr<cli::Ending>& end) {
   client::Watcher::Callbacks callbacks;
-  callbacks.on_response = [&session, end, program = std::move(wanted.program)](WatchResponse& response) {
+  callbacks.on_response = [&session, end, program = std::move(spec.program)](WatchResponse& response) {
     if (end->IsSet()) return;
     absl::Status status = Print(session, response);
     if (status.ok() && !program.empty()) status = RunForEach(program, response);
@@ -165,7 +166,7 @@ std::shared_ptr<client::Watcher> Start(Session& session, cli::Connection& connec
   callbacks.on_error = [&connection, end](const absl::Status& status) {
     end->Set(connection.Explain(status));
   };
-  return client::Watcher::Start(connection.cluster(), std::move(wanted.request), std::move(callbacks));
+  return client::Watcher::Start(connection.cluster(), std::move(spec.request), std::move(callbacks));
 }
 
 using Watchers = std::vector<std::shared_ptr<client::Watcher>>;
@@ -185,9 +186,9 @@ absl::Status TakeLine(Session& session, cli::Connection& connection, const std::
     cli::PrintNotice(fmt::format("Invalid command {} (command type or key is not provided)\n", line));
   } else {
     const absl::StatusOr<Arguments> arguments = Arguments::Parse(Flags(), std::span(*words).subspan(1));
-    absl::StatusOr<Wanted> wanted = arguments.ok() ? WantedFrom(*arguments) : arguments.status();
-    if (!wanted.ok()) return BadArguments(std::string(wanted.status().message()));
-    watchers->push_back(Start(session, connection, *std::move(wanted), end));
+    absl::StatusOr<WatchSpec> spec = arguments.ok() ? ParseWatchSpec(*arguments) : arguments.status();
+    if (!spec.ok()) return BadArguments(std::string(spec.status().message()));
+    watchers->push_back(Start(session, connection, *std::move(spec), end));
   }
   return absl::OkStatus();
 }
@@ -217,10 +218,10 @@ absl::Status Watch(Session& session) {
     KVORUM_ASSIGN_OR_RETURN(cli::Connection * connection, session.Connect());
     return Interact(session, *connection);
   }
-  KVORUM_ASSIGN_OR_RETURN(Wanted wanted, WantedFrom(session.arguments()));
+  KVORUM_ASSIGN_OR_RETURN(WatchSpec spec, ParseWatchSpec(session.arguments()));
   KVORUM_ASSIGN_OR_RETURN(cli::Connection * connection, session.Connect());
   const auto end = std::make_shared<cli::Ending>();
-  const auto watcher = Start(session, *connection, std::move(wanted), end);
+  const auto watcher = Start(session, *connection, std::move(spec), end);
   absl::Status status = end->Wait();
   watcher->End();
   connection->cluster()->Stop();

@@ -124,7 +124,7 @@ absl::Status ListArchive(const restore::Source& source, Env& env, std::ostream& 
 
 absl::Status VerifyArchive(const restore::Source& source, Env& env, std::ostream& out) {
   KVORUM_ASSIGN_OR_RETURN(const Archive opened, Open(source, env));
-  bool is_whole = true;
+  bool is_intact = true;
   bool is_checked = true;
   for (const Catalog& catalog : opened.timelines) {
     absl::StatusOr<Timeline> timeline;
@@ -152,7 +152,7 @@ absl::Status VerifyArchive(const restore::Source& source, Env& env, std::ostream
     const std::string folder = catalog.folder();
     for (const std::string& problem : problems)
       fmt::print(out, "{}: {}\n", folder.substr(0, folder.size() - 1), problem);
-    is_whole = is_whole && problems.empty();
+    is_intact = is_intact && problems.empty();
     if (!problems.empty() || timeline->catalog.bases.empty()) continue;
     out << "every point in time can be restored\n";
     if (opened.HasSeveral(catalog.cluster) || catalog.timeline.number > 1)
@@ -162,7 +162,7 @@ absl::Status VerifyArchive(const restore::Source& source, Env& env, std::ostream
   }
   if (!is_checked)
     return absl::UnavailableError("a part of the archive could not be read, and was not checked");
-  return is_whole ? absl::OkStatus() : absl::DataLossError("some points in time cannot be restored");
+  return is_intact ? absl::OkStatus() : absl::DataLossError("some points in time cannot be restored");
 }
 
 }  // namespace kvorum::utl

@@ -24,7 +24,7 @@
 namespace kvorum::utl {
 namespace {
 
-absl::Status DefragmentEtcds(const std::string& path, Env& env, Logger& logger) {
+absl::Status DefragmentBbolt(const std::string& path, Env& env, Logger& logger) {
   // Takes the same lock as etcd.
   const int descriptor = open(path.c_str(), O_RDONLY | O_CLOEXEC);
   const absl::Cleanup unlock = [descriptor] { close(descriptor); };
@@ -36,7 +36,7 @@ absl::Status DefragmentEtcds(const std::string& path, Env& env, Logger& logger) 
   return bootstrap::WriteEtcdDatabase(env, path, std::move(view), position);
 }
 
-absl::Status DefragmentOurs(const std::string& directory, uint64_t bytes, std::optional<bool> compression,
+absl::Status DefragmentLmdb(const std::string& directory, uint64_t bytes, std::optional<bool> compression,
                             Logger& logger) {
   KVORUM_ASSIGN_OR_RETURN(
       const auto database,
@@ -56,16 +56,16 @@ absl::Status DefragmentOurs(const std::string& directory, uint64_t bytes, std::o
 absl::Status Defragment(const std::string& data_dir, std::optional<bool> compression, Env& env,
                         Logger& logger) {
   const bootstrap::Layout layout = bootstrap::LayoutOf(data_dir, "");
-  const std::string of_etcd = fmt::format("{}/{}", layout.snap_dir, snap::kEtcdDatabaseName);
-  KVORUM_ASSIGN_OR_RETURN(const bool is_etcds, env.Exists(of_etcd));
-  const std::string path = is_etcds ? of_etcd : fmt::format("{}/{}", layout.backend_dir, backend::kDataFile);
+  const std::string etcd_path = fmt::format("{}/{}", layout.snap_dir, snap::kEtcdDatabaseName);
+  KVORUM_ASSIGN_OR_RETURN(const bool is_etcd, env.Exists(etcd_path));
+  const std::string path = is_etcd ? etcd_path : fmt::format("{}/{}", layout.backend_dir, backend::kDataFile);
   struct stat before {};
   if (stat(path.c_str(), &before) != 0)
     return absl::NotFoundError(fmt::format("{} is not a data directory: it has no database", data_dir));
   const FileOwner owner(data_dir, logger);
   KVORUM_ASSIGN_OR_RETURN(const auto lock, bootstrap::TakeLock(env, layout));
-  if (is_etcds) return DefragmentEtcds(path, env, logger);
-  return DefragmentOurs(layout.backend_dir, static_cast<uint64_t>(before.st_size), compression, logger);
+  if (is_etcd) return DefragmentBbolt(path, env, logger);
+  return DefragmentLmdb(layout.backend_dir, static_cast<uint64_t>(before.st_size), compression, logger);
 }
 
 }  // namespace kvorum::utl

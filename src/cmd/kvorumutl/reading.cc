@@ -32,37 +32,37 @@ constexpr size_t kShownBytes = 100;
 
 using Use = absl::FunctionRef<absl::Status(backend::ReadView&, const Reached&)>;
 
-absl::Status WithDatabase(const Source& source, const Wanted& wanted, const Context& with,
+absl::Status WithDatabase(const Source& source, const Wanted& wanted, const Context& context,
                           absl::FunctionRef<absl::Status(backend::Backend&, const Reached&)> use) {
   KVORUM_ASSIGN_OR_RETURN(const auto directory, ScratchDirectory::Make());
   return restore::RebuildPoint(source, wanted, directory->path() + "/backend",
-                               {.env = with.env, .logger = with.logger}, use);
+                               {.env = context.env, .logger = context.logger}, use);
 }
 
-absl::Status WithView(const Source& source, const Wanted& wanted, const Context& with, Use use) {
-  return WithDatabase(source, wanted, with, [&](backend::Backend& database, const Reached& reached) {
+absl::Status WithView(const Source& source, const Wanted& wanted, const Context& context, Use use) {
+  return WithDatabase(source, wanted, context, [&](backend::Backend& database, const Reached& reached) {
     return use(*database.NewReadView(), reached);
   });
 }
 
 /// Corruption that affects no current key does not keep the current keys from being read.
-absl::Status WithKeys(const Source& source, const archive::Goal& goal, const Context& with, Use use) {
+absl::Status WithKeys(const Source& source, const archive::Goal& goal, const Context& context, Use use) {
   bool is_used = false;
   absl::Status status =
-      WithView(source, {.goal = goal}, with, [&](backend::ReadView& view, const Reached& reached) {
+      WithView(source, {.goal = goal}, context, [&](backend::ReadView& view, const Reached& reached) {
         is_used = true;
         return use(view, reached);
       });
   if (is_used || !absl::IsDataLoss(status) || goal.index || goal.revision || goal.unix_seconds) return status;
   const absl::Status salvaged =
-      WithView(source, {.salvage = restore::Uncertain::kLeaveOut}, with,
+      WithView(source, {.salvage = restore::Uncertain::kLeaveOut}, context,
                [&](backend::ReadView& view, const Reached& reached) {
                  is_used = true;
                  if (reached.losses.affects_current_keys) {
                    return absl::DataLossError(fmt::format(
                        "{}. To get the intact keys, use `kvorumutl salvage`", std::string(status.message())));
                  }
-                 KVORUM_LOG(with.logger, kWarn,
+                 KVORUM_LOG(context.logger, kWarn,
                             "the database is corrupt, but all current keys can be read; `kvorumutl salvage` "
                             "lists the details",
                             {"error", std::string(status.message())});
@@ -127,8 +127,8 @@ std::pair<int64_t, int64_t> RevisionsBetween(const std::vector<apply::Stamp>& ti
 }
 
 absl::Status PrintBetween(backend::ReadView& view, const Reached& reached, const archive::Goal& first,
-                          const archive::Goal& last, const std::string& prefix, const Context& with) {
-  std::ostream& out = with.out;
+                          const archive::Goal& last, const std::string& prefix, const Context& context) {
+  std::ostream& out = context.out;
   int64_t before = first.revision.value_or(1) - 1;
   int64_t end = last.revision.value_or(INT64_MAX);
   if (first.unix_seconds && last.unix_seconds)
@@ -139,7 +139,7 @@ absl::Status PrintBetween(backend::ReadView& view, const Reached& reached, const
       return absl::OutOfRangeError(fmt::format(
           "the changes before revision {0} were compacted: use --from-revision {0}", reached.history_from));
     }
-    KVORUM_LOG(with.logger, kWarn, "the list is incomplete: earlier changes were compacted",
+    KVORUM_LOG(context.logger, kWarn, "the list is incomplete: earlier changes were compacted",
                {"revision", reached.history_from});
     before = reached.history_from - 1;
   }
@@ -160,41 +160,42 @@ absl::Status PrintBetween(backend::ReadView& view, const Reached& reached, const
 }  // namespace
 
 absl::Status PrintValue(const Source& source, const archive::Goal& goal, const std::string& key,
-                        const Context& with) {
-  return WithKeys(source, goal, with, [&](backend::ReadView& view, const Reached& reached) -> absl::Status {
-    KVORUM_ASSIGN_OR_RETURN(const auto records, RecordsOf(view, key));
-    const auto found = records.find(key);
-    if (found == records.end())
-      return absl::NotFoundError(
-          fmt::format("there was no key {} at revision {}", cli::ReadableKey(key), reached.revision));
-    with.out << (cli::IsTerminal(STDOUT_FILENO)
-                     ? cli::ReadableValue(found->second.value, cli::Colors::kNo) + "\n"
-                     : std::string(found->second.value));
-    return absl::OkStatus();
-  });
+                        const Context& context) {
+  return WithKeys(
+      source, goal, context, [&](backend::ReadView& view, const Reached& reached) -> absl::Status {
+        KVORUM_ASSIGN_OR_RETURN(const auto records, RecordsOf(view, key));
+        const auto found = records.find(key);
+        if (found == records.end())
+          return absl::NotFoundError(
+              fmt::format("there was no key {} at revision {}", cli::ReadableKey(key), reached.revision));
+        context.out << (cli::IsTerminal(STDOUT_FILENO)
+                            ? cli::ReadableValue(found->second.value, cli::Colors::kNo) + "\n"
+                            : std::string(found->second.value));
+        return absl::OkStatus();
+      });
 }
 
 absl::Status ExportKeys(const Source& source, const archive::Goal& goal, const std::string& prefix,
-                        Leased leased, const Context& with) {
-  return WithKeys(source, goal, with, [&](backend::ReadView& view, const Reached&) -> absl::Status {
+                        Leased leased, const Context& context) {
+  return WithKeys(source, goal, context, [&](backend::ReadView& view, const Reached&) -> absl::Status {
     KVORUM_ASSIGN_OR_RETURN(const auto records, RecordsOf(view, prefix));
     for (const auto& [key, record] : records) {
       if (record.lease != LeaseId(0) && leased == Leased::kLeaveOut) {
-        with.error << fmt::format(
+        context.error << fmt::format(
             "~ {}: skipped, because the key had a lease; use --with-leased to include it\n",
             cli::ReadableKey(key));
       } else {
-        with.out << cli::PairJson({std::string(key), std::string(record.value)});
+        context.out << cli::PairJson({std::string(key), std::string(record.value)});
       }
     }
     return absl::OkStatus();
   });
 }
 
-absl::StatusOr<mvcc::HashResult> HashKeys(const Source& source, int64_t revision, const Context& with) {
+absl::StatusOr<mvcc::HashResult> HashKeys(const Source& source, int64_t revision, const Context& context) {
   mvcc::HashResult hash;
   KVORUM_RETURN_IF_ERROR(
-      WithDatabase(source, {}, with, [&](backend::Backend& database, const Reached&) -> absl::Status {
+      WithDatabase(source, {}, context, [&](backend::Backend& database, const Reached&) -> absl::Status {
         KVORUM_ASSIGN_OR_RETURN(const auto store, mvcc::Store::Open({.backend = &database}));
         KVORUM_ASSIGN_OR_RETURN(hash, store->Hash(revision));
         return absl::OkStatus();
@@ -203,23 +204,23 @@ absl::StatusOr<mvcc::HashResult> HashKeys(const Source& source, int64_t revision
 }
 
 absl::Status PrintChanges(const Source& source, const archive::Goal& first, const archive::Goal& last,
-                          const std::string& prefix, const Context& with) {
+                          const std::string& prefix, const Context& context) {
   bool has_point = false;
   const std::optional<int64_t> middle =
       first.unix_seconds && last.unix_seconds
           ? std::optional(std::midpoint(*first.unix_seconds, *last.unix_seconds))
           : std::nullopt;
   const auto print = [&](const archive::Goal& goal) {
-    return WithView(source, {.goal = goal, .history_since = first, .timeline_at = middle}, with,
+    return WithView(source, {.goal = goal, .history_since = first, .timeline_at = middle}, context,
                     [&](backend::ReadView& view, const Reached& reached) {
                       has_point = true;
-                      return PrintBetween(view, reached, first, last, prefix, with);
+                      return PrintBetween(view, reached, first, last, prefix, context);
                     });
   };
   const bool is_past = last.unix_seconds < NowSeconds();
   absl::Status printed = print(is_past ? last : archive::Goal());
   if (has_point || !is_past || !absl::IsOutOfRange(printed)) return printed;
-  KVORUM_LOG(with.logger, kWarn, "reading up to the latest available change instead",
+  KVORUM_LOG(context.logger, kWarn, "reading up to the latest available change instead",
              {"reason", std::string(printed.message())});
   return print({});
 }

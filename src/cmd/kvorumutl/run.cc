@@ -77,9 +77,9 @@ std::vector<std::string> CompleteCommand(std::vector<std::string> before, const 
 
 }  // namespace
 
-int RunCommand(std::span<const std::string> words, const Context& with) {
+int RunCommand(std::span<const std::string> words, const Context& context) {
   if (!words.empty() && words[0] == "__complete") {
-    cli::AnswerCompletion(words.subspan(1), &CompleteCommand, with.out);
+    cli::AnswerCompletion(words.subspan(1), &CompleteCommand, context.out);
     return 0;
   }
   std::vector<std::string> rest(words.begin(), words.end());
@@ -88,20 +88,20 @@ int RunCommand(std::span<const std::string> words, const Context& with) {
   if (command == nullptr) {
     const bool wants_help = std::ranges::count(rest, "--help") + std::ranges::count(rest, "-h") > 0;
     if (words.empty() || (wants_help && !NextWords(name).empty())) {
-      with.out << Overview();
+      context.out << Overview();
       return 0;
     }
-    with.error << fmt::format("{}\nError: unknown command \"{}\" for \"kvorumutl\"\n", Overview(),
-                              fmt::join(name.empty() ? rest : name, " "));
+    context.error << fmt::format("{}\nError: unknown command \"{}\" for \"kvorumutl\"\n", Overview(),
+                                 fmt::join(name.empty() ? rest : name, " "));
     return cli::kExitError;
   }
   const absl::StatusOr<Arguments> arguments = Arguments::Parse(command->flags, rest);
   if (!arguments.ok()) {
-    with.error << cli::ErrorText(arguments.status());
+    context.error << cli::ErrorText(arguments.status());
     return cli::kExitError;
   }
-  if (!arguments->help()) return command->run(*arguments, with);
-  with.out << Help(*command);
+  if (!arguments->help()) return command->run(*arguments, context);
+  context.out << Help(*command);
   return 0;
 }
 

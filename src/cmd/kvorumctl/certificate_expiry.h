@@ -9,7 +9,7 @@ namespace kvorum::ctl {
 
 /// The earliest expiry in the certificate chain of the server at "https://host:port". Returns nullopt for
 /// other URLs, or if no certificate arrives in time.
-http::ExpiryTime ServerCertificateEnd(const std::string& url);
+http::ExpiryTime ServerCertificateExpiry(const std::string& url);
 
 /// Negative if `end` has passed.
 inline std::chrono::seconds TimeUntil(std::chrono::sys_seconds end) {

@@ -1,4 +1,4 @@
-#include "cmd/kvorumctl/certificate_end.h"
+#include "cmd/kvorumctl/certificate_expiry.h"
 
 #include <memory>
 
@@ -15,7 +15,7 @@ constexpr std::string_view kSecureScheme = "https://";
 
 }  // namespace
 
-http::ExpiryTime ServerCertificateEnd(const std::string& url) {
+http::ExpiryTime ServerCertificateExpiry(const std::string& url) {
   if (!url.starts_with(kSecureScheme)) return std::nullopt;
   const std::string address =
       url.substr(kSecureScheme.size(), url.find('/', kSecureScheme.size()) - kSecureScheme.size());

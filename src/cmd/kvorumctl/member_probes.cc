@@ -1,0 +1,81 @@
+#include "cmd/kvorumctl/member_probes.h"
+
+#include <algorithm>
+#include <map>
+
+#include "base/status.h"
+#include "cmd/kvorumctl/endpoints.h"
+#include "fmt/format.h"
+#include "proto/console.pb.h"
+
+namespace kvorum::ctl {
+namespace {
+
+MemberProbe ProbeMember(Session& session, const etcdserverpb::Member& member, const std::string& endpoint) {
+  MemberProbe probe{.member = member, .endpoint = endpoint};
+  const auto connection = session.ConnectTo(endpoint);
+  if (!connection.ok()) {
+    probe.error = std::string(connection.status().message());
+    return probe;
+  }
+  auto status = (*connection)->ReadStatus();
+  if (!status.ok()) {
+    probe.error = std::string(status.status().message());
+    return probe;
+  }
+  if (status->header().member_id() != member.id()) {
+    probe.error = fmt::format("a different member ({:x}) responds at this URL", status->header().member_id());
+    probe.is_wrong_member = true;
+    return probe;
+  }
+  probe.status = *std::move(status);
+  if (auto metrics = ReadMetrics((*connection)->settings()); metrics.ok())
+    probe.metrics = *std::move(metrics);
+  kvorumpb::SessionRequest request;
+  request.set_serializable(true);
+  if (const auto response =
+          (*connection)->Read<kvorumpb::SessionResponse>("/kvorumpb.Console/Session", request);
+      response.ok()) {
+    probe.release = response->version();
+    probe.archive_error = response->archive_error();
+  }
+  probe.clients = (*connection)
+                      ->CallRaw<kvorumpb::ClientsResponse>("/kvorumpb.Console/Clients",
+                                                           kvorumpb::ClientsRequest(), client::Retry::kYes);
+  return probe;
+}
+
+}  // namespace
+
+std::vector<MemberProbe> ProbeMembers(Session& session, const etcdserverpb::MemberListResponse& list,
+                                      const std::string& endpoint) {
+  const std::vector<etcdserverpb::Member> members(list.members().begin(), list.members().end());
+  return CallEach<MemberProbe>(members, [&](const etcdserverpb::Member& member) {
+    if (member.clienturls().empty())
+      return MemberProbe{.member = member,
+                         .endpoint = fmt::format("member {:x}", member.id()),
+                         .error = "the member was added but never started"};
+    MemberProbe probe = ProbeMember(session, member, member.clienturls(0));
+    const bool has_fallback = member.id() == list.header().member_id() && endpoint != probe.endpoint;
+    return !probe.error.empty() && has_fallback ? ProbeMember(session, member, endpoint) : probe;
+  });
+}
+
+absl::StatusOr<std::vector<MemberProbe>> ProbeMembers(Session& session, cli::Connection& connection) {
+  KVORUM_ASSIGN_OR_RETURN(const auto list, connection.ListMembers());
+  return ProbeMembers(session, list, connection.settings().cluster.endpoints[0]);
+}
+
+std::string PrefixOf(const std::string& key) {
+  const size_t slash = key.find('/', key.starts_with('/') ? 1 : 0);
+  return slash == std::string::npos ? key : key.substr(0, slash + 1);
+}
+
+Ranking Highest(const std::map<std::string, uint64_t>& counts, size_t limit) {
+  Ranking ranking(counts.begin(), counts.end());
+  std::ranges::stable_sort(ranking, std::greater<>(), &Ranking::value_type::second);
+  ranking.resize(std::min(ranking.size(), limit));
+  return ranking;
+}
+
+}  // namespace kvorum::ctl
