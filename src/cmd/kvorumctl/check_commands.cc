@@ -62,7 +62,8 @@ class Writers : public std::enable_shared_from_this<Writers> {
       : cluster_(connection.cluster()), plan_(std::move(plan)), random_(SystemEntropy()) {}
 
   /// Returns when all is written.
-  void Run(cli::Progress* progress) {
+  void Run() {
+    cli::Progress progress("written", cli::Progress::Unit::kKeys);
     begin_ = SystemClock().Now();
     cluster_->loop().Post([self = shared_from_this()] {
       self->running_ = self->plan_.clients;
@@ -70,10 +71,10 @@ class Writers : public std::enable_shared_from_this<Writers> {
     });
     while (!ended_.WaitFor(std::chrono::milliseconds(100))) {
       if (plan_.count != UINT64_MAX) {
-        progress->Set(done_, plan_.count);
+        progress.Set(done_, plan_.count);
       } else {
         const auto total = static_cast<uint64_t>((plan_.end - begin_) / seconds(1)) * plan_.rate;
-        progress->Set(done_, total);
+        progress.Set(done_, total);
       }
     }
     took_ = std::chrono::duration<double>(SystemClock().Now() - begin_).count();
@@ -211,10 +212,7 @@ absl::Status CheckPerformance(Session& session) {
                                                            .clients = load->clients,
                                                            .rate = load->writes_per_second,
                                                            .end = SystemClock().Now() + kDuration});
-  {
-    cli::Progress progress("written", cli::Progress::Unit::kKeys);
-    writers->Run(&progress);
-  }
+  writers->Run();
   KVORUM_RETURN_IF_ERROR(CleanUp(session, prefix));
 
   bool failed = PrintErrors(session, *writers);
@@ -260,10 +258,7 @@ absl::Status CheckMemory(Session& session) {
                                                                             .value_bytes = 512,
                                                                             .clients = load->clients,
                                                                             .count = load->keys});
-  {
-    cli::Progress progress("written", cli::Progress::Unit::kKeys);
-    writers->Run(&progress);
-  }
+  writers->Run();
   KVORUM_ASSIGN_OR_RETURN(const double after, memory("after"));
   KVORUM_RETURN_IF_ERROR(CleanUp(session, prefix));
   if (PrintErrors(session, *writers)) return cli::ExitWith(cli::kExitError, "");

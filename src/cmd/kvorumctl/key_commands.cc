@@ -1,4 +1,3 @@
-#include <charconv>
 #include <ostream>
 
 #include "base/status.h"
@@ -149,8 +148,7 @@ absl::Status Compact(Session& session) {
   if (session.words().size() != 1) return BadArguments("compaction command needs 1 argument");
   etcdserverpb::CompactionRequest request;
   const std::string& text = session.words()[0];
-  int64_t revision = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), revision);
+  std::optional<int64_t> revision = ParseDecimal(text);
   if (text == "current") {
     etcdserverpb::RangeRequest range;
     range.set_key(text);
@@ -158,17 +156,17 @@ absl::Status Compact(Session& session) {
     KVORUM_ASSIGN_OR_RETURN(const auto now,
                             session.Read<etcdserverpb::RangeResponse>("/etcdserverpb.KV/Range", range));
     revision = now.header().revision();
-  } else if (error != std::errc() || end != text.data() + text.size()) {
+  } else if (!revision) {
     return cli::ExitWith(cli::kExitError,
                          fmt::format("strconv.ParseInt: parsing {}: invalid syntax", Quoted(text)));
   }
-  request.set_revision(revision);
+  request.set_revision(*revision);
   request.set_physical(session.IsOn("physical"));
   const absl::Status status =
       session.Write<etcdserverpb::CompactionResponse>("/etcdserverpb.KV/Compact", request).status();
   if (text != "current" || !std::string(status.message()).ends_with("has been compacted"))
     KVORUM_RETURN_IF_ERROR(status);
-  session.out << "compacted revision " << revision << '\n';
+  session.out << "compacted revision " << *revision << '\n';
   return absl::OkStatus();
 }
 

@@ -1,4 +1,3 @@
-#include <charconv>
 #include <memory>
 
 #include "absl/strings/escaping.h"
@@ -25,23 +24,24 @@ absl::StatusOr<int64_t> LeaseOf(Session& session, std::string_view usage) {
   return static_cast<int64_t>(id);
 }
 
+absl::Status LeaseError(std::string_view verb, const absl::Status& status) {
+  if (cli::ExitStatusOf(status) != cli::kExitError) return status;
+  const std::string cause(status.message());
+  return cli::ExitWith(cli::kExitError, fmt::format("failed to {} lease ({})", verb, cause));
+}
+
 absl::Status Grant(Session& session) {
   if (session.words().size() != 1) return BadArguments("lease grant command needs TTL argument");
   const std::string& text = session.words()[0];
-  int64_t ttl = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), ttl);
-  if (error != std::errc() || end != text.data() + text.size()) {
+  const std::optional<int64_t> ttl = ParseDecimal(text);
+  if (!ttl) {
     return BadArguments(fmt::format("bad TTL (strconv.ParseInt: parsing {}: invalid syntax)", Quoted(text)));
   }
   etcdserverpb::LeaseGrantRequest request;
-  request.set_ttl(ttl);
+  request.set_ttl(*ttl);
   const auto response =
       session.Write<etcdserverpb::LeaseGrantResponse>("/etcdserverpb.Lease/LeaseGrant", request);
-  if (!response.ok()) {
-    if (cli::ExitStatusOf(response.status()) != cli::kExitError) return response.status();
-    return cli::ExitWith(cli::kExitError,
-                         fmt::format("failed to grant lease ({})", std::string(response.status().message())));
-  }
+  if (!response.ok()) return LeaseError("grant", response.status());
   return session.Show(*response, {.simple =
                                       [&] {
                                         fmt::print(session.out, "lease {:016x} granted with TTL({}s)\n",
@@ -67,11 +67,7 @@ absl::Status Revoke(Session& session) {
   request.set_id(id);
   const auto response =
       session.Write<etcdserverpb::LeaseRevokeResponse>("/etcdserverpb.Lease/LeaseRevoke", request);
-  if (!response.ok()) {
-    if (cli::ExitStatusOf(response.status()) != cli::kExitError) return response.status();
-    return cli::ExitWith(cli::kExitError, fmt::format("failed to revoke lease ({})",
-                                                      std::string(response.status().message())));
-  }
+  if (!response.ok()) return LeaseError("revoke", response.status());
   return session.Show(*response, {.simple = [&] { fmt::print(session.out, "lease {:016x} revoked\n", id); },
                                   .fields = [&] { session.PrintFields(response->header()); }});
 }

@@ -12,6 +12,8 @@
 namespace kvorum::ctl {
 namespace {
 
+using etcdserverpb::DowngradeRequest;
+
 absl::Status ShowAlarms(Session& session, const etcdserverpb::AlarmResponse& response) {
   const auto simple = [&] {
     for (const etcdserverpb::AlarmMember& alarm : response.alarms()) {
@@ -123,11 +125,10 @@ absl::Status MoveLeader(Session& session) {
       fmt::format("no leader endpoint given at [{}]", absl::StrJoin(settings->cluster.endpoints, " ")));
 }
 
-absl::Status Downgrade(Session& session, etcdserverpb::DowngradeRequest::DowngradeAction action,
-                       std::string_view name) {
-  etcdserverpb::DowngradeRequest request;
+absl::Status Downgrade(Session& session, DowngradeRequest::DowngradeAction action, std::string_view name) {
+  DowngradeRequest request;
   request.set_action(action);
-  if (action != etcdserverpb::DowngradeRequest::CANCEL) {
+  if (action != DowngradeRequest::CANCEL) {
     if (session.words().empty()) return BadArguments("TARGET_VERSION not provided");
     if (session.words().size() > 1) return BadArguments("too many arguments");
     if (session.words()[0].empty()) return BadArguments("target version not provided");
@@ -140,16 +141,6 @@ absl::Status Downgrade(Session& session, etcdserverpb::DowngradeRequest::Downgra
                                    response.version());
                       }});
 }
-absl::Status ValidateDowngrade(Session& session) {
-  return Downgrade(session, etcdserverpb::DowngradeRequest::VALIDATE, "validate");
-}
-absl::Status EnableDowngrade(Session& session) {
-  return Downgrade(session, etcdserverpb::DowngradeRequest::ENABLE, "enable");
-}
-absl::Status CancelDowngrade(Session& session) {
-  return Downgrade(session, etcdserverpb::DowngradeRequest::CANCEL, "cancel");
-}
-
 }  // namespace
 
 std::vector<Command> MaintenanceCommands() {
@@ -184,19 +175,19 @@ std::vector<Command> MaintenanceCommands() {
        .summary = "Checks whether the cluster can be downgraded to a version",
        .example = "downgrade validate 3.6",
        .group = Group::kCluster,
-       .run = &ValidateDowngrade},
+       .run = [](Session& session) { return Downgrade(session, DowngradeRequest::VALIDATE, "validate"); }},
       {.name = "downgrade enable",
        .usage = "VERSION",
        .summary = "Starts a downgrade to a version",
        .example = "downgrade enable 3.6",
        .group = Group::kCluster,
-       .run = &EnableDowngrade},
+       .run = [](Session& session) { return Downgrade(session, DowngradeRequest::ENABLE, "enable"); }},
       {.name = "downgrade cancel",
        .usage = "",
        .summary = "Cancels a downgrade",
        .example = "downgrade cancel",
        .group = Group::kCluster,
-       .run = &CancelDowngrade},
+       .run = [](Session& session) { return Downgrade(session, DowngradeRequest::CANCEL, "cancel"); }},
   };
 }
 

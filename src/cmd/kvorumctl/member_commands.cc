@@ -74,39 +74,36 @@ absl::Status Add(Session& session) {
                   SettingText(absl::StrJoin(cluster, ",")), SettingText(urls)));
 }
 
+template <typename Response, typename Request>
+absl::Status ChangeMember(Session& session, const char* method, uint64_t id, Request request,
+                          const char* verb) {
+  request.set_id(id);
+  KVORUM_ASSIGN_OR_RETURN(const Response response, session.Write<Response>(method, request));
+  const uint64_t cluster = response.header().cluster_id();
+  return ShowMemberChange(session, response,
+                          fmt::format("Member {:16x} {} cluster {:16x}\n", id, verb, cluster));
+}
+
 absl::Status Remove(Session& session) {
   KVORUM_ASSIGN_OR_RETURN(const uint64_t id, MemberOf(session));
-  etcdserverpb::MemberRemoveRequest request;
-  request.set_id(id);
-  KVORUM_ASSIGN_OR_RETURN(const auto response, session.Write<etcdserverpb::MemberRemoveResponse>(
-                                                   "/etcdserverpb.Cluster/MemberRemove", request));
-  return ShowMemberChange(
-      session, response,
-      fmt::format("Member {:16x} removed from cluster {:16x}\n", id, response.header().cluster_id()));
+  return ChangeMember<etcdserverpb::MemberRemoveResponse>(
+      session, "/etcdserverpb.Cluster/MemberRemove", id, etcdserverpb::MemberRemoveRequest(), "removed from");
 }
 
 absl::Status Update(Session& session) {
   KVORUM_ASSIGN_OR_RETURN(const uint64_t id, MemberOf(session));
   if (session.Text("peer-urls").empty()) return BadArguments("member peer urls not provided");
   etcdserverpb::MemberUpdateRequest request;
-  request.set_id(id);
   SetPeerUrls(session.Text("peer-urls"), &request);
-  KVORUM_ASSIGN_OR_RETURN(const auto response, session.Write<etcdserverpb::MemberUpdateResponse>(
-                                                   "/etcdserverpb.Cluster/MemberUpdate", request));
-  return ShowMemberChange(
-      session, response,
-      fmt::format("Member {:16x} updated in cluster {:16x}\n", id, response.header().cluster_id()));
+  return ChangeMember<etcdserverpb::MemberUpdateResponse>(session, "/etcdserverpb.Cluster/MemberUpdate", id,
+                                                          request, "updated in");
 }
 
 absl::Status Promote(Session& session) {
   KVORUM_ASSIGN_OR_RETURN(const uint64_t id, MemberOf(session));
-  etcdserverpb::MemberPromoteRequest request;
-  request.set_id(id);
-  KVORUM_ASSIGN_OR_RETURN(const auto response, session.Write<etcdserverpb::MemberPromoteResponse>(
-                                                   "/etcdserverpb.Cluster/MemberPromote", request));
-  return ShowMemberChange(
-      session, response,
-      fmt::format("Member {:16x} promoted in cluster {:16x}\n", id, response.header().cluster_id()));
+  return ChangeMember<etcdserverpb::MemberPromoteResponse>(session, "/etcdserverpb.Cluster/MemberPromote", id,
+                                                           etcdserverpb::MemberPromoteRequest(),
+                                                           "promoted in");
 }
 
 absl::Status List(Session& session) {

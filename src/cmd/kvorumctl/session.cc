@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <charconv>
 #include <cstring>
 
 #include "absl/strings/str_join.h"
@@ -27,6 +28,13 @@ std::string HexText(std::string_view bytes) {
 }  // namespace
 
 std::string Quoted(std::string_view text) { return cli::ReadableJson(config::Quoted(text)); }
+
+std::optional<int64_t> ParseDecimal(std::string_view text) {
+  int64_t value = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
+  if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
+  return value;
+}
 
 absl::StatusOr<int64_t> IntegerOf(const Arguments& arguments, std::string_view flag) {
   const std::string& text = arguments.Text(flag);

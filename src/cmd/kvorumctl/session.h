@@ -119,6 +119,8 @@ inline absl::Status BadArguments(std::string_view text) {
   return cli::ExitWith(cli::kExitBadArguments, text);
 }
 
+std::optional<int64_t> ParseDecimal(std::string_view text);
+
 /// Parses a flag as an integer in Go's syntax. Errors: InvalidArgument.
 absl::StatusOr<int64_t> IntegerOf(const Arguments& arguments, std::string_view flag);
 

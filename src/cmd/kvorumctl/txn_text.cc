@@ -1,6 +1,5 @@
 #include "cmd/kvorumctl/txn_text.h"
 
-#include <charconv>
 #include <iterator>
 
 #include "absl/strings/escaping.h"
@@ -40,16 +39,9 @@ size_t LiteralEnd(std::string_view text) {
   return 0;
 }
 
-std::optional<int64_t> NumberFrom(std::string_view text) {
-  int64_t value = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-  if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
-  return value;
-}
-
 absl::Status SetTarget(std::string_view target, const std::string& value, std::string_view line,
                        Compare* compare) {
-  const std::optional<int64_t> number = NumberFrom(value);
+  const std::optional<int64_t> number = ParseDecimal(value);
   const auto numeric = [&](Compare::CompareTarget which, auto set) -> absl::Status {
     if (!number) return Invalid(fmt::format("invalid txn compare request: {}", line));
     compare->set_target(which);
