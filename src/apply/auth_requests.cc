@@ -33,7 +33,7 @@ std::string Status(const auth::Store& store) {
   return body;
 }
 
-/// Whether the options of a new user say that it has no password.
+/// The field `no_password` of a new user's options. Null if the options are malformed.
 std::optional<bool> NoPassword(std::string_view options) {
   bool no_password = false;
   wire::Reader reader(options);
@@ -63,7 +63,7 @@ absl::StatusOr<std::string> GetRole(const auth::Store& store, const EntryView& e
   if (!role) return auth::RoleNotFoundError();
   std::string body;
   if (name == auth::kRoot) {
-    // Its right to everything is not written down.
+    // The root role's permission for all keys is implicit.
     wire::AppendBytes(
         body, 2, auth::Encode({.type = auth::Permission::kReadWrite, .range_end = std::string(1, '\0')}));
     return body;
@@ -74,13 +74,13 @@ absl::StatusOr<std::string> GetRole(const auth::Store& store, const EntryView& e
   return body;
 }
 
-/// The password was checked by who proposed the entry.
+/// The proposing member has already checked the password.
 absl::StatusOr<std::string> Authenticate(const auth::Store& store, auth::SimpleTokens& tokens,
                                          std::string_view name, std::string_view prefix, uint64_t index) {
   if (!store.enabled()) return auth::NotEnabledError();
   const std::optional<auth::User> user = store.FindUser(name);
   if (!user || user->no_password.value_or(false)) return auth::AuthenticationFailedError();
-  // Without the random part anybody could guess it: who proposed the entry makes another kind of token.
+  // A token without the random prefix could be guessed. The proposing member issues another kind of token.
   if (prefix.empty()) return std::string();
   // etcd counts the entries before this one.
   const std::string token = fmt::format("{}.{}", prefix, index - 1);
@@ -95,7 +95,7 @@ absl::StatusOr<std::string> Reply(absl::Status status) {
   return std::string();
 }
 
-/// Who logged in as `user` has to do it again.
+/// On success, invalidates the tokens of `user`.
 absl::StatusOr<std::string> ReplyAndForget(absl::Status status, auth::SimpleTokens& tokens,
                                            std::string_view user) {
   if (status.ok()) tokens.ForgetUser(user);
@@ -144,7 +144,7 @@ absl::Status WritePermissions::CheckPut(const EntryView& entry, const PutRequest
 absl::Status WritePermissions::CheckPut(const EntryView& entry, const PutRequestView& request,
                                         CheckedLeases* checked) const {
   KVORUM_RETURN_IF_ERROR(Check(entry, Access::kWrite, request.key, {}));
-  // Who could not take the lease's keys away may not hang another one on it.
+  // Attaching a key to a lease requires write permission for the lease's other keys.
   if (request.lease != LeaseId(0) && (checked == nullptr || checked->insert(request.lease.value()).second)) {
     KVORUM_RETURN_IF_ERROR(CheckLease(entry, request.lease));
   }

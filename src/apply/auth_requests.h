@@ -11,27 +11,26 @@
 
 namespace kvorum::apply {
 
-// Authentication where entries are applied (docs/reference/apply.md, "Permission checks" and "Users and
-// roles"): whether a write is permitted is decided at its place in the log, where every member has the same
-// users and permissions.
+// Permission checks at apply time (docs/reference/apply.md, "Permission checks" and "Users and roles"). At a
+// given Raft log index, all members have the same users and permissions.
 
-/// Whether `entry`'s caller may do what it asks. Errors: those of auth/errors.h. Writer only.
+/// Checks the permissions of an entry's caller. Errors: those of auth/errors.h. Apply thread only.
 class WritePermissions {
  public:
   WritePermissions(const auth::Store& store, const lease::Lessor& lessor) : store_(store), lessor_(lessor) {}
 
-  /// Of requests that only administrators may make.
+  /// Checks the request kinds that require an administrator.
   absl::Status CheckKind(const EntryView& entry) const;
   absl::Status CheckRange(const EntryView& entry, const RangeRequestView& request) const;
   absl::Status CheckPut(const EntryView& entry, const PutRequestView& request) const;
   absl::Status CheckDeleteRange(const EntryView& entry, const DeleteRangeRequestView& request) const;
-  /// Both branches, and the transactions in them.
+  /// Checks both branches, including nested transactions.
   absl::Status CheckTxn(const EntryView& entry, const TxnRequestView& request) const;
-  /// Whether the caller may write each key that hangs on the lease.
+  /// Checks that the caller may write every key attached to the lease.
   absl::Status CheckLease(const EntryView& entry, LeaseId lease) const;
 
  private:
-  /// Those whose keys were looked at for this entry. Many puts can name one lease with many keys.
+  /// The leases already checked for this entry. Many puts can name one lease with many keys.
   using CheckedLeases = absl::flat_hash_set<int64_t>;
 
   absl::Status CheckPut(const EntryView& entry, const PutRequestView& request, CheckedLeases* checked) const;
@@ -45,9 +44,8 @@ class WritePermissions {
   const lease::Lessor& lessor_;
 };
 
-/// The effect of a request of the Auth service (kAuthEnable to kAuthRoleRevokePermission), and its encoded
-/// response without the header. Errors: those of auth/errors.h; MalformedError. `index`: the entry's, which
-/// makes a token one of its kind.
+/// Applies an Auth request (kAuthEnable to kAuthRoleRevokePermission), and returns the encoded response
+/// without a header. The entry's `index` makes tokens unique. Errors: those of auth/errors.h; MalformedError.
 absl::StatusOr<std::string> ApplyAuthRequest(auth::Store& store, auth::SimpleTokens& tokens,
                                              const EntryView& entry, uint64_t index);
 

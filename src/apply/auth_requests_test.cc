@@ -36,7 +36,7 @@ class AuthRequests : public ::testing::Test {
     return entry;
   }
 
-  /// What a transaction (text of an etcdserverpb.TxnRequest) is answered with.
+  /// Checks an etcdserverpb.TxnRequest in text format.
   absl::Status Txn(const std::string& text, std::string_view user = "alice") const {
     etcdserverpb::TxnRequest txn;
     EXPECT_TRUE(google::protobuf::TextFormat::ParseFromString(text, &txn)) << text;
@@ -64,14 +64,14 @@ TEST_F(AuthRequests, TransactionsAreJudgedByEverythingInThem) {
            R"(failure { request_put { key: "x" } })",
            R"(success { request_range { key: "x" } })",
            R"(success { request_range { key: "r" range_end: "s" } })",
-           // What a comparison finds out, it tells.
+           // A comparison reveals data.
            R"(compare { key: "x" })",
-           // The value of before is read.
+           // prev_kv reads the previous value.
            R"(success { request_put { key: "w" prev_kv: true } })",
            R"(success { request_delete_range { key: "w" prev_kv: true } })",
-           // Whoever hangs a key on a lease has a say in when its other keys end.
+           // Using a lease requires write permission for the lease's other keys.
            R"(success { request_put { key: "w" lease: 2 } })",
-           // However deep.
+           // The same rules apply to nested transactions.
            R"(success { request_txn { compare { key: "x" } } })",
            R"(success { request_txn { failure { request_txn { success { request_put { key: "x" } } } } } })",
            R"(success { request_txn { success { request_put { key: "w" prev_kv: true } } } })",
@@ -88,7 +88,7 @@ TEST_F(AuthRequests, ALeaseIsRevokedByThoseWhoMayWriteItsKeys) {
   EXPECT_TRUE(permissions_.CheckLease(By("root"), LeaseId(2)).ok());
 }
 
-// Between the login and the place in the log users may change.
+// Users may change between the login and the time when the entry is applied.
 TEST_F(AuthRequests, WhoWasKnownAtAnotherRevisionIsNot) {
   const std::string put = "\x0a\x01w";
   EntryView entry = By("alice");

@@ -29,7 +29,7 @@ absl::StatusOr<raft::ConfState> AppliedConfState(backend::Backend& backend, cons
                           view->Get(backend::Bucket::kMeta, kConfStateKey));
   if (stored) {
     KVORUM_ASSIGN_OR_RETURN(raft::ConfState state, cluster::ConfStateFromJson(*stored));
-    // Only a joint configuration is more than the membership says.
+    // Only a joint configuration cannot be derived from the membership.
     if (!state.voters_outgoing.empty()) return state;
   }
   return cluster.conf_state();

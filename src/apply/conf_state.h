@@ -7,12 +7,12 @@
 
 namespace kvorum::apply {
 
-// Who votes, as the log makes it, entry by entry (docs/reference/apply.md, "Membership changes").
+// The Raft configuration as of the last applied entry (docs/reference/apply.md, "Membership changes").
 
-/// What the core makes of a change of the configuration; the error says why it cannot be made.
+/// The configuration that Raft derives from `change`, or the reason why the change is invalid.
 absl::StatusOr<raft::ConfState> NextConfState(const raft::ConfState& state, const raft::ConfChangeV2& change);
 
-/// The raft configuration at the applied position of the backend, by what it says and by the membership.
+/// The configuration at the backend's applied index.
 absl::StatusOr<raft::ConfState> AppliedConfState(backend::Backend& backend, const cluster::Cluster& cluster);
 void SaveConfState(backend::Backend& backend, const raft::ConfState& state);
 

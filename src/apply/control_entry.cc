@@ -15,7 +15,7 @@ constexpr uint32_t kRollbackField = 106;
 constexpr uint32_t kDigestField = 107;
 constexpr uint32_t kHistoryField = 108;
 constexpr uint32_t kSettingsField = 109;
-/// Says how the state is hashed. A release that hashes differently takes another number.
+/// Identifies the hash method. A release that hashes differently must use another number.
 constexpr uint64_t kDigestMethod = 1;
 
 template <typename T>

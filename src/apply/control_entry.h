@@ -20,13 +20,13 @@ void AppendAbilities(std::string& request, const cluster::Abilities& abilities);
 /// The capabilities in such a request.
 cluster::Abilities ParseAbilities(std::string_view request);
 
-/// The decision to use capabilities, as Cluster::UseAbilities takes it.
+/// The leader's decision to enable capabilities. See Cluster::UseAbilities.
 struct AbilitySwitch {
   cluster::Abilities abilities;
   uint64_t found_at = 0;
   bool operator==(const AbilitySwitch&) const = default;
 };
-/// Every member is to hash its state after this entry.
+/// Makes every member hash the state after this entry.
 struct DigestRequest {
   bool operator==(const DigestRequest&) const = default;
 };
@@ -42,8 +42,7 @@ struct Hold {
 using Control =
     std::variant<std::monostate, AbilitySwitch, settings::Settings, identity::HistoryId, DigestRequest, Hold>;
 
-/// The body of a kLeaseCheckpoint without leases: the one request that every release knows and that does
-/// nothing.
+/// Returns the body of a kLeaseCheckpoint without leases, the only no-op request that every release knows.
 std::string EncodeControl(const Control& control);
 /// std::monostate for any other kLeaseCheckpoint.
 Control ParseControl(std::string_view request);

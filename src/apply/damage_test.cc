@@ -44,7 +44,7 @@ TEST_F(ApplyWithDamage, ATransactionFailsAndShowsNothing) {
       "success " + put + "success { request_delete_range { key: 'bad' prev_kv: true } }",
       "success " + put + "success { request_range { key: 'bad' } }",
   };
-  // The second code is also that of errors which are the result of a request.
+  // PermissionDenied can also be the ordinary result of a request.
   for (const absl::Status& error : {absl::DataLossError("checksum"), absl::PermissionDeniedError("disk")}) {
     for (const std::string& text : cases) {
       Open(error);

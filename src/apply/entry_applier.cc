@@ -24,7 +24,7 @@ absl::StatusOr<EntryApplier::Outcome> EntryApplier::Apply(const raft::Entry& ent
     if (entry.compressed != nullptr) backend.compression().Offer(entry.data, entry.compressed);
     outcome = ApplyNormal(entry, is_awaited);
   }
-  // One that cannot be applied must not count as applied; the database is not written to any more.
+  // A failed entry must not count as applied. Without EndEntry, the database takes no more writes.
   if (!outcome.ok()) return outcome;
   const int64_t after = state_.store().current_revision();
   if (after != before) outcome->revision = after;

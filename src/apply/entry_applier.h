@@ -12,26 +12,24 @@
 
 namespace kvorum::apply {
 
-/// What an agreed entry does: the log's one way into the state. No raft, no time and no I/O is in it, so that
-/// the same entries make the same state on each member, in the simulator and in a tool. Writer only.
+/// Applies committed entries to the state. Uses no Raft node, clock or I/O, so the same entries produce the
+/// same state on every member, in the simulator and in tools. Apply thread only.
 class EntryApplier {
  public:
-  /// REQUIRES: an open state, which outlives this
+  /// REQUIRES: `state` is open, and outlives the applier
   explicit EntryApplier(State* state) : state_(*state), requests_(state), membership_(state) {}
 
-  /// What became of an entry.
   struct Outcome {
-    uint32_t kind = 0;  ///< of its request (EntryView::kind); 0 where there is none
-    Result result;      ///< without the term; a v2 request's without the raft index
-    /// Of a change of the membership: what the core has to take before the next one.
+    uint32_t kind = 0;  ///< see EntryView::kind; 0 if the entry has no request
+    Result result;      ///< lacks the term, and for a v2 request the Raft index
+    /// For a membership change: the change that Raft must apply before accepting another.
     std::optional<raft::ConfChangeV2> for_core;
-    int64_t revision = 0;     ///< that it has made; 0: none
-    bool is_stamped = false;  ///< that revision is of another second than the one before
+    int64_t revision = 0;     ///< the revision that the entry created, or 0
+    bool is_stamped = false;  ///< `revision` has a different timestamp than the previous revision
   };
-  /// Applies the entry that follows the last one. `is_awaited` is asked, once at most, whether somebody waits
-  /// for the request of that id: without him no reply is made. An entry that no rule fits has no effect. An
-  /// error: the member must not go on, because its database fails or its release is too old for the entry;
-  /// nothing of the entry is visible to readers or reaches the disk.
+  /// Applies the next entry. Calls `is_awaited` at most once, and builds a response only if a caller waits
+  /// for that request. A malformed entry has no effect. After an error (a database failure, or an entry from
+  /// a newer release), the member must stop; no part of the entry is visible to readers or reaches the disk.
   absl::StatusOr<Outcome> Apply(const raft::Entry& entry, absl::FunctionRef<bool(RequestId)> is_awaited);
 
  private:

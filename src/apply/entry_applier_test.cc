@@ -49,7 +49,7 @@ TEST(EntryApplier, MakesTheStateFromAListOfEntries) {
   EXPECT_EQ(replica.state().store().Range({.range = {.key = "k"}})->count, 1);
 }
 
-// Whatever was on disk when the process ended, the log makes the rest of it again.
+// Replaying the Raft log restores the changes that had not reached the disk.
 TEST(EntryApplier, ComesToTheSameAfterARestart) {
   Observer nobody;
   Replica replica(&nobody);

@@ -92,7 +92,7 @@ absl::Status CheckText(std::string_view text, std::string_view what) {
   return IsUtf8(text) ? absl::OkStatus() : Bad(fmt::format("{} that is not UTF-8", what));
 }
 
-/// Names and versions: members of etcd 3.7 end at the first one that is not UTF-8.
+/// Checks names and versions. etcd 3.7 exits on a string that is not UTF-8.
 absl::Status CheckTexts(uint32_t kind, std::string_view body) {
   if (kind == Number(RequestKind::kClusterVersionSet)) {
     return ParseClusterVersion(body) ? absl::OkStatus() : Bad("an invalid cluster version");
@@ -113,7 +113,7 @@ absl::Status CheckTexts(uint32_t kind, std::string_view body) {
   if (!of_auth) return absl::OkStatus();
   const std::optional<AuthFields> fields = ParseAuthRequest(body);
   if (!fields) return Bad("a malformed request");
-  // But for the keys of a permission that is revoked, the texts of such requests are names.
+  // All strings in Auth requests are names, except the keys of a revoked permission.
   const size_t names = kind == Number(RequestKind::kAuthRoleRevokePermission) ? 1 : fields->size() - 1;
   for (size_t i = 1; i <= names; ++i) {
     const bool is_message = (kind == Number(RequestKind::kAuthUserAdd) && i == 3) ||
@@ -170,7 +170,7 @@ std::optional<EntryView> ParseEntry(std::string_view data) {
       return true;
     }
     if (field.type != Type::kLength) return false;
-    // A bare request has its method there.
+    // A bare v2 request uses this field for the HTTP method.
     if (field.number == kV2Kind && !v2store::ParseRequest(field.bytes)) return false;
     if (view.kind != 0 && Rank(view.kind) < Rank(field.number)) return true;
     view.kind = field.number;
@@ -178,7 +178,7 @@ std::optional<EntryView> ParseEntry(std::string_view data) {
     return true;
   });
   if (!ok) return std::nullopt;
-  // Whoever writes a request gives it an id; bytes that only look like a field have none.
+  // Every real request has an ID, unlike bytes that merely parse as a field.
   if (view.kind == 0 && view.id != RequestId(0)) view.kind = later;
   return view;
 }
@@ -378,7 +378,7 @@ absl::Status CheckProposal(const raft::Entry& entry) {
   if (!IsWellFormed(*view)) {
     return Bad(fmt::format("a malformed {} request", KindName(view->kind)));
   }
-  // Members of etcd end at one.
+  // etcd exits on an empty operation.
   const bool is_txn = view->kind == Number(RequestKind::kTxn);
   if (is_txn && HasEmptyOperation(*ParseTxnRequest(view->body)))
     return Bad("a transaction with an empty operation");

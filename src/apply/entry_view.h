@@ -16,15 +16,13 @@
 
 namespace kvorum::apply {
 
-// What stands in a log entry, read by the strict rule of etcd's decoders (docs/reference/apply.md, "Kinds of
-// entries"). Nothing here fails for what another member wrote: an entry that no rule fits has no effect, on
-// no member.
+// Parses Raft log entries as strictly as etcd's decoders do (docs/reference/apply.md, "Kinds of entries"). A
+// malformed entry is not fatal, and has no effect on any member.
 
-/// A log entry's request: which kind, its encoded body, and the header's fields. The views live as long as
-/// the entry.
+/// The request in a Raft log entry. The views point into the entry.
 struct EntryView {
-  /// A RequestKind or another field number of InternalRaftRequest. 0: there is no request. One that
-  /// IsKnownKind does not know was written by a later release.
+  /// A field number of InternalRaftRequest, usually a RequestKind; 0 if there is no request. Kinds that fail
+  /// IsKnownKind come from a newer release.
   uint32_t kind = 0;
   std::string_view body;
   RequestId id;
@@ -33,28 +31,26 @@ struct EntryView {
 };
 /// The kind of an entry whose body is a request of the v2 API. Most such entries are the bare request.
 inline constexpr uint32_t kV2Kind = 2;
-/// What etcd's own tests propose; nothing happens.
+/// A no-op that etcd's own tests propose.
 inline constexpr uint32_t kDowngradeVersionTest = 9900;
-/// Null where `data` is no InternalRaftRequest, as a bare request of the v2 API is not. Of several requests
-/// in one entry the one that etcd applies counts.
+/// Null if `data` is not an InternalRaftRequest, such as a bare v2 request. If the entry has several
+/// requests, returns the one that etcd would apply.
 std::optional<EntryView> ParseEntry(std::string_view data);
 bool IsKnownKind(uint32_t kind);
-/// "Put" and so on: the label of a request's kind.
+/// The name for metrics and logs, such as "Put".
 std::string_view KindName(uint32_t kind);
-/// Whether the body is a message of that kind: each known field of its type, as etcd's decoders want it.
+/// Whether each known field of the body has the wire type that etcd's decoders require.
 bool IsWellFormed(const EntryView& entry);
-/// The request of the v2 API that an entry is, or has: `view` is what ParseEntry made of `data`. Null where
-/// there is none.
+/// The entry's v2 request, bare or wrapped, if any. REQUIRES: `view` is ParseEntry(data)
 std::optional<v2store::RequestView> V2RequestOf(std::string_view data, const std::optional<EntryView>& view);
 
 /// The fields of `data` that hold the values of puts, with their tags and lengths, in order.
 std::vector<std::string_view> ValueFields(std::string_view data);
 
-/// The version of a kClusterVersionSet; null where that is none.
+/// The version in a kClusterVersionSet. Null if the version is invalid.
 std::optional<std::string_view> ParseClusterVersion(std::string_view body);
 
-/// What a member tells of itself (kClusterMemberAttrSet), with U+FFFD for bytes that are no UTF-8, as members
-/// of etcd keep them.
+/// The body of a kClusterMemberAttrSet. As in etcd, invalid UTF-8 is replaced with U+FFFD.
 struct MemberAttributes {
   MemberId id;
   std::string name;
@@ -65,16 +61,14 @@ struct MemberAttributes {
 };
 std::optional<MemberAttributes> ParseMemberAttributes(std::string_view body);
 
-/// The fields of a request of the Auth service, by number: all of them are texts, bytes or messages. Null:
-/// absent.
+/// The fields of an Auth request by number, all length-delimited. Absent fields are null.
 using AuthFields = std::array<std::optional<std::string_view>, 5>;
 std::optional<AuthFields> ParseAuthRequest(std::string_view body);
 
-/// Whether `entry` is of a kind that this release knows; what stands in a log is asked before it is taken
-/// over. Errors: FailedPrecondition, which names the index.
+/// Checks at startup that this release knows the entry's kind. Errors: FailedPrecondition, with the index.
 absl::Status CheckKnown(const raft::Entry& entry);
-/// Whether members of every release can apply `entry`, which another member proposes: it is asked before the
-/// leader takes it into the log, for there it would stop those that cannot. Errors: InvalidArgument.
+/// Checks that every release can apply a forwarded proposal. Once in the Raft log, a bad entry would stop
+/// members. Errors: InvalidArgument.
 absl::Status CheckProposal(const raft::Entry& entry);
 
 }  // namespace kvorum::apply

@@ -20,7 +20,7 @@ raft::Entry Request(RequestKind kind, std::string_view body) {
   return Normal(BuildEntry(kind, body, RequestId(7), {}).view());
 }
 
-/// Of a member with that name, as the log has it.
+/// The body of a kClusterMemberAttrSet.
 std::string Attributes(MemberId id, std::string_view name) {
   std::string attributes;
   wire::AppendBytes(attributes, 1, name);

@@ -6,9 +6,9 @@
 
 namespace kvorum::apply {
 
-// What an entry of the log is refused with, in etcd's internal texts (docs/reference/v3-errors.md).
+// Errors from applying an entry, with etcd's internal texts (docs/reference/v3-errors.md).
 
-/// Of a request in the log that no rule fits. It has no effect, on no member.
+/// A malformed request in the Raft log has no effect on any member.
 absl::Status MalformedError(std::string_view what);
 bool IsMalformed(const absl::Status& status);
 absl::Status NoSpaceError();  ///< "etcdserver: no space"

@@ -9,10 +9,10 @@
 namespace kvorum::apply {
 namespace {
 
-/// Clocks of different machines may differ by so many seconds.
+/// The tolerated difference between the clocks of two machines, in seconds.
 constexpr int64_t kSkew = 300;
 
-/// Their times do not fall.
+/// Returns the positions of the trusted stamps, whose times never decrease.
 std::vector<size_t> Trusted(std::span<const Stamp> stamps, int64_t now) {
   const auto time = [&](size_t i) {
     return stamps[i].unix_seconds > now + kSkew ? 0 : stamps[i].unix_seconds;

@@ -9,7 +9,7 @@
 
 namespace kvorum::apply {
 
-/// From this revision or log entry on, up to the next stamp, everything was ordered in this second.
+/// The second in which the leader ordered the revisions or entries from `from` up to the next stamp.
 struct Stamp {
   int64_t from = 0;
   int64_t unix_seconds = 0;  ///< 0: not known
@@ -17,20 +17,20 @@ struct Stamp {
   bool operator==(const Stamp&) const = default;
 };
 
-/// Null before the first.
+/// Null if `revision` precedes the first stamp.
 std::optional<int64_t> TimeOf(std::span<const Stamp> stamps, int64_t revision);
 
-/// Where a time lies among stamps. Both are positions of stamps that can be trusted.
+/// The positions of the trusted stamps around a given time.
 struct TimeFound {
-  std::optional<size_t> last;  ///< that is not later
-  size_t next = 0;             ///< the first that is later; their number if there is none
+  std::optional<size_t> last;  ///< the last stamp at or before that time
+  size_t next = 0;             ///< the first later stamp, or the number of stamps
 
-  /// Whether nothing of an unknown time lies between the two.
+  /// Whether no untrusted stamp lies between `last` and `next`.
   bool is_certain() const { return next == (last ? *last + 1 : 0); }
 };
 
-/// Stamps from the future are not trusted. Where the clock went back, it has shown some times twice: of the
-/// two passes one is trusted if it lasted at least twice as long as the other, and else neither.
+/// Stamps from the future are not trusted. A clock that jumped back passes through some times twice. A pass
+/// is then trusted only if that pass lasted at least twice as long as the other.
 TimeFound FindTime(std::span<const Stamp> stamps, int64_t unix_seconds, int64_t now);
 
 /// The last revision by the end of that second, or INT64_MAX if none is later. Errors: NotFound before the

@@ -11,8 +11,8 @@
 
 namespace kvorum::apply {
 
-/// The revisions that clients have said they are reading, so that automatic compaction spares them. They come
-/// through the log, for the next leader's sake, and are kept in memory for one to two periods. Thread-safe.
+/// The revisions that clients are reading, which automatic compaction must keep. Holds go through the Raft
+/// log so that the next leader knows them, and stay in memory for one to two periods. Thread-safe.
 class HistoryHolds {
  public:
   static constexpr std::chrono::seconds kPeriod{30};
@@ -37,7 +37,7 @@ class HistoryHolds {
     return oldest;
   }
 
-  /// Of rollbacks that overlap, the oldest revision is kept.
+  /// If rollbacks overlap, keeps the oldest revision.
   void NoteRollback(int64_t revision, bool is_done) {
     const absl::MutexLock lock(&mutex_);
     const MonotonicTime now = clock_->Now();
@@ -47,7 +47,7 @@ class HistoryHolds {
     rollback_until_ = is_done ? now : now + kLongestRollback;
   }
 
-  /// The revision of one that was begun and not done.
+  /// The target revision of an unfinished rollback.
   std::optional<int64_t> Unfinished() const {
     const absl::MutexLock lock(&mutex_);
     return clock_->Now() < rollback_until_ ? std::optional(rollback_to_) : std::nullopt;

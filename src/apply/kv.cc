@@ -58,27 +58,27 @@ void AppendHead(std::string& out, uint32_t field, std::string_view header, size_
   wire::AppendBytes(out, kHeader, header);
 }
 
-/// What the writer makes of a read. Other members do not share a failure of this database, so whatever its
-/// code is, it must not become the result of the request.
+/// Maps every read error to DataLoss. Other members do not share a failure of the local database, so the
+/// error must not become the result of the request.
 absl::StatusOr<mvcc::RangeResult> AsWriter(absl::StatusOr<mvcc::RangeResult> found) {
   if (found.ok()) return found;
   return absl::DataLossError(found.status().message());
 }
 
-/// A reply in the making. When it would get too large it is given up, and the request goes on without it.
+/// Builds a response. If the response grows too large, the request continues without one.
 class Body {
  public:
   explicit Body(Want want) : wanted_(want == Want::kReply) {}
 
   bool wanted() const { return wanted_; }
   bool given_up() const { return given_up_; }
-  /// Whether it is still wanted with so many bytes more.
+  /// Reserves `bytes` more. Returns false if the response is not wanted, or would be too large.
   bool HasRoomFor(size_t bytes) {
     if (wanted_ && bytes_.size() + bytes > kMaxReplyBytes) {
       wanted_ = false;
       given_up_ = true;
     }
-    // Growing copies the bytes, which takes twice their memory. Reserved memory is free until it is written.
+    // Reallocation doubles the memory in use, whereas untouched reserved memory costs nothing.
     constexpr size_t kTrailingBytes = 256;  // the count and the heads, which are added later
     const size_t needed = bytes_.size() + heads_bytes_ + bytes + kTrailingBytes;
     if (wanted_) bytes_.reserve(needed > kLargeBytes ? kMaxReplyBytes : needed);
@@ -115,7 +115,7 @@ class Body {
     return absl::OkStatus();
   }
 
-  /// What is appended between these two becomes an element of `responses`, with `header` in front of it.
+  /// The bytes appended between BeginOp and EndOp become one element of `responses`, prefixed by `header`.
   size_t BeginOp() {
     heads_.push_back({.at = bytes_.size(), .heads_before = heads_bytes_, .bytes = {}});
     return heads_.size() - 1;
@@ -126,7 +126,7 @@ class Body {
     heads_bytes_ += head.bytes.size();
   }
 
-  /// Puts the heads in their places: each byte moves once, however deep it is nested.
+  /// Inserts the heads. Each byte moves once, regardless of the nesting depth.
   std::string Take() {
     size_t end = bytes_.size();
     bytes_.resize(end + heads_bytes_);
@@ -146,7 +146,7 @@ class Body {
 
   struct Head {
     size_t at;            // in bytes_
-    size_t heads_before;  // heads_bytes_ when its operation began
+    size_t heads_before;  // heads_bytes_ at BeginOp
     std::string bytes;
   };
 
@@ -205,7 +205,7 @@ absl::StatusOr<KvReply> Finish(mvcc::WriteTxn& txn, const absl::Status& done, Bo
   return KvReply{.body = body.Take(), .revision = revision};
 }
 
-// What a put needs, before anything is changed.
+// Preconditions of a put.
 
 absl::Status CheckLease(const mvcc::LeaseBinder& leases, LeaseId lease) {
   return lease == LeaseId(0) || leases.Exists(lease) ? absl::OkStatus() : lease::NotFoundError();
@@ -217,8 +217,6 @@ absl::Status CheckIgnored(Read read, const PutRequestView& put) {
                           read({.range = RangeOf(put.key, {}), .limit = 1, .count_only = true}));
   return found.count == 0 ? KeyNotFoundError() : absl::OkStatus();
 }
-
-// Compares.
 
 int Sign(int64_t a, int64_t b) { return a < b ? -1 : a > b ? 1 : 0; }
 
@@ -282,13 +280,13 @@ absl::StatusOr<bool> Holds(Read read, const CompareView& compare) {
   return holds;
 }
 
-/// One run of a transaction: which branches, whether they may, and their effects.
+/// Executes one transaction in three steps: Choose, Check and Run.
 class TxnRun {
  public:
-  /// `txn` null: nothing may change.
+  /// `txn` is null for a read-only transaction.
   TxnRun(Read read, mvcc::WriteTxn* txn, int64_t revision) : read_(read), txn_(txn), revision_(revision) {}
 
-  /// Decides the branch of `request` and of every transaction inside it, depth first.
+  /// Chooses the branch of `request` and of each nested transaction, depth first.
   absl::Status Choose(const TxnRequestView& request) {
     bool holds = true;
     for (size_t i = 0; holds && i < request.compare.size(); ++i) {
@@ -301,14 +299,14 @@ class TxnRun {
     return absl::OkStatus();
   }
 
-  /// Whether everything on the chosen path can be done, as the store is before the transaction.
+  /// Validates the chosen operations against the state before the transaction.
   absl::Status Check(const mvcc::Store& store, const mvcc::LeaseBinder* leases,
                      const TxnRequestView& request) {
     next_ = 0;
     return CheckNext(store, leases, request);
   }
 
-  /// Does it; the fields `succeeded` and `responses` go to `body`.
+  /// Executes the chosen operations, and appends `succeeded` and `responses` to `body`.
   absl::Status Run(const TxnRequestView& request, Body& body) {
     next_ = 0;
     return RunNext(request, body);
@@ -321,7 +319,7 @@ class TxnRun {
     for (const RequestOpView& op : path_[next_++] ? request.success : request.failure) {
       switch (op.kind) {
         case Kind::kRange:
-          // A negative revision in the log must fail where it does on etcd. The API rewrites it to 0.
+          // A negative revision in the log must fail as in etcd. The API rewrites negatives to 0.
           if (op.range.revision == 0) break;
           if (op.range.revision > revision_) return mvcc::FutureRevisionError();
           if (op.range.revision < store.compact_revision()) return mvcc::CompactedError();
@@ -387,7 +385,7 @@ class TxnRun {
     return body.AppendRange(request, found, RevisionHeader());
   }
 
-  /// A response inside a transaction says the revision alone.
+  /// The header of a nested response contains only the revision.
   std::string RevisionHeader() const {
     std::string header;
     wire::AppendUint(header, kHeaderRevision,
@@ -398,7 +396,7 @@ class TxnRun {
   Read read_;
   mvcc::WriteTxn* const txn_;
   const int64_t revision_;  // of the store before the transaction
-  std::vector<bool> path_;  // of each transaction on the path, in order: whether its compares hold
+  std::vector<bool> path_;  // for each transaction on the chosen path: whether the comparisons hold
   size_t next_ = 0;
 };
 
@@ -451,7 +449,7 @@ absl::StatusOr<KvReply> ApplyTxn(mvcc::Store& store, const mvcc::LeaseBinder& le
 absl::StatusOr<KvReply> ReadTxn(mvcc::Store& store, const TxnRequestView& request,
                                 const std::atomic<bool>* cancelled) {
   KVORUM_CHECK(IsReadOnly(request));
-  // One that is overtaken by a compaction starts again at a newer revision.
+  // If a compaction removes the revision being read, retries at a newer revision.
   constexpr int kAttempts = 5;
   for (int attempt = 1;; ++attempt) {
     const int64_t revision = store.current_revision();

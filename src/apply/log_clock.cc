@@ -9,7 +9,7 @@
 namespace kvorum::apply {
 namespace {
 
-/// The tag of field 9500, a varint. It comes first, where no bytes of a user can stand.
+/// The tag of field 9500, a varint. The stamp starts the entry, so user data cannot imitate one.
 constexpr std::string_view kStampTag = "\xe0\xd1\x04";
 /// The year 2262: nanoseconds cannot count further.
 constexpr int64_t kLastSecond = INT64_MAX / 1'000'000'000 - 1;

@@ -9,24 +9,24 @@
 
 namespace kvorum::apply {
 
-// The time in the log (docs/formats.md, "Times"). A leader stamps the first request of its term, and the
-// first of each second, with its wall clock. etcd and the first releases pass over stamps, and write none.
+// Timestamps in the Raft log (docs/formats.md, "Times"). A leader stamps the first request of each term and
+// of each second with the wall clock. etcd and the first releases ignore stamps, and write none.
 
-/// The data of an entry, with a stamp before it.
+/// Prepends a stamp to an entry's data.
 Bytes Stamped(const Bytes& data, int64_t unix_seconds);
 std::optional<int64_t> StampOf(std::string_view data);
 
-/// Unlike the other entries, a request has an id, so no other log has the same one by chance.
+/// Unlike other entries, a request has an ID, so two logs never contain the same request by chance.
 inline bool IsRequest(raft::EntryType type, std::string_view data) {
   return type == raft::EntryType::kNormal && !data.empty();
 }
 
-/// When the requests at one place of the log were ordered.
+/// The leader's time at one position in the Raft log.
 struct LogClock {
   uint64_t term = 0;
   int64_t unix_seconds = 0;  ///< 0: not known
 
-  /// Goes on to the next entry. Returns whether that has a stamp, or begins a term.
+  /// Advances to the next entry. Returns whether the entry has a stamp or begins a term.
   bool Advance(raft::Term of_term, raft::EntryType type, std::string_view data);
 };
 

@@ -16,8 +16,8 @@ kvorum::raft::EntryType TypeOf(uint8_t byte) {
 
 }  // namespace
 
-/// The input is a log: of each entry a byte for its type, one for its length, and its data. Whatever it says,
-/// the state is made, and made the same way again after a crash.
+/// The input is a Raft log: a type byte, a length byte and the data for each entry. Replaying any log after a
+/// crash must produce the same state.
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   std::string_view rest(reinterpret_cast<const char*>(data), size);
   Observer nobody;
@@ -28,13 +28,13 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
     const std::string_view entry = rest.substr(2, length);
     rest.remove_prefix(2 + length);
     if (!CheckKnown({.type = type, .data = kvorum::Bytes::Copy(entry)}).ok()) continue;
-    // What only a later release can apply ends it, as it ends a member.
+    // An entry from a newer release would stop a member.
     if (!replica.Add(type, entry).ok()) return 0;
     if (count == 20) replica.Commit();
   }
   const uint32_t hash = replica.state().store().Hash(0)->hash;
   const uint64_t users = replica.state().auth().revision();
-  if (!replica.Restart().ok()) return 0;  // removed from its cluster
+  if (!replica.Restart().ok()) return 0;  // the member was removed
   KVORUM_CHECK(replica.state().store().Hash(0)->hash == hash);
   KVORUM_CHECK(replica.state().auth().revision() == users);
   return 0;

@@ -14,7 +14,7 @@ namespace {
 using cluster::Cluster;
 using raft::ConfChangeType;
 
-/// The core only has to learn that the change is over.
+/// For a refused change, Raft gets an empty one, which ends the pending change.
 MembershipApplier::Outcome Refused(RequestId id, absl::Status status) {
   return {.id = id, .status = std::move(status), .for_core = raft::ToV2(raft::ConfChange{})};
 }

@@ -6,8 +6,8 @@
 
 namespace kvorum::apply {
 
-/// The effect of conf-change entries on who is in the cluster and on the raft configuration
-/// (docs/reference/apply.md, "Membership changes"). Writer only.
+/// Applies conf changes to the membership and to the Raft configuration (docs/reference/apply.md, "Membership
+/// changes"). Apply thread only.
 class MembershipApplier {
  public:
   explicit MembershipApplier(State* state) : state_(*state) {}

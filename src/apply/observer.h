@@ -7,36 +7,33 @@
 
 namespace kvorum::apply {
 
-/// Who has to follow what the log made of a State. Called by the writer, when the change is there; must
-/// return at once.
+/// Notified after each change to a State. Called on the apply thread; must not block.
 class Observer {
  public:
   virtual ~Observer() = default;
 
-  /// An alarm went on or off.
+  /// An alarm was raised or disarmed.
   virtual void OnAlarms() {}
-  /// Users, roles or permissions changed, or whether they count.
+  /// Users, roles or permissions changed, or authentication was enabled or disabled.
   virtual void OnPermissions() {}
-  /// The cluster's version changed, or what this member is in it.
+  /// The cluster's version, settings or history ID, or a member's role, may have changed.
   virtual void OnCluster() {}
-  /// The members may have other abilities in common than before, or the cluster uses others.
+  /// The members' common capabilities, or the enabled ones, may have changed.
   virtual void OnAbilities() {}
 
-  // Another member came, has other peer URLs, or went.
   virtual void OnPeerAdded(const cluster::Member& /*peer*/) {}
   virtual void OnPeerUrls(const cluster::Member& /*peer*/) {}
   virtual void OnPeerRemoved(MemberId /*peer*/) {}
-  /// This member went.
+  /// The local member was removed.
   virtual void OnRemoved() {}
 
   /// The store has a compaction to run.
   virtual void OnCompaction() {}
   /// See DigestRequest.
   virtual void OnDigestRequest(uint64_t /*index*/) {}
-  /// The leader says in the entry at `index` at which time keys of the v2 API end.
+  /// The entry at `index` contains the leader's time, by which v2 keys expire.
   virtual void OnV2Time(raft::Index /*index*/, WallTime /*time*/) {}
-  /// A write does not fit: the NOSPACE alarm is to be proposed. Called once until Quota::RaiseEnded; on any
-  /// thread.
+  /// The observer must propose the NOSPACE alarm. Called on any thread, once until Quota::RaiseEnded.
   virtual void OnQuotaExceeded() {}
 };
 

@@ -13,7 +13,7 @@ namespace {
 
 constexpr size_t kMostBytes = size_t{16} << 10;
 constexpr size_t kMostOperations = 8;
-/// A write of the v2 API makes every directory of its path.
+/// A v2 write creates every directory on the path.
 constexpr size_t kMostPathBytes = 256;
 
 bool IsQuickOperation(const RequestOpView& op) {

@@ -4,8 +4,7 @@
 
 namespace kvorum::apply {
 
-/// Whether `entry` takes microseconds to apply, however much is stored: it writes, deletes and reads a few
-/// single keys.
+/// Whether `entry` touches only a few single keys, and so applies in microseconds in a store of any size.
 bool IsQuick(const raft::Entry& entry);
 
 }  // namespace kvorum::apply

@@ -13,42 +13,41 @@ namespace kvorum::apply {
 /// The limit on the database's size (docs/reference/v3-api.md, "Quota"). Thread-safe.
 class Quota {
  public:
-  /// `limit_bytes` negative: none; 0: the default. `raise`: proposes the NOSPACE alarm of this member; called
-  /// once until the alarm is there, on any thread, and must not block. While `is_strict` says so,
-  /// Stretch has no effect; any thread.
+  /// A negative `limit_bytes` means no limit, and 0 the default. `raise` proposes this member's NOSPACE
+  /// alarm, is called once until RaiseEnded, and must not block. Stretch has no effect while `is_strict`
+  /// returns true. Both callbacks run on any thread.
   Quota(
       int64_t limit_bytes, MemberId local, backend::Backend* backend, const AlarmStore* alarms,
       std::function<void()> raise, std::function<bool()> is_strict = [] { return false; });
 
-  /// Whether a write of `cost` fits; raises the alarm where not. A write that costs nothing fits
-  /// always.
+  /// Whether a write of `cost` fits. Raises the alarm if not. A cost of 0 always fits.
   bool Fits(PlainBytes cost);
-  /// The proposal that `raise` made has come to its end: the next write that does not fit raises again.
+  /// Reports that the proposal from `raise` has finished, so that Fits may call `raise` again.
   void RaiseEnded() { raising_.store(false, std::memory_order_release); }
 
-  /// Negative: none.
+  /// Negative: no limit.
   void SetLimit(int64_t limit_bytes) { limit_bytes_.store(limit_bytes, std::memory_order_relaxed); }
-  /// Writes fit up to Stretched(limit) meanwhile: for while somebody makes room.
+  /// Lets writes fit up to Stretched(limit) while space is being reclaimed.
   void Stretch(bool stretches) { stretches_.store(stretches, std::memory_order_relaxed); }
   static int64_t Stretched(int64_t limit_bytes) {
     return limit_bytes + std::max(limit_bytes / 2, int64_t{256} << 20);
   }
 
-  /// How much more fits for certain, at least 1; 0 without a limit. `may_stretch`: as far as others go along.
+  /// The bytes that certainly still fit, at least 1; 0 without a limit. `may_stretch`: all members stretch.
   int64_t Room(bool may_stretch) const {
     const int64_t limit = may_stretch ? PresentLimit() : limit_bytes();
     if (limit < 0) return 0;
     return std::max<int64_t>(limit - limit / 10 - backend_->sizes().most_in_use(), 1);
   }
 
-  /// Four fifths of what fits.
+  /// Whether more than four fifths of the current limit are in use.
   bool IsNearlyUsedUp() const {
     const int64_t limit = PresentLimit();
     return limit >= 0 && backend_->sizes().in_use_bytes > limit - limit / 5;
   }
 
   int64_t limit_bytes() const { return limit_bytes_.load(std::memory_order_relaxed); }
-  /// What a configured limit means.
+  /// Replaces 0 with the default limit.
   static int64_t Effective(int64_t limit_bytes) { return limit_bytes == 0 ? int64_t{2} << 30 : limit_bytes; }
 
  private:

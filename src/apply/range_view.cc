@@ -18,7 +18,7 @@ using wire::Type;
 
 constexpr uint32_t kRecordValue = 5;
 
-/// A record in two pieces, around its value; one piece and an empty one where there is none.
+/// The bytes of a record before and after the value. Without a value, `after` is empty.
 struct Pieces {
   std::string_view before;
   std::string_view after;

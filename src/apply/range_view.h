@@ -11,11 +11,10 @@
 
 namespace kvorum::apply {
 
-// Between a range request, the store and the reply (docs/reference/v3-api.md, "Range"). Used for ranges
-// inside transactions and for those that a member answers without the log. Records are encoded
-// mvccpb.KeyValue and are copied as they are wherever nothing has to be looked at.
+// Converts between range requests, store reads and responses (docs/reference/v3-api.md, "Range"), inside and
+// outside transactions. Records are encoded mvccpb.KeyValue, and are copied without parsing if possible.
 
-/// The fields of a record. Views into it.
+/// The views point into the record.
 struct RecordView {
   std::string_view key;
   int64_t create_revision = 0;
@@ -27,11 +26,10 @@ struct RecordView {
 /// REQUIRES: a record of the store, which is well formed.
 RecordView ParseRecord(std::string_view record);
 
-/// What to ask the store, with `check_later`. The limit is one more than the request's, to know whether there
-/// are more.
+/// Sets `check_later`. The limit is one above the request's, to find out whether there are more keys.
 mvcc::RangeOptions OptionsFor(const RangeRequestView& request);
 
-/// Appends `field: record`, without its value where `keys_only`. RangeResponse.kvs is field 2.
+/// Appends `record` as `field`, without the value if `keys_only`. RangeResponse.kvs is field 2.
 void AppendKvField(std::string& out, uint32_t field, std::string_view record, bool keys_only);
 
 /// The size of the first `count` records as fields of a reply. Decompresses nothing. Errors: DataLoss.

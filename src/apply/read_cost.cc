@@ -13,7 +13,7 @@ namespace kvorum::apply {
 namespace {
 
 constexpr size_t kFewKeys = 16;
-/// Counting at an old revision walks the index, which is so many times faster than reading records.
+/// Counting at an old revision walks the index, which is this many times faster than reading records.
 constexpr int64_t kCountedPerKey = 16;
 
 /// What an operation other than a nested transaction reads.
@@ -39,7 +39,7 @@ void ForEachOp(const TxnRequestView& txn, absl::FunctionRef<void(const RequestOp
   }
 }
 
-/// The puts of a transaction, which its ranges may read before the store has them.
+/// The puts of a transaction. Later ranges in the same transaction can read them.
 class OwnPuts {
  public:
   explicit OwnPuts(const TxnRequestView& txn) {
@@ -66,10 +66,10 @@ class OwnPuts {
     int64_t bytes;
   };
   std::vector<OwnPut> puts_;
-  std::vector<int64_t> bytes_before_ = {0};  // of each put, and of the end
+  std::vector<int64_t> bytes_before_ = {0};  // prefix sums over `puts_`
 };
 
-/// What becomes of the records that a read finds.
+/// How a read uses the records.
 enum class Use : uint8_t { kMetadata, kValues, kReturnedKeys, kReturnedValues };
 
 Use UseOf(const RequestOpView& op) {
@@ -104,11 +104,11 @@ class CostMeter {
       status = Scan({.range = read.range, .revision = read.revision},
                     sorts_values ? Use::kValues : Use::kMetadata);
     if (status.ok() && !exceeded()) status = Scan(read, use);
-    // A compacted one ends the request before it reads anything.
+    // A read of a compacted revision fails at no cost.
     if (absl::IsOutOfRange(status)) return absl::OkStatus();
     KVORUM_RETURN_IF_ERROR(status);
     if (read.revision > 0) {
-      // The live ones too: the transaction may delete them before it reads.
+      // Current keys count too, because the transaction may delete them before the read.
       left_.keys -=
           std::max(store_.CountKeysToWalk(read.range, read.revision), store_.CountKeys(read.range)) /
           kCountedPerKey;
@@ -211,7 +211,7 @@ int64_t ResponseBytes(mvcc::Store& store, const TxnRequestView& txn) {
 
 ChangeCost CostOfChanges(mvcc::Store& store, const TxnRequestView& txn) {
   constexpr int64_t kSampledKeys = 256;
-  // Beside the key in the database's new pages: its history in the index, and its tombstone's bookkeeping.
+  // The key's history in the index and the tombstone's bookkeeping, in addition to the key in new pages.
   constexpr int64_t kBytesPerDeletedKey = 140;
   ChangeCost cost;
   ForEachOp(txn, [&](const RequestOpView& op) {

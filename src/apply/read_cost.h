@@ -10,9 +10,8 @@
 
 namespace kvorum::apply {
 
-// How much of the store a transaction reads. A short request can name the same large range many times, and
-// once it is in the log every member has to carry it out while all other writes wait. So it is measured
-// before, without touching the values.
+// Estimates how much a transaction reads, without touching the values. A short request can name a large range
+// many times. Once in the Raft log, such a request would block all other writes on every member.
 
 struct ReadCost {
   int64_t keys = 0;
@@ -22,17 +21,17 @@ struct ReadCost {
 
 /// What one request may read (docs/limits.md, "Size limits").
 inline constexpr ReadCost kMaxReadCost = {.keys = 1'000'000, .bytes = 256 << 20};
-/// ResourceExhausted, for a request beyond that.
+/// ResourceExhausted, for a request over kMaxReadCost.
 absl::Status ReadsTooMuchError();
 
 inline bool ComparesValues(const CompareView& compare) { return compare.target == 3; }
 
-/// It reads only a few single keys, and need not be measured.
+/// Whether `txn` reads only a few single keys, and so need not be measured.
 bool ReadsFewKeys(const TxnRequestView& txn);
 
-/// Whether the transaction reads no more than `limit` from the store as it is now; all branches
-/// count. The work is in proportion to `limit`. A range for which `counts` returns false is left out.
-/// `measured` gets what was counted until the result was known. Thread-safe. Errors: those of the database.
+/// Whether all branches of `txn` together read at most `limit` from the current store. The work is
+/// proportional to `limit`. Skips the ranges for which `counts` returns false. `measured` gets the cost
+/// counted until the result was known. Thread-safe. Errors: those of the database.
 absl::StatusOr<bool> ReadsAtMost(mvcc::Store& store, const TxnRequestView& txn, ReadCost limit,
                                  absl::FunctionRef<bool(const mvcc::KeyRange&)> counts,
                                  ReadCost* measured = nullptr);
@@ -46,7 +45,7 @@ struct ChangeCost {
   int64_t keys = 0;
   int64_t memory_bytes = 0;  ///< that large deletes take on every member, until they are committed
 };
-/// What the puts and deletes of all branches would change now. Takes no longer for many keys. Thread-safe.
+/// Estimates the puts and deletes of all branches, without visiting every key. Thread-safe.
 ChangeCost CostOfChanges(mvcc::Store& store, const TxnRequestView& txn);
 
 }  // namespace kvorum::apply

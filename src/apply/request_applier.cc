@@ -20,7 +20,6 @@ namespace {
 using cluster::Cluster;
 
 constexpr uint32_t kRange = 3;
-/// Databases of earlier clusters say none.
 constexpr cluster::Version kFirstWithStorageVersion{.major = 3, .minor = 6};
 
 constexpr uint32_t Kind(RequestKind kind) { return static_cast<uint32_t>(kind); }
@@ -140,8 +139,8 @@ absl::StatusOr<KvReply> RequestApplier::Put(const EntryView& entry, Want want) {
   if (!request) return Malformed(entry);
   if (state_.alarms().Any(AlarmType::kNoSpace)) return NoSpaceError();
   KVORUM_RETURN_IF_ERROR(permissions_.CheckPut(entry, *request));
-  // The write that crosses the quota is applied like any other, for that must not depend on this member's
-  // file; it raises the alarm.
+  // A write that exceeds the quota raises the alarm, but is still applied: the outcome must not depend on the
+  // size of this member's file.
   state_.quota().Fits(PlainBytes(QuotaCost(*request)));
   return ApplyPut(state_.store(), state_.leases(), *request, want);
 }

@@ -9,18 +9,17 @@
 
 namespace kvorum::apply {
 
-/// The effect of one request of the log on the state, and its reply (docs/reference/apply.md, "Effects").
-/// Every member of a cluster comes to the same effect from the same state. Writer only.
+/// Applies one request and builds the response (docs/reference/apply.md, "Effects"). Deterministic: the same
+/// state and request have the same effect on every member. Apply thread only.
 class RequestApplier {
  public:
   /// REQUIRES: an open state
   explicit RequestApplier(State* state) : state_(*state), permissions_(state->auth(), state->lessor()) {}
 
-  /// Applies a request. The result has no term yet. One that no rule fits has no effect. An error: the member
-  /// must not go on, because its database fails or its release is too old for the entry.
+  /// The result has no term yet. A malformed request has no effect. After an error (a database failure, or an
+  /// entry from a newer release), the member must stop.
   absl::StatusOr<Result> Apply(const EntryView& entry, Want want);
-  /// What a request of the v2 API says of the membership; the v2 store itself is not touched. An error: as
-  /// above.
+  /// Applies a v2 request's change to the membership, if any, but not to the v2 store. Errors: as Apply.
   absl::Status ApplyMembershipPut(const v2store::RequestView& request);
 
  private:
@@ -44,7 +43,7 @@ class RequestApplier {
   /// A new cluster compresses if all members that start before its first write want that.
   void ChooseCompression(const MemberAttributes& said);
   absl::StatusOr<KvReply> ChangeAuth(const EntryView& entry);
-  /// Of the entry that is being applied.
+  /// The index of the entry being applied.
   uint64_t Index() const;
   void LogPassedOver(const absl::Status& status) const;
   KvReply Reply(std::string body = {}) const;

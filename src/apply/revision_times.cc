@@ -55,7 +55,7 @@ absl::StatusOr<int64_t> ReadSeal(backend::ReadView& view) {
   return static_cast<int64_t>(NumberAt(record.value_or(""), 0));
 }
 
-/// Null if it has not followed the log up to `position`.
+/// Null if the stored clock has missed entries up to `position`.
 absl::StatusOr<std::optional<LogClock>> ReadClock(backend::ReadView& view, backend::AppliedPosition position,
                                                   const raft::Storage* log) {
   KVORUM_ASSIGN_OR_RETURN(const auto record, view.Get(Bucket::kCluster, kLogClockKey));
@@ -122,7 +122,7 @@ bool RevisionTimes::Note(const raft::Entry& entry, int64_t before, int64_t after
                    Numbers({clock_.term, static_cast<uint64_t>(clock_.unix_seconds), entry.index.value()}));
     }
   }
-  // Even without a revision, the first time that is known again tells what the store had by then.
+  // The first stamp after a gap is kept even without a new revision, to date the store's current state.
   if ((after != before || last_.unix_seconds == 0) && clock_.unix_seconds != last_.unix_seconds)
     Add({.from = before + 1, .unix_seconds = clock_.unix_seconds});
   return after != before && after == last_.from;

@@ -14,16 +14,16 @@
 
 namespace kvorum::apply {
 
-/// All keys of RevisionTimes in Bucket::kCluster begin so.
+/// The prefix of all keys of RevisionTimes in Bucket::kCluster.
 inline constexpr std::string_view kTimesPrefix = "kvorum-time";
-/// The key of the LogClock. Whoever takes over a database that etcd may have written deletes it.
+/// The key of the LogClock. Must be deleted when importing a database that etcd may have written.
 inline constexpr std::string_view kLogClockKey = "kvorum-time-clock";
 
-/// When the revisions since the last compaction were ordered. It lies in the database and follows from the
-/// log alone, so it is the same on every member, and comes along with snapshots.
+/// The times of the revisions since the last compaction. The times are derived from the Raft log and stored
+/// in the database, so they are equal on all members and included in snapshots.
 ///
-/// etcd and the first releases keep these records, but add none. So the last stamp speaks of all later
-/// revisions only if the clock has followed the log to its end, or if the database was sealed there.
+/// etcd and the first releases keep these records, but add none. The last stamp therefore covers all later
+/// revisions only if the clock has seen every applied entry, or if the database was sealed at that point.
 class RevisionTimes {
  public:
   explicit RevisionTimes(backend::Backend* backend) : backend_(*backend) {}
@@ -32,28 +32,27 @@ class RevisionTimes {
     std::vector<Stamp> stamps;
     LogClock clock;
   };
-  /// What holds of a database at this position and revision. `log` is the one that it was made of, or null.
+  /// Reads the stamps that are valid at `position` and `revision`. `log` is the database's Raft log, or null.
   static absl::StatusOr<Stored> Read(backend::ReadView& view, backend::AppliedPosition position,
                                      int64_t revision, const raft::Storage* log);
 
-  // Of the writer.
+  // Apply thread only.
 
-  /// Reads the backend, and mends what does not hold there.
+  /// Reads the backend, and repairs invalid records.
   absl::Status Load(int64_t revision, const raft::Storage* log);
-  /// For each entry, when it has taken the store from one revision to the other. Returns whether it has made
-  /// the first revision of a stamp.
+  /// Call for each entry, with the store's revision before and after the entry. Returns whether the entry
+  /// created the first revision of a stamp.
   bool Note(const raft::Entry& entry, int64_t before, int64_t after);
-  /// A restore has dropped whatever came after `revision`: what the cluster had until it goes on is not
-  /// known.
+  /// Marks the time from `revision` to the next stamp as unknown, because a restore dropped later revisions.
   void Interrupt(int64_t revision);
   void ForgetBefore(int64_t revision);
-  /// Before a copy leaves that etcd may run on.
+  /// Records that the last stamp covers `revision`. Call before making a copy that etcd may run on.
   void Seal(int64_t revision);
   const LogClock& clock() const { return clock_; }
 
   // Thread-safe.
 
-  /// 0 if it is not known; null before the first stamp.
+  /// 0 if the time is unknown; null before the first stamp.
   std::optional<int64_t> TimeOf(int64_t revision) const;
   /// See apply::RevisionAt.
   absl::StatusOr<int64_t> RevisionAt(int64_t unix_seconds, int64_t now) const;
@@ -69,7 +68,7 @@ class RevisionTimes {
 
   mutable absl::Mutex mutex_;
   std::vector<Stamp> stamps_
-      ABSL_GUARDED_BY(mutex_);  ///< by revision; of several with one, the last has its time
+      ABSL_GUARDED_BY(mutex_);  ///< sorted by revision; the last of equals wins
 };
 
 }  // namespace kvorum::apply

@@ -6,8 +6,7 @@
 
 namespace kvorum::apply {
 
-/// Walks over the fields of `encoded`; `take(field)` is false for one of the wrong type. False for what is
-/// malformed.
+/// Calls `take` for each field. Returns false if `encoded` is malformed, or `take` rejects a field.
 template <typename TakeField>
 bool Scan(std::string_view encoded, TakeField take) {
   wire::Reader reader(encoded);

@@ -41,7 +41,7 @@ State::State(const StateOptions& options, Observer* observer)
       quota_(
           options.quota_bytes, options.local, options.backend, &alarms_,
           [observer] { observer->OnQuotaExceeded(); },
-          // Nobody makes room during a pause, but people pause before an undo, which must not end half done.
+          // No space is reclaimed during a pause. But operators pause before an undo, which must complete.
           [this] { return cluster_.is_paused() && !holds_.Oldest(); }),
       v2_store_(options.v2_clock),
       v2_(&v2_store_, options.local, options.cluster, options.max_learners) {}
@@ -82,11 +82,11 @@ absl::Status State::OpenMembership(const raft::Storage& log) {
     if (just_installed && roster) cluster_.Restore(*roster);
   }
   KVORUM_RETURN_IF_ERROR(CheckLog(log));
-  // What the database has applied includes every conf change up to there.
+  // The database reflects every conf change up to the applied index.
   if (applied.value() > 0 && !IsPlanted(PlantedBug::kConfChangeForgotten)) {
     KVORUM_ASSIGN_OR_RETURN(conf_state_, AppliedConfState(backend(), cluster_));
   }
-  // The v2 store is in no database: it follows what the others have already.
+  // The v2 store is not in the database, and is rebuilt up to the same index.
   return v2_.Replay(log, applied);
 }
 
@@ -171,10 +171,10 @@ void State::FollowAbilities(const cluster::Abilities& before) {
 
 absl::Status State::Reload(const raft::Snapshot& snapshot) {
   if (!IsPlanted(PlantedBug::kSnapshotKeepsLeases)) KVORUM_RETURN_IF_ERROR(lessor_->Reload());
-  // Before the keys: nobody may read the new ones with the old permissions.
+  // Loaded before the keys, so that no client reads new keys with old permissions.
   const uint64_t auth_revision = auth_.revision();
   KVORUM_RETURN_IF_ERROR(auth_.Load());
-  // The entries that would have ended these tokens are never applied here.
+  // The entries that would have invalidated these tokens are never applied here.
   tokens_.ForgetIf([&](std::string_view user) {
     return !auth_.enabled() || !auth_.CheckLogin({.user = user, .revision = auth_revision}).ok();
   });
@@ -184,8 +184,8 @@ absl::Status State::Reload(const raft::Snapshot& snapshot) {
   const std::vector<cluster::Member> before = cluster_.members();
   KVORUM_RETURN_IF_ERROR(cluster_.Load());
   backend().BeginEntry();
-  // What the snapshot's data says of the membership goes before what the database says: to members of
-  // etcd 3.4 and 3.5 it is all that counts.
+  // The membership in the snapshot's data overrides the database's, because etcd 3.4 and 3.5 rely on the
+  // snapshot alone.
   const std::optional<cluster::Roster> roster = v2_.Recover(snapshot, cluster_, logger());
   if (roster) cluster_.Restore(*roster);
   SetConfState(snapshot.metadata.conf_state);

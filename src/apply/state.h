@@ -27,7 +27,7 @@ struct StateOptions {
   MemberId local;
   ClusterId cluster;
   size_t max_learners = cluster::kMaxLearners;
-  int64_t quota_bytes = 0;  ///< as Quota's
+  int64_t quota_bytes = 0;  ///< see Quota
   int64_t min_lease_ttl_seconds = 1;
   std::chrono::seconds lease_checkpoint_interval{300};
   std::chrono::nanoseconds auth_token_ttl = auth::SimpleTokens::kDefaultTtl;
@@ -37,25 +37,23 @@ struct StateOptions {
   const MemoryGauge* memory = nullptr;  ///< may be null
   backend::Backend* backend = nullptr;
   const Clock* clock = nullptr;
-  const Clock* v2_clock = nullptr;  ///< of the ends of keys of the v2 API
+  const Clock* v2_clock = nullptr;  ///< for the expiry of v2 keys
   Logger* logger = &NullLogger();
   metrics::Registry* metrics = nullptr;  ///< may be null
 };
 
-/// Everything that the log makes of one member, over one backend: keys, leases, members, users, alarms, and
-/// the keys of the v2 API. Changed by one thread, the writer; what other threads may ask is said by each
-/// part.
+/// A member's replicated state: keys, leases, members, users, alarms and v2 keys. Only the apply thread
+/// changes the state. Each part documents what other threads may call.
 class State {
  public:
-  /// `observer` outlives it.
+  /// `observer` must outlive the state.
   State(const StateOptions& options, Observer* observer);
 
-  /// Goes on from what the backend has; `log` is what there is behind its snapshot, also beyond the backend.
-  /// Errors: DataLoss where the two contradict each other; RemovedError; FailedPrecondition where the log has
-  /// entries of a later release, or the cluster uses an ability of one.
+  /// Loads the state from the backend. `log` holds all entries after the last snapshot, applied or not.
+  /// Errors: DataLoss if the log contradicts the backend; RemovedError; FailedPrecondition for an entry or an
+  /// enabled capability from a newer release.
   absl::Status Open(const raft::Storage& log);
-  /// Goes over to the database that came with `snapshot`, which the backend has by now. An error: the state
-  /// is of no use any more.
+  /// After an error, the state is unusable. REQUIRES: the backend holds the database of `snapshot`
   absl::Status Reload(const raft::Snapshot& snapshot);
 
   backend::Backend& backend() const { return *options_.backend; }
@@ -64,10 +62,10 @@ class State {
 
   cluster::Cluster& cluster() { return cluster_; }
   const cluster::Cluster& cluster() const { return cluster_; }
-  /// Who votes as of the last entry that was applied.
+  /// As of the last applied entry.
   const raft::ConfState& conf_state() const { return conf_state_; }
   void SetConfState(raft::ConfState conf_state);
-  // As the cluster's, for the entry that is being applied; the other parts follow.
+  // These change the Cluster for the entry being applied, and update the dependent parts.
   void Announce(MemberId id, cluster::Abilities abilities);
   /// See settings::Apply.
   void ChangeSettings(const settings::Settings& change);
@@ -83,7 +81,7 @@ class State {
   V2Tree& v2() { return v2_; }
   RevisionTimes& times() { return times_; }
 
-  // From Open on.
+  // REQUIRES: Open has succeeded
   mvcc::Store& store() { return *store_; }
   const mvcc::Store& store() const { return *store_; }
   lease::Lessor& lessor() { return *lessor_; }
@@ -91,7 +89,6 @@ class State {
   mvcc::LeaseBinder& leases() { return leases_; }
 
  private:
-  /// The lessor as the store sees it.
   class Leases final : public mvcc::LeaseBinder {
    public:
     explicit Leases(const std::unique_ptr<lease::Lessor>& lessor) : lessor_(lessor) {}

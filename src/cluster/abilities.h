@@ -10,34 +10,31 @@
 
 namespace kvorum::cluster {
 
-/// Names of what a member can do beyond etcd and the first releases. A cluster uses an ability only while all
-/// its members have it (docs/architecture.md, "Capabilities").
+/// Names of capabilities: features beyond etcd and the first releases. A cluster enables a capability only
+/// while all members support it (docs/architecture.md, "Capabilities").
 using Abilities = std::set<std::string, std::less<>>;
 
-/// Keeps to the countdowns of leases (lease::Lessor).
+/// The member follows lease countdowns (lease::Lessor).
 inline constexpr std::string_view kLeaseCountdown = "lease-countdown";
-/// Proposes a learner's promotion itself where the leader wants to see root's credentials.
+/// The member proposes a learner's promotion directly if the leader would require root's credentials.
 inline constexpr std::string_view kOwnPromotion = "own-promotion";
-/// Was started with --join. While all members were, the leader changes the membership by itself.
+/// The member was started with --join. Autopilot is active while all members were.
 inline constexpr std::string_view kAutopilot = "autopilot";
-/// Has a join secret and no certificate, and speaks TLS by that secret. See settings::kPeerEncryption.
-/// It is only announced, and not among the known ones: release 0.2 would stop at an entry that switches it
-/// on.
+/// The member has no certificate, and uses the join secret for TLS (settings::kPeerEncryption). Announced,
+/// but not in KnownAbilities, because release 0.2 would stop at an entry that enables this capability.
 inline constexpr std::string_view kPeerEncryption = "peer-encryption";
 
-/// Those of this release.
+/// The capabilities that this release supports.
 Abilities KnownAbilities();
-/// Those of them that need no flag.
+/// The known capabilities that need no flag.
 Abilities DefaultAbilities();
 Abilities Common(const Abilities& a, const Abilities& b);
-/// Errors: FailedPrecondition, which names an ability that this release lacks and the way to switch it off.
+/// Errors: FailedPrecondition, which names an unsupported capability and the flag to disable it.
 absl::Status CheckKnown(const Abilities& in_use);
 
-/// What the log has decided about abilities.
 struct AbilityState {
   Abilities in_use;
-  /// The last entry by which a member was added or told its abilities. What was found out about the members
-  /// before it may hold no more.
+  /// The index of the last entry that added a member or announced capabilities. Earlier decisions are stale.
   uint64_t announced_at = 0;
 };
 

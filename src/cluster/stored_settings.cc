@@ -49,7 +49,7 @@ void WriteSettings(backend::Backend& backend, ClusterId cluster, const settings:
 }
 
 settings::Settings KeptByRestore(settings::Settings kept) {
-  // The restored data may need its quota and its retention.
+  // The restored data may need the quota and the retention.
   for (const std::string_view name :
        {settings::kVoters, settings::kPaused, settings::kPeerEncryption, settings::kArchive})
     kept.values.erase(std::string(name));

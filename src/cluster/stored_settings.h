@@ -16,11 +16,11 @@ namespace kvorum::cluster {
 absl::StatusOr<settings::Settings> ReadSettings(backend::ReadView& view, ClusterId cluster);
 void WriteSettings(backend::Backend& backend, ClusterId cluster, const settings::Settings& settings);
 
-/// The settings of a backup that a restored cluster keeps, whichever tool has restored it.
+/// The settings of a backup that a restored cluster keeps, whichever tool did the restore.
 settings::Settings KeptByRestore(settings::Settings kept);
 /// The compression setting and the quota that the database records. Errors: DataLoss.
 absl::StatusOr<backend::CompressionChoice> ReadCompressionChoice(backend::ReadView& view);
-/// Puts those two into effect, for a defragmentation while no member runs.
+/// Applies the stored compression setting and quota, for an offline defragmentation.
 absl::Status FollowStoredSettings(backend::Backend& backend);
 
 }  // namespace kvorum::cluster

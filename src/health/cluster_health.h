@@ -84,7 +84,7 @@ struct LogReach {
   bool is_refilling = false;  ///< the member lost its log and has not yet received as much again
 };
 
-/// The flags that say where a member runs and which role it should have.
+/// The flags that give a member's location and intended role.
 struct Profile {
   std::vector<std::string> peer_urls;  ///< sorted; the current URLs, even if the membership has others
   std::string zone;
@@ -106,7 +106,7 @@ struct Profile {
   bool insists_on_voters() const { return are_voters_given || voters != kDefaultVoters; }
 };
 
-/// What the leader's Raft knows of a member.
+/// A member's replication progress, as the leader sees it.
 struct Progress {
   std::chrono::nanoseconds silent_for{0};
   std::chrono::nanoseconds behind_for{0};  ///< since the member last had the leader's whole log
@@ -132,7 +132,7 @@ struct Report {
   ClusterId cluster;
   MemberId id;
   Profile profile{};
-  bool is_starting = false;  ///< the member has not caught up since it started
+  bool is_starting = false;  ///< the member has not caught up since startup
   bool is_defragmenting = false;
   /// Only from the leader: what autopilot is doing or waiting for, and why.
   std::vector<std::string> activities{};
@@ -153,11 +153,11 @@ struct Report {
   settings::Settings settings{};
   WallTime clock{};  ///< when the report was made, to the second; 0 from releases up to 0.3
   std::optional<Vitals> vitals{};
-  bool makes_room = false;  ///< only from the leader: its compactions can keep the database within the quota
+  bool makes_room = false;  ///< only from the leader: compactions can keep the database within the quota
   RevisionAges revision_ages{};  ///< only with a retention by age
 
   bool IsOfHistory(const identity::HistoryId& id) const { return !history || identity::Match(*history, id); }
-  /// Room for a second database, whose file can be twice the size of the bytes in use.
+  /// The space for a second database, whose file can be twice the size of the bytes in use.
   int64_t database_copy_bytes() const { return 2 * database_bytes_in_use; }
   /// The free space that the data directory needs (docs/checklist.md, "Free disk space").
   int64_t needed_disk_bytes() const {
@@ -205,7 +205,7 @@ struct MemberHealth : cluster::Member {
 struct Alarm {
   MemberId member;
   std::string name;  ///< "NOSPACE", "CORRUPT" or "UNKNOWN"
-  int32_t type = 0;  ///< its number in etcd's protocol
+  int32_t type = 0;  ///< the number in etcd's protocol
   bool is_of_removed = false;
 };
 
@@ -245,7 +245,7 @@ struct ClusterHealth {
   bool is_paused() const { return settings.Number(settings::kPaused) != 0; }
   /// As Profile::voters; 0 until a leader has recorded the number.
   uint32_t wanted_voters() const { return static_cast<uint32_t>(settings.Number(settings::kVoters)); }
-  /// The leader named by the report with the highest term. Null if there is none, or if it has stepped down.
+  /// The leader named by the report with the highest term. Null if there is none, or after a step-down.
   const MemberHealth* leader() const;
   /// Like MemberHealth::is_well, with one more condition if the leader reports no progress for the member:
   /// while the cluster has a leader, the member's report must name a leader too.

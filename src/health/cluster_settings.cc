@@ -144,7 +144,7 @@ Settings Reconcile(const ClusterHealth& health) {
 
 std::optional<int64_t> SettingInForce(const ClusterHealth& health, std::string_view name) {
   if (const std::optional<settings::Value> value = Reconcile(health, name)) {
-    // In a mixed cluster, nobody records that the last member has got the secret.
+    // In a mixed cluster, no leader records that the last member has got the secret.
     const bool may_be_stale = name == settings::kPeerEncryption && value->flag == 0 &&
                               !AgreedFlag(health, name) && FindMemberWithoutSettings(health) != nullptr;
     return may_be_stale ? std::nullopt : std::optional(value->number);
@@ -154,7 +154,7 @@ std::optional<int64_t> SettingInForce(const ClusterHealth& health, std::string_v
 }
 
 const MemberHealth* FindMemberWithoutSettings(const ClusterHealth& health) {
-  // The leader records more than the voters only once it has heard from every member.
+  // The leader records more than the voters only after every member has reported.
   const bool all_did = Newest(health).Find(settings::kPeerEncryption) != nullptr;
   const auto found = std::ranges::find_if(health.members, [all_did](const MemberHealth& one) {
     if (one.report || one.last_profile) return one.profile().quota_bytes == 0;

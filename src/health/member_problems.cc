@@ -35,7 +35,7 @@ class MemberProblems {
     if (!member_.report) return;
     const Report& report = *member_.report;
     for (Problem& problem : FindServingProblems(report, name_)) {
-      // The cluster's state, or the member's, already says that.
+      // Already reported as the state of the cluster or of the member.
       if (problem.code == Code::kNoLeader) continue;
       problem.member = member_.id;
       problems_.push_back(std::move(problem));
@@ -46,7 +46,7 @@ class MemberProblems {
     if (!report.vitals) return;
     Latency(*report.vitals);
     Process(*report.vitals);
-    // A member looks at the archive only once it serves.
+    // A member that is starting has not checked the archive yet.
     if (!report.is_starting) Archive(*report.vitals);
   }
 

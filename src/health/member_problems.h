@@ -12,7 +12,7 @@ namespace kvorum::health {
 void AddMemberProblems(const ClusterHealth& health, const MemberHealth& member,
                        std::vector<Problem>& problems);
 
-/// The remedy for a full database, before these commands. They work whoever compacts the cluster otherwise.
+/// The remedy for a full database, followed by the two commands below, which work with any compactor.
 std::string HowToMakeRoom(const ClusterHealth& health);
 inline constexpr const char* kCompactCommand =
     "kvorumctl compaction current --physical --command-timeout=10m";

@@ -91,7 +91,7 @@ struct Problem {
   MemberId member;  ///< 0 for the cluster as a whole
   std::string what;
   std::string remedy;  ///< what a person has to do or decide; may be empty
-  /// To be run after that, in this order and exactly as written. remedies_test.py runs them.
+  /// To be run after the remedy, in this order and exactly as written. remedies_test.py runs them.
   std::vector<std::string> commands{};
 
   /// The remedy and its commands, in one text.

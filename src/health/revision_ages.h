@@ -6,8 +6,8 @@
 
 namespace kvorum::health {
 
-/// A member had applied `revision` at least `age` ago. The statement stays true however long it is stored or
-/// in transit, and depends on no wall clock.
+/// A member had applied `revision` at least `age` ago. The statement stays true in storage and in transit,
+/// and depends on no wall clock.
 struct RevisionAge {
   int64_t revision = 0;
   std::chrono::nanoseconds age{0};

@@ -24,7 +24,7 @@ bool KeepsQuorumWithout(const ClusterHealth& health, MemberId voter, std::chrono
 /// Whether those voters would be a quorum after one voter is added, without counting the new voter. Always
 /// true for a single voter, which has no other way to grow.
 bool KeepsQuorumWithOneMore(const ClusterHealth& health, std::chrono::nanoseconds time);
-/// As `time`: no limit other than the one behind Progress::confirms.
+/// A value for `time` that adds no limit beyond that of Progress::confirms.
 inline constexpr std::chrono::nanoseconds kOfLate = std::chrono::nanoseconds::max();
 
 /// The standby to promote before `voter` is removed, so that the cluster is never a voter short.

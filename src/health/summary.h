@@ -12,12 +12,12 @@ namespace kvorum::health {
 
 enum class MemberState : uint8_t {
   kHealthy,
-  kCatchingUp,   ///< has not caught up since it started
+  kCatchingUp,   ///< has not caught up since startup
   kLagging,      ///< the leader hears from the member, but the member does not acknowledge new entries
   kPartitioned,  ///< answers the observer, but Raft messages do not get through
   kStalled,      ///< see Stall
   kCorrupt,      ///< see Integrity::is_doomed
-  kResyncing,    ///< has lost its Raft log and is receiving it again
+  kResyncing,    ///< has lost the Raft log, and is receiving a new copy
   kWaiting,      ///< a process answers at the member's address, but does not serve yet
   kUnreachable,
 };
@@ -44,7 +44,7 @@ inline constexpr std::string_view kAdviceOnConflict =
     "Both sides keep their data. Choose the side to keep, as \"Resolve a split brain\" in the manual "
     "describes.";
 
-/// What to do about a cluster that does not work.
+/// The remedy for an unavailable cluster.
 std::string AdviceOn(ClusterHealth::Service service);
 /// Completes "The cluster ...": "tolerates 1 failure". REQUIRES: failures >= 0
 std::string DescribeTolerance(int failures);

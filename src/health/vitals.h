@@ -23,7 +23,7 @@ struct Disks {
 
 /// Measurements of a member's machine and process. All of them are public metrics, too.
 struct Vitals {
-  // In seconds, of the recent past. 0 if there were too few to judge.
+  // Recent latencies in seconds; 0 if there were too few samples.
   double mean_sync = 0;
   double p99_sync = 0;
   double mean_commit = 0;
@@ -52,8 +52,8 @@ std::span<const std::string_view> VitalMetrics();
 /// and no refusal counts as recent.
 Vitals ReadVitals(const Samples& now, const Samples* before, WallTime time);
 
-/// Gives a member's Vitals from its metrics at intervals. The recent past is 20 seconds. For latencies, it
-/// reaches back until there are enough samples, up to half an hour.
+/// Derives Vitals from periodic samples of a member's metrics. The window is 20 seconds. For latencies, the
+/// window grows until there are enough samples, up to half an hour.
 class VitalsHistory {
  public:
   Vitals Add(const Samples& now, MonotonicTime time, WallTime wall_time);

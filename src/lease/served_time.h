@@ -7,8 +7,8 @@
 
 namespace kvorum::lease {
 
-/// A clock that runs only while the cluster has a leader, as far as this member can tell: the time in which
-/// leases could be renewed. It never runs faster than the clock that `now_ns` is read from. Thread-safe.
+/// A clock that runs only while this member is in contact with a leader, so that leases could be renewed.
+/// Never runs faster than the source of `now_ns`. Thread-safe.
 class ServedTime {
  public:
   int64_t At(int64_t now_ns) const {
@@ -16,7 +16,7 @@ class ServedTime {
     return served_ns_ + (leading_ ? std::max<int64_t>(0, now_ns - noted_ns_) : 0);
   }
 
-  /// Another member was heard to lead. A silence before it counts if it was no longer than `max_gap_ns`.
+  /// A message from the leader arrived. The preceding gap counts if no longer than `max_gap_ns`.
   void OnLeaderHeard(int64_t now_ns, int64_t max_gap_ns) {
     const absl::MutexLock lock(&mutex_);
     Advance(now_ns, leading_ || now_ns - noted_ns_ <= max_gap_ns);

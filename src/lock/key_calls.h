@@ -9,9 +9,9 @@
 
 namespace kvorum::lock {
 
-/// The requests that a lock or an election makes of a cluster, one after another: a new one takes the place
-/// of the one before. `done` runs once, never inside the call, and not at all after Cancel or another
-/// request; errors are as clients get them. One thread.
+/// The requests that a lock or an election sends to a cluster. Each request cancels the previous one. `done`
+/// runs once, never inside the call, and never for a cancelled request. Errors are those that clients see.
+/// Not thread-safe.
 class KeyCalls {
  public:
   template <typename Response>
@@ -22,23 +22,23 @@ class KeyCalls {
                      Done<etcdserverpb::LeaseGrantResponse> done) = 0;
   virtual void Range(const etcdserverpb::RangeRequest& request, Done<etcdserverpb::RangeResponse> done) = 0;
   virtual void Txn(const etcdserverpb::TxnRequest& request, Done<etcdserverpb::TxnResponse> done) = 0;
-  /// As Txn. If it times out but is applied afterwards, `done` runs a second time, where that can be known.
+  /// As Txn, but `done` runs a second time if the request is known to have been applied after a timeout.
   virtual void Write(const etcdserverpb::TxnRequest& request,
                      std::function<void(absl::StatusOr<etcdserverpb::TxnResponse>)> done) {
     Txn(request, std::move(done));
   }
-  /// As Txn, to take a key away for a caller who has gone: also where his credentials count no more. It is
-  /// tried more than once, and `done` may run before the last try.
+  /// As Txn, to delete the key of a disconnected caller, even if the caller's credentials have expired.
+  /// Retries on errors; `done` may run before the last attempt.
   virtual void Withdraw(const etcdserverpb::TxnRequest& request, absl::AnyInvocable<void()> done) {
     TryTxn(request, kWithdrawTries, std::move(done));
   }
-  /// `told` runs for each response, "created" included; with an error the watch is over.
+  /// `told` runs for each response, including "created". An error ends the watch.
   virtual void Watch(const etcdserverpb::WatchCreateRequest& request,
                      Done<etcdserverpb::WatchResponse> told) = 0;
   virtual void Cancel() = 0;
 
  private:
-  /// After these the key is left to its lease.
+  /// After this many attempts, the key stays until the lease expires.
   static constexpr int kWithdrawTries = 5;
 
   void TryTxn(const etcdserverpb::TxnRequest& request, int tries, absl::AnyInvocable<void()> done) {

@@ -100,7 +100,7 @@ void QueuePlace::OnPlace(const TxnResponse& response) {
     return OnWritten(response.responses(1).response_range());
   }
   revision_ = response.responses(0).response_range().kvs(0).create_revision();
-  // In a step of its own: a call that lay in a socket until it was abandoned does not get so far.
+  // A separate step, so that a call that was abandoned while queued in a socket never claims the key.
   if (done_) Claim();
 }
 
@@ -109,7 +109,7 @@ void QueuePlace::Claim() {
   PutRequest* const put = txn.add_success()->mutable_request_put();
   put->set_key(key_);
   put->set_lease(wanted_.lease);
-  // The second time, a later call has written its value.
+  // A repeated claim keeps the value that a later call has written.
   written_ == 0 ? put->set_value(wanted_.value) : put->set_ignore_value(true);
   *txn.add_success()->mutable_request_range() = OldestUnder(wanted_.name + "/");
   writing_ = true;
@@ -118,7 +118,7 @@ void QueuePlace::Claim() {
 
 void QueuePlace::OnClaimed(const TxnResponse& response) {
   if (!response.succeeded()) {
-    // The call before has left meanwhile.
+    // The earlier call has deleted the key meanwhile.
     if (written_ == 0 && done_) return TakePlace();
     return Fail(absl::UnknownError(wanted_.lost_error));
   }
@@ -135,7 +135,7 @@ void QueuePlace::OnWritten(const RangeResponse& oldest) {
 }
 
 void QueuePlace::FindElder() {
-  // The youngest of those before: so that each key's end wakes one who waits, not all.
+  // Waits only for the immediate predecessor, so that each deletion wakes one waiter.
   RangeRequest range = OldestUnder(wanted_.name + "/");
   range.set_sort_order(RangeRequest::DESCEND);
   range.set_max_create_revision(revision_ - 1);
@@ -160,10 +160,10 @@ void QueuePlace::OnEvents(const WatchResponse& response) {
     calls_->Cancel();
     return Fail(CancelError(response));
   }
-  // After a compaction that was faster than the watch the queue is looked at again.
+  // If a compaction has cancelled the watch, the queue is read again.
   if (!response.canceled() && response.events().empty()) return;
   calls_->Cancel();
-  // Who came before the one that is gone may still be there.
+  // Keys older than the deleted one may still exist.
   IsPlanted(PlantedBug::kLockTakenInTurn) ? CheckPlace() : FindElder();
 }
 
@@ -184,7 +184,7 @@ void QueuePlace::OnOwnKey(const RangeResponse& response) {
 
 void QueuePlace::Leave() {
   if (!done_) return;
-  const std::shared_ptr<QueuePlace> self = shared_from_this();  // the callbacks may be all that keeps it
+  const std::shared_ptr<QueuePlace> self = shared_from_this();  // the callbacks may be the only owners
   done_ = nullptr;
   if (writing_ || !outcome_.ok()) return;
   calls_->Cancel();
@@ -211,7 +211,7 @@ void QueuePlace::Withdraw() {
 void QueuePlace::Fail(const absl::Status& status) {
   const std::shared_ptr<QueuePlace> self = shared_from_this();
   outcome_ = PlainError(status);
-  // The caller hears of it when the place is gone, unless the cluster does not answer.
+  // The caller gets the error after the key is deleted, or at once if the cluster is unavailable.
   if (absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status)) Tell();
   Withdraw();
 }

@@ -10,46 +10,45 @@
 
 namespace kvorum::lock {
 
-/// A place in a queue of keys: whoever has the oldest key under "NAME/" holds the lock, or leads. The keys
-/// are those of etcd's clients, which stand in the same queues (docs/reference/v3-api.md, "Locks and
-/// elections"). One thread.
+/// A place in a queue of keys. The owner of the oldest key under "NAME/" holds the lock, or leads. etcd's
+/// clients use the same queues (docs/reference/v3-api.md, "Locks and elections"). Not thread-safe.
 ///
-/// Calls with one lease share one key, and a call that was abandoned may learn of it long after its retry has
-/// the lock. So a key belongs to the call that wrote it last: only that one is told that it holds the lock,
-/// and only that one deletes the key when it leaves. A call that finds the key at the head of the queue never
-/// deletes it, for an earlier call may have been told.
+/// Calls with the same lease share one key, and an abandoned call may be cancelled long after a retry has
+/// acquired the lock. A key therefore belongs to the last call that wrote the key. Only that call acquires
+/// the lock, or deletes the key in Leave. A call that finds the key already at the head of the queue never
+/// deletes the key, because an earlier call may hold the lock.
 class QueuePlace : public std::enable_shared_from_this<QueuePlace> {
  public:
   struct Wanted {
     std::string name;
-    int64_t lease = 0;  ///< 0: gets one of its own, which nobody keeps alive
+    int64_t lease = 0;  ///< 0: grants a new lease, which is never renewed
     std::string value;
-    const char* lost_error = "";  ///< what is said where the lease ended while it waited
+    const char* lost_error = "";  ///< the error text if the lease expires during the wait
   };
   QueuePlace(std::unique_ptr<KeyCalls> calls, Wanted wanted)
       : calls_(std::move(calls)), wanted_(std::move(wanted)) {}
 
-  /// Takes a place, or finds the one that the lease has, and waits for its turn: `done` runs once, unless
-  /// Leave was called. Errors are the text alone, as Unknown; the place is given up then.
+  /// Enters the queue, or reuses the lease's key, and waits for the lock. `done` runs once, unless Leave is
+  /// called first. An error has the form of PlainError, and gives up the place.
   void Enter(absl::AnyInvocable<void(absl::Status)> done);
-  /// Gives the place up, for somebody who waits no longer. Does nothing after `done`.
+  /// Gives up the place when the caller stops waiting. Does nothing after `done`.
   void Leave();
-  /// Gives the lock back. REQUIRES: `done` has run without an error
+  /// Releases the lock. REQUIRES: `done` has run without an error
   void Release();
 
   // After `done`:
 
   const std::string& key() const { return key_; }
   int64_t lease() const { return wanted_.lease; }
-  int64_t revision() const { return revision_; }  ///< at which the key was made: a fencing token
-  /// Of the answer that gave the place, and of the one that said that it was its turn.
+  int64_t revision() const { return revision_; }  ///< the key's create revision: a fencing token
+  /// The headers of the responses with which the call entered the queue and acquired the lock.
   const etcdserverpb::ResponseHeader& entered() const { return entered_; }
   const etcdserverpb::ResponseHeader& held() const { return held_; }
 
  private:
   template <typename Response>
   using Next = void (QueuePlace::*)(const Response& response);
-  /// Goes on with a call's response; an error ends everything.
+  /// Returns a callback that passes a response to `next`, and an error to Fail.
   template <typename Response>
   std::function<void(absl::StatusOr<Response>)> Then(Next<Response> next);
 
@@ -73,23 +72,23 @@ class QueuePlace : public std::enable_shared_from_this<QueuePlace> {
   Wanted wanted_;
   std::string key_;
   int64_t revision_ = 0;
-  int64_t written_ = 0;     // the revision at which this call wrote the key last; 0: it has not
-  bool writing_ = false;    // what comes of it is waited for, also after Leave
-  bool removable_ = false;  // nobody was told that the key holds the lock, unless it was written since
+  int64_t written_ = 0;     // the revision of this call's last write to the key, or 0
+  bool writing_ = false;    // a write is in flight, and is awaited even after Leave
+  bool removable_ = false;  // no call has acquired the lock with this key, as of `written_`
   absl::Status outcome_;
   etcdserverpb::ResponseHeader entered_;
   etcdserverpb::ResponseHeader held_;
   absl::AnyInvocable<void(absl::Status)> done_;
 };
 
-/// An error in the form in which locks and elections give it: its text, as Unknown.
+/// Locks and elections return every error as Unknown, with the original text.
 absl::Status PlainError(const absl::Status& status);
-/// Why the server cancelled a watch, in that form.
+/// The reason for a cancelled watch, as a PlainError.
 absl::Status CancelError(const etcdserverpb::WatchResponse& response);
 
-/// The range of the first key, by age, under a prefix: who holds the lock, or leads.
+/// Requests the oldest key under `prefix`, which is that of the lock's holder or the leader.
 etcdserverpb::RangeRequest OldestUnder(const std::string& prefix);
-/// A transaction that goes on where `key` was made at `revision` (0: there is none).
+/// A transaction that succeeds if `key` has this create revision (0: if the key does not exist).
 etcdserverpb::TxnRequest IfMadeAt(const std::string& key, int64_t revision);
 
 }  // namespace kvorum::lock

@@ -9,8 +9,8 @@
 
 namespace kvorum::member {
 
-/// Where other members have last said that they are. That counts before the membership, which cannot be
-/// changed until they have found each other. Thread-safe.
+/// The peer URLs that other members last announced. These override the membership, which cannot be updated
+/// until the members reach each other. Thread-safe.
 class AddressBook {
  public:
   using Urls = std::vector<std::string>;

@@ -14,16 +14,16 @@
 namespace kvorum::member {
 namespace {
 
-/// So many entries are applied before those who wait for them are told, at most: one wake-up for all.
+/// The most results that are delivered together, with one wake-up.
 constexpr size_t kMaxAnswers = 64;
-/// So many entries take about as long as waking the thread that would apply them.
+/// Applying this many entries takes about as long as waking the apply thread.
 constexpr size_t kMostQuickEntries = 16;
-/// How often the log in memory is cut: after so many entries, or so many bytes of them.
+/// The in-memory log is compacted after this many entries or bytes.
 constexpr uint64_t kCutIntervalEntries = 1000;
 constexpr uint64_t kMaxCutIntervalBytes = uint64_t{4} << 20;
-/// At most what the WAL adds to an entry: its header, the frame, a hard state and a checksum record.
+/// An upper bound per entry, for the header, the frame, a hard state and a checksum record.
 constexpr uint64_t kWalOverheadBytes = 128;
-/// What a byte string can hold.
+/// The capacity of Bytes.
 constexpr size_t kMaxSnapshotDataBytes = UINT32_MAX;
 
 }  // namespace
@@ -36,7 +36,7 @@ ApplyLoop::ApplyLoop(const Parts& parts, const MemberOptions& options, const Por
       entries_(parts.state) {
   last_snapshot_ = last_cut_ = parts.snapshot_index.value();
   bytes_since_snapshot_ = parts.bytes_since_snapshot;
-  bytes_since_cut_ = cut_interval_bytes_;  // the snapshot's data is in memory until the first cut
+  bytes_since_cut_ = cut_interval_bytes_;  // the snapshot's data is in memory until the first compaction
   if (ports_.history != nullptr) ports_.history->Connect(&parts_.state->times());
 }
 
@@ -69,7 +69,7 @@ bool ApplyLoop::TryApply(const std::vector<raft::Entry>& entries, absl::AnyInvoc
   if (entries.size() > kMostQuickEntries) return false;
   bool done = false;
   const auto apply = [&] {
-    // The caller may be the one whom the database waits for: it tells how far the log reaches.
+    // The Raft thread must not block on the database, which may be waiting for OnLogDurable.
     if (!ports_.backend->HasRoom() || !std::ranges::all_of(entries, apply::IsQuick)) return;
     ApplyBatch(entries, applied);
     done = true;
@@ -84,7 +84,7 @@ void ApplyLoop::ApplyBatch(const std::vector<raft::Entry>& entries, absl::AnyInv
   if (!ApplyNow(entries)) return;
   applied();
   if (!conf_answers_.empty()) {
-    // Who made the change may make the next one, which the core has to take.
+    // The client may propose the next change at once, so Raft has to apply this one first.
     loop_->AfterApplied([this] { ports_.apply_executor->Post([this] { DeliverConfChanges(); }); });
   }
   CommitIfDue();
@@ -101,7 +101,7 @@ bool ApplyLoop::ApplyNow(const std::vector<raft::Entry>& entries) {
   const uint64_t done = ports_.backend->applied().index;
   for (const raft::Entry& entry : entries) {
     bytes_since_cut_ += entry.data.size();
-    // What the database has already was applied in an earlier run.
+    // Skips the entries that were applied before a restart.
     if (entry.index.value() > done) {
       bytes_since_snapshot_ += entry.data.size() + kWalOverheadBytes;
       bytes_since_commit_ += entry.data.size();
@@ -137,7 +137,7 @@ absl::Status ApplyLoop::ApplyEntry(const raft::Entry& entry) {
   };
   absl::StatusOr<apply::EntryApplier::Outcome> applied = entries_.Apply(entry, is_awaited);
   if (!applied.ok()) {
-    loop_->Fail(applied.status());  // before `request` goes: its caller must not be answered from this thread
+    loop_->Fail(applied.status());  // before `request` is destroyed: this thread must not answer the caller
     return applied.status();
   }
   apply::EntryApplier::Outcome& outcome = *applied;
@@ -188,7 +188,7 @@ void ApplyLoop::OnFirstOfTerm(raft::Term term) {
   entry_start_ = ports_.clock->Now();
   if (!parts_.shared->is_leader() || parts_.shared->term.load() != term.value()) return;
   parts_.state->lessor().Promote(options_.election_timeout);
-  // Leadership may have gone meanwhile, and OnLeadershipLost before the promotion.
+  // OnLeadershipLost may have run just before Promote.
   if (!parts_.shared->is_leader()) parts_.state->lessor().Demote();
   parts_.on_leading();
 }
@@ -277,7 +277,7 @@ void ApplyLoop::CommitIfDue() {
 
 void ApplyLoop::CutIfDue(raft::Term term) {
   const uint64_t applied = parts_.shared->applied.load();
-  // Whatever is in the directory of a doomed member now is not its own.
+  // If the member's files are lost, the data directory may no longer belong to this member.
   const bool snapshot_due = !snapshot_running_ &&
                             !parts_.shared->integrity.load(std::memory_order_relaxed).is_doomed &&
                             (applied > last_snapshot_ + options_.snapshot_count ||
@@ -307,7 +307,7 @@ void ApplyLoop::CutIfDue(raft::Term term) {
 }
 
 void ApplyLoop::Save(SnapshotPoint point) {
-  // The database has to be on disk up to the snapshot before the log forgets how it came to be.
+  // The database must be durable up to the snapshot before the WAL drops the earlier entries.
   ports_.backend->Commit([this, point = std::move(point)](const absl::Status& status) mutable {
     if (!status.ok()) {
       loop_->Fail(status);
@@ -315,7 +315,7 @@ void ApplyLoop::Save(SnapshotPoint point) {
     }
     const uint64_t index = point.index.value();
     loop_->SaveSnapshot(std::move(point), [this, index](bool saved) {
-      // A database that came with a snapshot up to here was installed, or is not needed.
+      // Received databases up to this index are installed or obsolete.
       if (saved) ports_.snapshots->ReleaseDatabases(raft::Index(index));
       KVORUM_LOG(*ports_.logger, kInfo, "saved snapshot to disk", {"snapshot-index", index});
       ports_.apply_executor->Post([this] { snapshot_running_ = false; });
@@ -334,7 +334,7 @@ void ApplyLoop::Install(raft::Snapshot snapshot, absl::AnyInvocable<void()> inst
 void ApplyLoop::InstallNext() {
   if (installations_.empty() || stopped_ || parts_.shared->failed.load()) return;
   const uint64_t index = installations_.front().snapshot.metadata.index.value();
-  // Nothing is known of the revisions that it brings, but for what it says itself.
+  // Nothing is known about the snapshot's revisions beyond what the snapshot contains.
   if (ports_.history != nullptr) {
     ports_.history->OnRevision(raft::Index(parts_.shared->applied.load() + 1),
                                parts_.state->store().current_revision() + 1, 0, "");

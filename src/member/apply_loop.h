@@ -15,8 +15,8 @@
 
 namespace kvorum::member {
 
-/// The one writer of the state, on the apply executor: takes committed entries, answers those who wait for
-/// them, and says when a snapshot is due. What an entry does is apply/'s. Public methods are thread-safe.
+/// Applies committed entries on the apply executor, delivers the results, and triggers snapshots. The only
+/// writer of the state; apply/ defines the effects. Public methods are thread-safe.
 class ApplyLoop final : public replication::StateMachine {
  public:
   struct Parts {
@@ -30,17 +30,17 @@ class ApplyLoop final : public replication::StateMachine {
     Metrics* metrics = nullptr;
     raft::Index snapshot_index;         ///< where the log begins
     uint64_t bytes_since_snapshot = 0;  ///< of the entries that the database has applied since then
-    /// This member leads, and everything from before its term was applied. Called on the apply executor.
+    /// Called on the apply executor when this member leads and has applied all entries of earlier terms.
     std::function<void()> on_leading;
   };
   ApplyLoop(const Parts& parts, const MemberOptions& options, const Ports& ports);
 
-  /// Before Start: where committed entries come from.
+  /// REQUIRES: Start has not been called
   void Connect(replication::RaftLoop* loop) { loop_ = loop; }
 
-  /// A compaction that was interrupted goes on.
+  /// Resumes an interrupted compaction.
   void Start();
-  /// Fails everybody who waits and calls `done`, on the apply executor.
+  /// Fails all pending requests and calls `done`, on the apply executor.
   void Stop(absl::AnyInvocable<void()> done);
 
   void Apply(std::vector<raft::Entry> entries, bool idle, absl::AnyInvocable<void()> applied) override;
@@ -58,13 +58,12 @@ class ApplyLoop final : public replication::StateMachine {
  private:
   using SnapshotPoint = replication::SnapshotPoint;
 
-  /// Applies quick entries on this thread where the apply executor has nothing to do; else false, and nothing
-  /// has happened.
+  /// Applies quick entries on the calling thread if the apply executor is idle. Otherwise returns false.
   bool TryApply(const std::vector<raft::Entry>& entries, absl::AnyInvocable<void()>& applied);
 
   // On the apply executor.
   void ApplyBatch(const std::vector<raft::Entry>& entries, absl::AnyInvocable<void()>& applied);
-  /// False where the member cannot go on.
+  /// Returns false if the member has failed.
   bool ApplyNow(const std::vector<raft::Entry>& entries);
   absl::Status ApplyEntry(const raft::Entry& entry);
   void Remember(const raft::Entry& entry, const apply::EntryApplier::Outcome& outcome);
@@ -77,8 +76,7 @@ class ApplyLoop final : public replication::StateMachine {
   SnapshotPoint PointHere(raft::Term term);
   void Save(SnapshotPoint point);
   void CopyHere(bool with_v2_keys, absl::AnyInvocable<void(StateCopy)> done);
-  /// Gives `point` with the v2 store of now as its data, which is written in the background: that takes the
-  /// longer, the more keys there are.
+  /// Adds the current v2 store to `point`. Serializes in the background, because there may be many keys.
   void WithData(SnapshotPoint point, absl::AnyInvocable<void(SnapshotPoint)> done);
 
   // Constant after Connect.
@@ -91,7 +89,7 @@ class ApplyLoop final : public replication::StateMachine {
   // Owned by the apply executor.
   apply::EntryApplier entries_;
   std::vector<PendingRequests::Answer> answers_;
-  std::vector<PendingRequests::Answer> conf_answers_;  // once the core has taken the changes
+  std::vector<PendingRequests::Answer> conf_answers_;  // delivered after Raft has applied the changes
   MonotonicTime entry_start_;                          // of the entry being applied
   bool stopped_ = false;
   uint64_t last_snapshot_ = 0;

@@ -12,8 +12,8 @@
 
 namespace kvorum::member {
 
-/// The whole database as of one position of the log. Everything up to there was on disk when the view was
-/// made, so it has nothing that a finished compaction removed.
+/// The whole database at one position in the Raft log. The view follows a commit, and so contains nothing
+/// that a finished compaction has removed.
 struct DatabaseView {
   std::unique_ptr<backend::ReadView> view;
   backend::AppliedPosition position;
@@ -29,7 +29,7 @@ class Database {
   /// Calls `done` when a scheduled compaction has removed everything up to `revision`, durably.
   virtual void WaitCompacted(int64_t revision, absl::AnyInvocable<void(absl::Status)> done) = 0;
   virtual int64_t compact_revision() const = 0;
-  /// About how large the database would be without history. Looks at every key, a few at a time.
+  /// Estimates the size of the live data. Visits every key, in small batches.
   virtual void MeasureLiveData(absl::AnyInvocable<void(absl::StatusOr<int64_t> bytes)> done) = 0;
   /// Whether kube-apiserver compacts this cluster.
   virtual bool IsCompactedByKubernetes() const = 0;
@@ -44,11 +44,11 @@ class Database {
 
   /// See mvcc::Store::Hash.
   virtual void HashKv(int64_t revision, absl::AnyInvocable<void(absl::StatusOr<mvcc::HashResult>)> done) = 0;
-  /// Of all buckets (docs/reference/v3-api.md, "Hash").
+  /// Hashes all buckets (docs/reference/v3-api.md, "Hash").
   virtual void Hash(absl::AnyInvocable<void(absl::StatusOr<uint32_t>)> done) = 0;
 
   virtual void Read(absl::AnyInvocable<void(absl::StatusOr<DatabaseView>)> done) = 0;
-  /// The state as of some moment from now on. `done` is not called if the member stops.
+  /// Copies the current or a later state. `done` is not called if the member stops.
   virtual void CopyState(absl::AnyInvocable<void(StateCopy)> done) = 0;
 };
 

@@ -14,8 +14,8 @@ using backend::Bucket;
 
 constexpr size_t kKeptDigests = 8;
 
-/// Of what all sound members have in common. The least TTL of a lease follows from each member's flags,
-/// etcd 3.4 salts a password on each member, and its releases order permissions differently.
+/// Hashes only what is equal on all intact members. The minimum lease TTL depends on each member's flags,
+/// etcd 3.4 salts a password on each member, and etcd's releases order permissions differently.
 uint32_t HashOfValue(Bucket bucket, std::string_view value) {
   uint32_t sum = 0;
   if (bucket == Bucket::kAuthUsers) {

@@ -11,18 +11,18 @@
 
 namespace kvorum::member {
 
-/// Hashes the replicated state at the entries that ask for it, and keeps the last results for
-/// repair::Comparison. It takes at most half of the background thread's time. Thread-safe, but for Take.
+/// Hashes the replicated state at each apply::DigestRequest, and keeps the last results for
+/// repair::Comparison. Uses at most half of the background thread's time. Thread-safe, except for Take.
 class Digests {
  public:
   /// Borrows everything.
   Digests(apply::State* state, const Ports& ports)
       : state_(*state), apply_(*ports.apply_executor), background_(*ports.background_executor) {}
 
-  /// By the writer of the state, which is at `index`. There is no result if a compaction comes in between.
+  /// Called on the apply thread, with the state at `index`. A concurrent compaction cancels the digest.
   void Take(uint64_t index);
 
-  /// To be read before Recent: a digest is there before this ends.
+  /// Read this before Recent: a digest is stored before the flag clears.
   bool is_hashing() const { return unfinished_.load() > 0; }
   std::vector<health::Digest> Recent() const;
 

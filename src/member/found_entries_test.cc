@@ -8,7 +8,7 @@
 #include "member/testing/world.h"
 #include "raft/codec.h"
 
-// What a member makes of a log that somebody else wrote.
+// Starts a member on a Raft log that another program wrote.
 
 namespace kvorum::member {
 namespace {
@@ -25,7 +25,7 @@ raft::Entry Request(RequestKind kind, std::string_view body) {
   return Normal(apply::BuildEntry(kind, body, RequestId(7), {}).view());
 }
 
-/// Of a member with that name, as the log has it.
+/// The body of a kClusterMemberAttrSet.
 std::string Attributes(MemberId id, std::string_view name) {
   std::string attributes;
   wire::AppendBytes(attributes, 1, name);
@@ -39,7 +39,7 @@ raft::Entry Change(const raft::ConfChange& change) {
   return {.type = raft::EntryType::kConfChange, .data = Bytes::Copy(raft::Encode(change))};
 }
 
-/// Starts the member on a log with these entries behind the ones that it has.
+/// Appends `entries` to the member's WAL, and starts the member.
 absl::Status StartOn(World& world, std::vector<raft::Entry> entries) {
   if (!world.up()) {
     EXPECT_TRUE(world.Start().ok());
@@ -58,7 +58,7 @@ absl::Status StartOn(World& world, std::vector<raft::Entry> entries) {
 
 TEST(FoundEntry, KeepsANameThatIsNotUtf8AsEtcdDoes) {
   World world;
-  // The member tells its own name again, so that the name of another one is looked at.
+  // The local member publishes its name again, so the test uses another member.
   const MemberId other(0x99);
   ASSERT_TRUE(StartOn(world, {Change({.type = raft::ConfChangeType::kAddLearnerNode,
                                       .node_id = raft::NodeId(other.value()),

@@ -13,14 +13,14 @@
 
 namespace kvorum::member {
 
-/// What machines have to agree in.
+/// The flags on which machines must agree to form a cluster.
 struct Terms {
   std::string token{};              ///< --initial-cluster-token; empty for the default
   std::vector<std::string> list{};  ///< --join, if it is a fixed list
   std::string restore_place{};      ///< --restore-from
   std::string restore_goal{};       ///< --restore-cluster and --restore-to, in words
   uint64_t restore_digest = 0;      ///< if the place is a file, which may have another path on each machine
-  /// The time that --restore-to meant when this machine was first started with it; 0 if it is no time.
+  /// The time that --restore-to meant at this machine's first start with the flag; 0 if not a time.
   int64_t restore_unix_seconds = 0;
 
   bool RestoresSameAs(const Terms& other) const {
@@ -30,49 +30,49 @@ struct Terms {
   }
 };
 
-/// What a machine that was started with --join says of itself to another, and gets back.
+/// The request or the response of the join handshake, in which a machine with --join describes itself.
 struct Greeting {
   enum class Stage : uint8_t {
-    kEmpty,     ///< it has never been a member under this ID
-    kStarting,  ///< it has a place in a cluster, but does not run yet
+    kEmpty,     ///< has never been a member under this ID
+    kStarting,  ///< belongs to a cluster, but is not running yet
     kRunning,
   };
-  /// Of the one who has asked.
+  /// The requester's status in the responder's cluster.
   enum class Standing : uint8_t { kUnknown, kMember, kReplaced, kRemoved };
 
   MemberId id;
-  ClusterId cluster;  ///< of an empty machine: one that it has met, and wants to join
+  ClusterId cluster;  ///< for an empty machine: the cluster that the machine wants to join
   identity::HistoryId history{};
   uint64_t incarnation = 0;  ///< random, and new in each process
   Stage stage = Stage::kEmpty;
-  bool has_moved = false;  ///< it ran at other peer URLs before, or is a copy of a machine that did
+  bool has_moved = false;  ///< the data directory was used at other peer URLs before, or is such a copy
   std::string name{};
   health::Profile profile{};
   cluster::Abilities abilities{};
-  std::optional<Terms> terms{};  ///< release 0.2 tells none
+  std::optional<Terms> terms{};  ///< missing from release 0.2
 
-  // Of an empty machine.
-  ClusterId proposal{};                      ///< the cluster that it has agreed to found
+  // Only from an empty machine.
+  ClusterId proposal{};                      ///< the cluster that the machine has agreed to bootstrap
   std::vector<std::string> founding_list{};  ///< after `kvorumctl init`
 
-  // Of a member that runs.
+  // Only from a running member.
   std::vector<cluster::Member> members{};
   raft::Index applied_index{};
-  // Only in its answers.
+  // Only in a running member's response.
   MemberId leader{};
   Standing standing = Standing::kUnknown;
-  std::string objection{};  ///< why it does not admit the one who has asked
+  std::string objection{};  ///< why the requester is not admitted
 
   const std::string& url() const { return profile.peer_urls.front(); }
   const cluster::Member* Find(MemberId member) const {
     const auto found = std::ranges::find(members, member, &cluster::Member::id);
     return found == members.end() ? nullptr : &*found;
   }
-  /// The other is of this cluster and this history.
+  /// Whether `other` has the same cluster ID and a matching history ID.
   bool Heeds(const Greeting& other) const {
     return other.cluster == cluster && identity::Match(other.history, history);
   }
-  /// By its list. The only voter has heard of every member that there ever was.
+  /// Whether `member` is the only voter in `members`. The only voter knows every member ever added.
   bool VotesAlone(MemberId member) const {
     const cluster::Member* const entry = Find(member);
     return entry != nullptr && entry->votes() && std::ranges::count_if(members, &cluster::Member::votes) == 1;
@@ -80,7 +80,7 @@ struct Greeting {
   Standing StandingWith(const Greeting& other) const {
     return Heeds(other) ? other.standing : Standing::kUnknown;
   }
-  /// Another process with this ID, which has the better right to it.
+  /// Whether `other` is a different process with the same member ID, and takes precedence.
   bool IsDisplacedBy(const Greeting& other) const {
     const auto right = [](const Greeting& one) {
       return std::tuple(one.stage == Stage::kRunning, one.leader != MemberId(0), !one.has_moved,

@@ -14,15 +14,14 @@
 
 namespace kvorum::member {
 
-/// When a revision was made, to the second, and by whom, where that is known.
+/// The time, to the second, and the user that created a revision, if known.
 struct Moment {
   WallTime time{};
   std::string user;
 };
 
-/// What a member knows of its archive.
 struct ArchiveStatus {
-  /// Every point from one to the other can be restored.
+  /// Every point in the range can be restored.
   struct Range {
     int64_t from_revision = 0;
     int64_t to_revision = 0;
@@ -30,26 +29,26 @@ struct ArchiveStatus {
     int64_t to_unix_seconds = 0;
   };
   std::optional<Range> restorable;
-  std::string error;                ///< why it cannot be relied on; empty if and only if there is a range
-  std::chrono::nanoseconds lag{0};  ///< for how long there has been something that it lacks
+  std::string error;                ///< why the archive is unusable; empty exactly if `restorable` is set
+  std::chrono::nanoseconds lag{0};  ///< how long the archive has been missing entries
 };
 
-/// What is kept of the log beside the state that it makes: who made revisions, when those were made that are
-/// compacted, and for an archive the entries themselves.
+/// Records what the state does not keep: the users that created revisions, the times of compacted revisions,
+/// and with an archive the entries themselves.
 class History {
  public:
   virtual ~History() = default;
 
-  /// Before anything else. Borrows `times` for the life of the member.
+  /// Called first. Borrows `times` for the life of the member.
   virtual void Connect(const apply::RevisionTimes* times) = 0;
 
-  // Of the applier, in the order of the log. Must return at once.
+  // Called on the apply thread, in log order. Must not block.
 
   /// `entries` were applied, some of them perhaps in an earlier run; the store is at `revision` now.
   virtual void OnApplied(std::span<const raft::Entry> entries, int64_t revision) = 0;
   /// A snapshot has taken the member to this entry and revision.
   virtual void OnInstalled(raft::EntryId entry, int64_t revision) = 0;
-  /// Revisions from this one on are of this second (0: not known) and user (empty: not known).
+  /// The time (0: unknown) and the user (empty: unknown) of the revisions from `revision` on.
   virtual void OnRevision(raft::Index index, int64_t revision, int64_t unix_seconds,
                           std::string_view user) = 0;
 
@@ -57,10 +56,10 @@ class History {
 
   /// Null if there is no archive.
   virtual std::optional<ArchiveStatus> archive() const = 0;
-  /// Null where this member knows nothing of it. The time is 0 where only the user is known.
+  /// Null if the revision is unknown. The time is 0 if only the user is known.
   virtual std::optional<Moment> MomentOf(int64_t revision) const = 0;
-  /// See apply::RevisionAt. A member that `is_alone` has ordered everything itself, so what an earlier
-  /// release has noted by its own clock holds, too.
+  /// See apply::RevisionAt. A member that `is_alone` has ordered all entries itself, so the local times that
+  /// an earlier release recorded are valid too.
   virtual absl::StatusOr<int64_t> RevisionAt(int64_t unix_seconds, bool is_alone) const = 0;
 };
 

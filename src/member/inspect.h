@@ -4,8 +4,8 @@
 
 namespace kvorum::member {
 
-/// The store itself, past the gate for clients' reads: for the simulator and for tests, which compare what
-/// members have. Nothing that answers a client includes this (tests/house).
+/// Direct access to the store, without permission checks, for the simulator and tests. Code that serves
+/// clients must not include this header (checked by tests/house).
 class Inspect {
  public:
   static mvcc::Store& Store(Member& member) { return *member.reads().store_; }

@@ -11,14 +11,14 @@
 
 namespace kvorum::member {
 
-/// What only the leader knows of leases; other members ask it. Grants and revocations are Writes. See Member
-/// for threads. `done` may also run inside the call.
+/// Lease requests that need the leader's memory, and that followers forward. Grants and revocations are
+/// Writes. See Member for threads. `done` may also run inside the call.
 class Leases {
  public:
   template <typename T>
   using Done = absl::AnyInvocable<void(absl::StatusOr<T>)>;
 
-  /// Tells clients apart, so that they take turns. Any number, the same for all renewals of one client.
+  /// Identifies a client for fair queueing. Any number, the same for all renewals of one client.
   using Client = uint64_t;
 
   // In place of a TTL, in the result of RenewAsLeader.
@@ -27,8 +27,8 @@ class Leases {
 
   virtual ~Leases() = default;
 
-  /// Gives the granted TTL, or "lease not found". It does not go through the log, unless the lease has a
-  /// countdown, and does not wait for entries that concern other leases or keys.
+  /// Returns the granted TTL, or "lease not found". A renewal goes through the Raft log only if the lease has
+  /// a countdown, and does not wait for entries that concern other leases or keys.
   virtual void RenewFor(Client client, LeaseId id, Done<int64_t> done) = 0;
   void Renew(LeaseId id, Done<int64_t> done) { RenewFor(0, id, std::move(done)); }
   /// One attempt at the renewals that a follower has forwarded, with one result for each. A renewal that

@@ -11,7 +11,7 @@
 
 namespace kvorum::member {
 
-/// Implements Database: takes each request to the thread that may serve it.
+/// Implements Database by posting each request to the appropriate thread.
 class LocalDatabase final : public Database {
  public:
   using Measured = absl::AnyInvocable<void(absl::StatusOr<int64_t>)>;
@@ -47,7 +47,7 @@ class LocalDatabase final : public Database {
   std::optional<int64_t> held_revision() const override {
     const std::optional<int64_t> read = holds_.Oldest();
     const std::optional<int64_t> unfinished = holds_.Unfinished();
-    // Nobody may come back for that one, so writes go first.
+    // The rollback may never be resumed, so space for writes takes priority.
     if (!unfinished || quota_.IsNearlyUsedUp()) return read;
     return std::min(read.value_or(*unfinished), *unfinished);
   }

@@ -22,29 +22,29 @@ class Membership {
  public:
   virtual ~Membership() = default;
 
-  // What Add and Remove refuse at once, because it would risk the quorum.
+  // The checks with which Add and Remove refuse a change that would endanger the quorum.
   virtual absl::Status CheckAdd(const cluster::Member& member) const = 0;
   virtual absl::Status CheckRemove(MemberId id) const = 0;
-  /// `member` has peer URLs and a role. Its id is made from the URLs and the time, so the caller finds it in
-  /// the result by its URLs.
+  /// `member` needs peer URLs and a role. The ID is derived from the URLs and the time, so the caller must
+  /// find the new member in the result by URL.
   virtual void Add(cluster::Member member, MonotonicTime deadline, MembersDone done) = 0;
-  /// In a cluster that runs itself, a standby is promoted first, if there is one.
+  /// With autopilot, first promotes a standby, if there is one.
   virtual void Remove(MemberId id, MonotonicTime deadline, MembersDone done) = 0;
   virtual void Update(MemberId id, std::vector<std::string> peer_urls, MonotonicTime deadline,
                       MembersDone done) = 0;
-  /// The leader decides whether the learner has caught up. Other members ask it.
+  /// The leader decides whether the learner has caught up. Followers forward the request.
   virtual void Promote(MemberId id, MonotonicTime deadline, MembersDone done) = 0;
-  /// On the leader: whether it would promote the learner now.
+  /// On the leader: checks whether the learner could be promoted now.
   virtual void CheckPromotion(MemberId id, absl::AnyInvocable<void(absl::Status)> done) = 0;
-  /// A leader's own decision, made from the membership at the applied index `decided_at`. It is not checked,
-  /// and fails if it has been overtaken. kAddLearnerNode also demotes, and kAddNode promotes.
+  /// Proposes the leader's own change, without safety checks. Fails if the membership has changed since the
+  /// applied index `decided_at`. kAddLearnerNode also demotes, and kAddNode promotes.
   virtual void ChangeAsLeader(raft::ConfChangeType type, cluster::Member member, uint64_t decided_at,
                               MembersDone done) = 0;
   /// Calls `done` when `to` leads. Errors: "etcdserver: not leader", "etcdserver: bad leader transferee" and
   /// timeouts.
   virtual void MoveLeader(MemberId to, MonotonicTime deadline,
                           absl::AnyInvocable<void(absl::Status)> done) = 0;
-  /// Asks `to` to take over, and waits for neither the disk nor the apply thread.
+  /// Transfers leadership to `to`, and waits for neither the disk nor the apply thread.
   virtual void StepDownFor(MemberId to) = 0;
   /// See raft::RawNode::Resign.
   virtual void Resign() = 0;

@@ -27,9 +27,9 @@ std::map<MemberId, health::Progress> ObserveFollowers(const Member& member, uint
   return followers;
 }
 
-/// When the oldest revision that can be read was made.
+/// The time of the oldest readable revision.
 std::optional<WallTime> HistoryFrom(const Member& member, int64_t compact_revision) {
-  // Nobody has made revision 1.
+  // Revision 1 is the empty store, and has no time.
   const std::optional<Moment> moment =
       member.history() == nullptr ? std::nullopt
                                   : member.history()->MomentOf(std::max<int64_t>(compact_revision, 2));

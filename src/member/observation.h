@@ -5,7 +5,6 @@
 
 namespace kvorum::member {
 
-/// What `member` says about its release.
 PeerVersions VersionsOf(const Member& member);
 
 /// The facts about `member`'s data that an operator needs to choose between two histories.
@@ -13,10 +12,10 @@ std::string DescribeData(Member& member);
 
 // The two ports of a member's health::HealthPoller.
 
-/// What `member` knows without asking anybody. `transport` may be null.
+/// The view of `member` without polling other members. `transport` may be null.
 health::ClusterHealth Observe(Member& member, const PeerTransport* transport, const Clock& clock);
-/// Asks `peer` for its release and, if it is Kvorum, for its state. A member of another history
-/// than `history` counts as not responding. `calls` may be null.
+/// Polls `peer` for versions and, unless the peer runs etcd, for a report. A member of a history other than
+/// `history` counts as unreachable. `calls` may be null.
 void AskPeer(PeerCalls* calls, const cluster::Member& peer, identity::HistoryId history,
              MonotonicTime deadline, absl::AnyInvocable<void(health::HealthPoller::Answer)> done);
 

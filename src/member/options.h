@@ -23,27 +23,27 @@ struct MemberOptions : replication::Options {
   /// A snapshot is due after this many entries, or `snapshot_bytes` of them.
   uint64_t snapshot_count = 10'000;
   uint64_t max_request_bytes = 1'572'864;
-  /// Revocations of leases go on until the applier is twice as far behind as where others are refused.
+  /// Accepts lease revocations up to twice the apply backlog at which other requests are refused.
   bool priority_requests = false;
-  /// Proposals that wait for their result are refused beyond this.
+  /// New proposals are refused while the pending ones exceed this size.
   uint64_t max_pending_bytes = uint64_t{512} << 20;
   int64_t quota_bytes = int64_t{2} << 30;  ///< negative: none
   reads::Limits read_limits;
   const MemoryGauge* memory_gauge = nullptr;  ///< borrowed; null: memory is never short
   size_t compaction_batch_limit = 1'000;
-  /// Between the steps; 0: as long as leaves others most of the applier's time.
+  /// The pause between compaction batches. 0: adaptive, leaving most of the apply thread's time to requests.
   std::chrono::nanoseconds compaction_sleep_interval{0};
   std::chrono::nanoseconds warning_apply_duration = std::chrono::milliseconds(100);
   /// Refuses changes of the membership after which too few members could be running.
   bool strict_reconfig_check = true;
   size_t max_learners = cluster::kMaxLearners;
   std::chrono::nanoseconds auth_token_ttl = auth::SimpleTokens::kDefaultTtl;
-  /// A lease that is not renewed for so long gets a countdown.
+  /// A lease that is not renewed for this long gets a countdown.
   std::chrono::seconds lease_checkpoint_interval{300};
-  /// The release that other members are told: the cluster's version is the oldest one's. At most kApiVersion;
-  /// an older one keeps a way into the cluster open for members of that release.
+  /// The announced release, at most kApiVersion. The cluster version is that of the oldest member, so a lower
+  /// value lets members of that release join.
   std::string release = std::string(kApiVersion);
-  /// What this member tells the others that it can do.
+  /// The capabilities that this member announces.
   cluster::Abilities abilities = cluster::DefaultAbilities();
   health::Profile profile;
   /// Whether this member asks for compression in a new cluster, and ever writes compressed WAL entries.

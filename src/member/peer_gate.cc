@@ -9,7 +9,7 @@
 namespace kvorum::member {
 
 void PeerGate::Receive(raft::Message message) {
-  // A snapshot comes with its database, through ReceiveSnapshot.
+  // Snapshots arrive with a database, through ReceiveSnapshot.
   if (message.type == raft::MessageType::kSnap) return;
   if (IsFromRemoved(message)) return;
   if (message.type == raft::MessageType::kProp && shared_.integrity.load(std::memory_order_relaxed).is_doomed)
@@ -34,7 +34,7 @@ void PeerGate::ReceiveSnapshot(raft::Message message, absl::AnyInvocable<void(ab
   if (IsFromRemoved(message)) {
     return done(absl::PermissionDeniedError("cannot process message from removed member"));
   }
-  // Its file comes first, because the core may record the snapshot in the log at once.
+  // Saves the snapshot file first, because Raft may record the snapshot in the WAL at once.
   raft::Snapshot snapshot = *message.snapshot;
   ports_.snapshots->Save(std::move(snapshot), [this, message = std::move(message),
                                                done = std::move(done)](absl::Status status) mutable {

@@ -11,8 +11,8 @@
 
 namespace kvorum::member {
 
-/// Lets the messages of other members through to the replicated log, except those of removed members, and
-/// notices when this member was removed itself. Thread-safe.
+/// Passes Raft messages to the RaftLoop, except those from removed members, and detects this member's own
+/// removal. Thread-safe.
 class PeerGate final : public PeerReceiver {
  public:
   /// Borrows everything.

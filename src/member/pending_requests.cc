@@ -18,8 +18,8 @@ constexpr uint64_t kNumberMask = (uint64_t{1} << 48) - 1;
 PendingRequests::PendingRequests(const MemberOptions& options, const Ports& ports, SharedState* state,
                                  const health::HealthPoller* health, Metrics* metrics)
     : options_(options), ports_(ports), state_(*state), health_(*health), metrics_(*metrics) {
-  // By chance, not by the wall clock: one that shows the same time at each boot would give the ids of the
-  // last run once more, and whoever waits now would get the answer to what was asked then.
+  // The start is random. A wall clock that shows the same time at each boot would repeat the previous
+  // process's IDs, and a new request could get the result of an old one.
   for (Shard& shard : shards_) shard.next = ports.random->Next();
 }
 
@@ -87,7 +87,7 @@ std::vector<PendingRequest> PendingRequests::TakeOverdue(MonotonicTime now, bool
     }
     *left = *left || !shard.requests.empty();
   }
-  // The table's own order is not the same from run to run.
+  // The hash table's order is not deterministic.
   std::sort(overdue.begin(), overdue.end(),
             [](const PendingRequest& a, const PendingRequest& b) { return a.id < b.id; });
   return overdue;
@@ -115,7 +115,7 @@ void PendingRequests::Watch() {
 }
 
 void PendingRequests::AnswerOverdue() {
-  // Before the shards are looked at: who comes later watches anew.
+  // Cleared before the scan, so that a later Add schedules another scan.
   watched_.store(false);
   if (stopped_) return;
   bool left = false;

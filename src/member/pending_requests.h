@@ -18,38 +18,38 @@
 
 namespace kvorum::member {
 
-/// Somebody who waits for what becomes of a request.
+/// A proposed request whose caller waits for the result.
 struct PendingRequest {
   apply::RequestId id;
   MonotonicTime start;
   MonotonicTime deadline;
-  size_t bytes = 0;     ///< of the entry, as far as the limits count it
-  Bytes entry;          ///< null: it is proposed but once
-  bool is_own = false;  ///< of the member, not of a client
+  size_t bytes = 0;     ///< the entry's size, as counted against the limits
+  Bytes entry;          ///< null if the request must not be proposed again
+  bool is_own = false;  ///< issued by the member, not by a client
   apply::Done done;
 };
 
-/// Who waits for which request, from its proposal to its answer: by the applier, for its time is over, or at
-/// a stop. Nothing that the request meets on its way has to know of them.
+/// Tracks each request from the proposal until the result, a timeout or Stop. The write path carries only the
+/// request's ID.
 ///
-/// In shards, one for each thread that proposes, or for a few: a thread shares its shard's lock and memory
-/// with the applier alone. A request's number, which is given here, says which is its own.
+/// The table is sharded by proposing thread, so a thread usually shares a lock only with the apply thread.
+/// The number from NextNumber identifies the shard.
 ///
-/// Thread-safe; answers are given on the apply executor, except by AnswerOverdueClients.
+/// Thread-safe. Callbacks run on the apply executor, except in AnswerOverdueClients.
 class PendingRequests final : public replication::Waiters {
  public:
   PendingRequests(const MemberOptions& options, const Ports& ports, SharedState* state,
                   const health::HealthPoller* health, Metrics* metrics);
 
-  /// Gives 48 bits that no other request of this run has.
+  /// Returns a 48-bit number that is unique within this process.
   uint64_t NextNumber();
-  /// To be called before the request is proposed. After Stop it is answered: "etcdserver: server stopped".
+  /// Call before proposing the request. After Stop, the request fails with "etcdserver: server stopped".
   void Add(PendingRequest request);
-  /// Takes the one that waits for `id`; its `done` is null where nobody does.
+  /// Removes and returns the request `id`. The result's `done` is null if no such request is pending.
   PendingRequest Take(apply::RequestId id);
   void Expire(replication::ProposalId id) override;
   std::vector<Waiting> All() override;
-  /// For when the apply executor is held up.
+  /// Fails overdue client requests while the apply executor is stalled.
   void AnswerOverdueClients();
 
   // On the apply executor.
@@ -58,9 +58,9 @@ class PendingRequests final : public replication::Waiters {
     PendingRequest request;
     apply::Result result;
   };
-  /// Gives answers to those who were taken, and empties the list.
+  /// Runs the callbacks, and clears `answers`.
   void Deliver(std::vector<Answer>& answers);
-  /// Answers everybody.
+  /// Fails all pending requests.
   void Stop();
 
  private:
@@ -75,17 +75,16 @@ class PendingRequests final : public replication::Waiters {
   };
 
   Shard& ShardOf(apply::RequestId id) { return shards_[id.value() % kShards]; }
-  /// False once stopped: `request` is as it was.
+  /// After Stop, returns false and leaves `request` unchanged.
   bool AddTo(Shard& shard, PendingRequest& request);
-  /// `count` more, or fewer, wait.
+  /// Adjusts the counters of pending requests and bytes.
   void Count(Shard& shard, int64_t count, int64_t bytes) ABSL_EXCLUSIVE_LOCKS_REQUIRED(shard.mutex);
-  /// Those whose time is over by `now`, by id. `left`: whether there are others.
+  /// Removes the overdue requests, and returns them sorted by ID. Sets `left` if other requests remain.
   std::vector<PendingRequest> TakeOverdue(MonotonicTime now, bool* left, bool with_own = true);
   void TellOverdue(std::vector<PendingRequest> overdue);
-  /// Sees to it that somebody looks for those whose time is over.
+  /// Schedules AnswerOverdue, unless already scheduled.
   void Watch();
   void AnswerOverdue();
-  /// What is said to one whose time is over.
   absl::Status WhyOverdue(const PendingRequest& request, const health::ClusterHealth& health) const;
 
   const MemberOptions options_;
@@ -94,12 +93,12 @@ class PendingRequests final : public replication::Waiters {
   const health::HealthPoller& health_;
   Metrics& metrics_;
 
-  /// A shard tells of its bytes when they changed by so many: at most a 64th of what is allowed is not known.
+  /// A shard publishes changes of at least this size, so the total is off by at most 1/64 of the limit.
   const int64_t tell_bytes_ =
       std::min<int64_t>(64 << 10, static_cast<int64_t>(options_.max_pending_bytes / (64 * kShards)));
 
   std::array<Shard, kShards> shards_;
-  std::atomic<bool> watched_{false};  // AnswerOverdue is due
+  std::atomic<bool> watched_{false};  // AnswerOverdue is scheduled
   // Owned by the apply executor.
   bool stopped_ = false;
 };

@@ -12,15 +12,15 @@
 
 namespace kvorum::member {
 
-/// Confirms reads, and opens views of the keys. Nobody gets the store itself. See Member for threads.
+/// Confirms reads, and opens views of the keys. Never exposes the store. See Member for threads.
 class Reads {
  public:
   virtual ~Reads() = default;
 
-  /// Whether a read on this member is linearizable right now, without asking anybody.
+  /// Whether a read on this member is linearizable right now, without contacting other members.
   virtual bool AreConfirmed() const = 0;
-  /// Calls `done` when a read on this member sees everything that was acknowledged before this call. It runs
-  /// on any thread, or inside the call. Reads that wait together share one round.
+  /// Calls `done`, on any thread or inside the call, when a local read would see every write that was
+  /// acknowledged before this call. Concurrent reads share one round trip.
   virtual void Confirm(MonotonicTime deadline, absl::AnyInvocable<void(absl::Status)> done) = 0;
   /// The same for a caller on `home`: `then(absl::Status)` runs there, or inside the call.
   template <typename Then>
@@ -42,7 +42,7 @@ class Reads {
   virtual bool IsChanging(LeaseId /*lease*/) const { return false; }
   virtual bool AreUsersChanging() const { return false; }
 
-  /// `caller` is nobody while authentication is off, and must outlive the view.
+  /// `caller` is empty while authentication is off, and must outlive the view.
   reads::ReadView Open(const auth::Caller& caller) const { return {store_, users_, limits_, caller}; }
   /// `ready`: see mvcc::WatchHub::NewStream.
   std::unique_ptr<reads::WatchStream> NewWatchStream(reads::WatchStream::Identify identify,

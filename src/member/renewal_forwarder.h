@@ -47,7 +47,7 @@ class RenewalForwarder {
   /// What is known of the current leader.
   struct Link {
     Target target;
-    uint64_t number = 0;  ///< tells the calls to this leader from those to earlier ones
+    uint64_t number = 0;  ///< distinguishes the calls to this leader from those to earlier ones
     bool takes_batches = true;
     size_t in_flight = 0;
     std::optional<MonotonicTime> failing_since = std::nullopt;

@@ -57,7 +57,7 @@ void StallMonitor::Look() {
     watched.work = works[i];
     watched.time = same ? watched.time + options_.election_timeout / kLooksPerElectionTimeout
                         : std::chrono::nanoseconds(0);
-    // Of equals the first, which the later ones may be waiting for.
+    // On a tie the first part wins, because the later parts may be waiting for that one.
     if (std::pair(DegreeOf(watched), watched.time) > std::pair(worst.degree, worst.time)) {
       worst = {.part = watched.part, .degree = DegreeOf(watched), .time = watched.time};
     }

@@ -16,13 +16,12 @@
 
 namespace kvorum::member {
 
-/// Finds out how long the log, the database, the apply thread and the Raft thread have been at the same
-/// piece of work. It looks four times in an election timeout, on a thread that never waits for a disk. It
-/// counts looks instead of reading the clock, so a process that was paused does not take itself for stalled.
-/// Thread-safe.
+/// Measures how long the WAL, the database, the apply thread and the Raft thread have spent on their current
+/// work. Checks four times per election timeout, on a thread that never waits for a disk. Counts checks
+/// instead of reading the clock, so that pausing the process does not look like a stall. Thread-safe.
 class StallMonitor {
  public:
-  /// Something that tells the work under way from the next; nothing if there is none.
+  /// Identifies the work in progress. Null if idle.
   using Work = std::optional<uint64_t>;
   /// All borrowed.
   struct Ports {
@@ -30,10 +29,10 @@ class StallMonitor {
     std::function<Work()> log;
     std::function<Work()> database;
     Executor* apply = nullptr;
-    /// Changes while the apply thread makes progress; nothing while it may take as long as it needs.
+    /// Changes while the apply thread makes progress; null during work without a time limit.
     std::function<Work()> apply_progress;
     Executor* raft = nullptr;
-    /// The apply or the Raft thread is late, so somebody else has to end the requests that are overdue.
+    /// Called while the apply or the Raft thread is late, to fail overdue requests from this thread.
     std::function<void()> on_late_thread;
     Logger* logger = nullptr;
     metrics::Registry* metrics = nullptr;
@@ -53,7 +52,7 @@ class StallMonitor {
   };
 
   void Look();
-  /// Nothing if `thread` has run the last ping.
+  /// Returns null if `thread` has run the last ping, and `progress` otherwise.
   static Work Ping(Executor& thread, std::atomic<bool>& is_waiting, Work progress);
   health::Stall::Degree DegreeOf(const Watched& watched) const;
   void Publish(const health::Stall& stall);

@@ -10,22 +10,21 @@
 
 namespace kvorum::member {
 
-/// Carries what the log makes of the state to those outside of it: metrics and connections to other members.
-/// Lives on the apply executor, but for what says otherwise.
+/// Propagates state changes to the metrics, the transport and the hooks. On the apply executor unless noted.
 class StateObserver final : public apply::Observer {
  public:
   struct Hooks {
     std::function<void()> on_removed;
-    std::function<void()> on_cluster_change;  ///< of members, their abilities, or the version
+    std::function<void()> on_cluster_change;  ///< of members, their capabilities, or the version
     std::function<void()> on_compaction;
     std::function<void(uint64_t index)> on_digest_request;
     std::function<void(raft::Index, WallTime)> on_v2_time;
     std::function<void()> on_quota_exceeded;  ///< on any thread
   };
-  /// `transport`: null: there are no other members.
+  /// `transport` is null if there are no other members.
   StateObserver(Metrics* metrics, PeerTransport* transport, AddressBook* addresses, Hooks hooks)
       : metrics_(*metrics), transport_(transport), addresses_(*addresses), hooks_(std::move(hooks)) {}
-  /// Before the state is opened.
+  /// Call before the state is opened.
   void Connect(const apply::State* state) { state_ = state; }
 
   void OnAlarms() override { metrics_.SetAlarms(state_->alarms().List(apply::AlarmType::kNone)); }

@@ -10,13 +10,12 @@
 
 namespace kvorum::member {
 
-/// The time in which the ends of keys of the v2 API are reckoned, shown and told to the log. It is the wall
-/// clock's as long as no key has an end. From then on it runs with the monotonic clock, so that a wall clock
-/// that is set forwards or back ends no key early and keeps none; where the two differ the leader brings them
-/// together slowly. Followers go by what the leader tells (V2Expirer), so that a new leader goes on with the
-/// time of the last one. A process that starts has only the wall clock to begin with.
+/// The clock by which v2 keys expire. Equals the wall clock while no key has a TTL. Otherwise advances with
+/// the monotonic clock, so that a jump of the wall clock neither shortens nor extends a TTL, and the leader
+/// corrects the difference slowly. Followers adopt the leader's time (V2Expirer), so the time is continuous
+/// across failovers. A new process starts from the wall clock.
 ///
-/// WallNow and Now are thread-safe; the rest lives on the apply executor.
+/// WallNow and Now are thread-safe. The other methods run on the apply executor.
 class V2Clock final : public Clock {
  public:
   explicit V2Clock(const Clock* clock) : clock_(*clock) {}
@@ -28,26 +27,26 @@ class V2Clock final : public Clock {
     return WallTime(clock_.Now().time_since_epoch() + std::chrono::nanoseconds(ahead));
   }
 
-  /// Keys have ends: no jump counts from now on.
+  /// Ignores jumps of the wall clock from now on, because some key has a TTL.
   void Hold() {
     if (ahead_.load(std::memory_order_relaxed) == kAsWallClock) Set(clock_.WallNow());
   }
-  /// Brings the time nearer to the wall clock's, by so much at most.
+  /// Moves towards the wall clock by up to `most`.
   void Approach(std::chrono::nanoseconds most) {
     const std::chrono::nanoseconds off = clock_.WallNow() - WallNow();
     Set(WallNow() + std::clamp(off, -most, most));
   }
-  /// None has.
+  /// Returns to the wall clock, because no key has a TTL.
   void Release() {
     ahead_.store(kAsWallClock, std::memory_order_relaxed);
     followed_at_.reset();
   }
 
-  /// What the log has up to here was told before this process began, nobody knows how long ago.
+  /// Ignores the times in entries up to `last`, which predate this process by an unknown amount.
   void BeginBehind(raft::Index last) { last_at_start_ = last; }
-  /// The leader, another member, told the time in the entry at `index`: maybe long ago, for an entry may wait
-  /// for a quorum. So this goes back no faster than twice what a leader corrects; and who hears of the time
-  /// for the first time takes his own wall clock's where that is only a little ahead.
+  /// Adopts the leader's time from the entry at `index`. The entry may have waited long for a quorum, so the
+  /// clock moves back at no more than twice a leader's correction rate. The first call prefers the local wall
+  /// clock if that is only slightly ahead.
   void Follow(raft::Index index, WallTime time) {
     if (index <= last_at_start_) return;
     const MonotonicTime now = clock_.Now();
@@ -62,7 +61,7 @@ class V2Clock final : public Clock {
 
  private:
   static constexpr int64_t kAsWallClock = INT64_MIN;
-  /// For which an entry is thought to have waited, at most; a wall clock that is further ahead is wrong.
+  /// The longest plausible delay of an entry. A wall clock that is further ahead counts as wrong.
   static constexpr std::chrono::minutes kLongestWait{1};
 
   void Set(WallTime now) {
@@ -73,7 +72,7 @@ class V2Clock final : public Clock {
   const Clock& clock_;
   raft::Index last_at_start_;
   std::optional<MonotonicTime> followed_at_;
-  std::atomic<int64_t> ahead_{kAsWallClock};  // of the monotonic clock, in nanoseconds; read by whoever asks
+  std::atomic<int64_t> ahead_{kAsWallClock};  // the offset from the monotonic clock in ns; read by any thread
 };
 
 }  // namespace kvorum::member

@@ -22,7 +22,7 @@ compression::SharedValues ValueCompressor::Compress(std::string_view entry) {
     if (frames == nullptr) frames = CurrentFrames();
     std::string stored(field);
     stored.front() = compression::kTagInRecord;
-    // Less than a third would not be worth the time that each read takes for it.
+    // Saving less than a third is not worth decompressing on each read.
     Bytes frame = frames->Compress(stored, field.size() - field.size() / 3);
     Sample(stored, frame.size());
     if (frame.is_null()) continue;

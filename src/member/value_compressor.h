@@ -23,7 +23,7 @@ class ValueCompressor {
   ValueCompressor(backend::Backend* backend, Executor* background, uint64_t first_dictionary_bytes)
       : backend_(*backend), background_(*background), sampler_(first_dictionary_bytes) {}
 
-  /// Null if the database does not compress, or no value of `entry` is worth it.
+  /// Null if the database does not compress, or no value of `entry` is worth compressing.
   compression::SharedValues Compress(std::string_view entry);
 
  private:
@@ -38,7 +38,7 @@ class ValueCompressor {
 
   absl::Mutex mutex_;
   backend::NewestDictionary stored_ ABSL_GUARDED_BY(mutex_);  // as last seen
-  Frames frames_ ABSL_GUARDED_BY(mutex_);                     // made when it is first needed
+  Frames frames_ ABSL_GUARDED_BY(mutex_);                     // created on first use
   compression::Sampler sampler_ ABSL_GUARDED_BY(mutex_);
   bool is_training_ ABSL_GUARDED_BY(mutex_) = false;
 };

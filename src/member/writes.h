@@ -15,53 +15,50 @@
 
 namespace kvorum::member {
 
-/// A request on its way into the log.
 struct Proposal {
   apply::RequestId id;
   Bytes entry;             ///< has the same id
   MonotonicTime deadline;  ///< counts up to MemberOptions::request_timeout() from now
   apply::Done done;
-  /// A request of the v2 API. It is refused while a member could not apply it, and its size is limited by
-  /// api/.
+  /// A v2 request is refused while some member could not apply it. api/ limits the size.
   bool is_v2 = false;
 };
 
 /// The result of a request of the v2 API (docs/reference/v2-replication.md).
 struct V2Outcome {
-  /// Why it was not applied, in etcd's internal texts. FailedPrecondition names a member that could not apply
-  /// it.
+  /// The error has etcd's internal text. FailedPrecondition names a member that cannot apply v2 requests.
   absl::Status status;
   v2store::Result result;   ///< if the status is OK
-  uint64_t raft_index = 0;  ///< the commit index when it was applied
+  uint64_t raft_index = 0;  ///< the commit index at apply time
   uint64_t raft_term = 0;   ///< of the last entry applied
 };
 V2Outcome V2OutcomeOf(apply::Result result);
 
-/// Who has to lead when one of the member's own requests enters the log.
+/// Which member must be the leader when an internal request enters the Raft log.
 enum class Leader : uint8_t {
   kAny,
-  kThisMember,  ///< a leader's decision: it fails, and is not forwarded, if this member no longer leads
+  kThisMember,  ///< the request fails, and is not forwarded, if this member no longer leads
 };
 
-/// The way into the log. See Member for threads and callbacks.
+/// Proposes requests to the Raft log. See Member for threads and callbacks.
 class Writes {
  public:
   virtual ~Writes() = default;
 
   /// Unique among all members and runs (docs/reference/apply.md, "Request ids and limits").
   virtual apply::RequestId NextRequestId() = 0;
-  /// Agrees on the requests, in this order, and gives each its result. Many in one call wake the member's
-  /// threads once. Moves from them. Errors besides the requests' own: "etcdserver: request is too large",
-  /// "etcdserver: too many requests", "etcdserver: request timed out" and its variants
-  /// (docs/reference/v3-errors.md, "Time-outs"), "etcdserver: server stopped".
+  /// Proposes the requests in order, with one wake-up of the member's threads. Moves from `proposals`. Errors
+  /// besides the requests' own: "etcdserver: request is too large", "etcdserver: too many requests",
+  /// "etcdserver: request timed out" and its variants (docs/reference/v3-errors.md, "Time-outs"),
+  /// "etcdserver: server stopped".
   virtual void ProposeAll(std::span<Proposal> proposals) = 0;
-  /// Goes on waiting, for `patience`, for a request that timed out. It is not proposed again. To be called
-  /// inside its `done`, so that nothing is applied in between.
+  /// Waits another `patience` for a request that timed out, without proposing the request again.
+  /// REQUIRES: called inside the request's `done`, so that no entry is applied in between
   virtual void AwaitOverdue(apply::RequestId id, std::chrono::nanoseconds patience, apply::Done done) = 0;
   /// Returns "etcdserver: no space", and raises the alarm, if a write of `cost_bytes` would cross the quota.
   virtual absl::Status CheckQuota(int64_t cost_bytes) = 0;
 
-  /// A request of the member itself. It is made as root, and no limit holds it back.
+  /// Proposes an internal request, as root and exempt from all limits.
   virtual void ProposeOwn(const apply::Request& request, Leader leader, apply::Done done) = 0;
   void ProposeControl(const apply::Control& control, Leader leader, apply::Done done) {
     ProposeOwn({apply::RequestKind::kLeaseCheckpoint, apply::EncodeControl(control)}, leader,
@@ -70,12 +67,12 @@ class Writes {
   /// Like ProposeOwn, in the form of releases before 3.6 (apply::BuildLegacyPut).
   virtual void ProposeLegacyPut(std::string_view path, std::string_view value, apply::Done done) = 0;
 
-  /// `caller` is nobody while authentication is off.
+  /// `caller` is empty while authentication is off.
   Proposal NewProposal(const apply::Request& request, const auth::Caller& caller, MonotonicTime deadline,
                        apply::Done done);
   void Propose(const apply::Request& request, const auth::Caller& caller, MonotonicTime deadline,
                apply::Done done);
-  /// Gives the request an id, and proposes it.
+  /// Assigns the request's ID.
   void ProposeV2(v2store::RequestView request, MonotonicTime deadline,
                  absl::AnyInvocable<void(V2Outcome)> done);
 };

@@ -27,7 +27,7 @@ constexpr size_t kLeastSecretBytes = 16;
 constexpr uint32_t kMoved = 1;
 constexpr uint32_t kAtHome = 2;
 
-/// The field `epoch` of an encoded greeting, as a message that can be appended to another one.
+/// The field `epoch` of an encoded handshake, as a message that can be appended to another one.
 std::string EpochIn(const std::string& encoded) {
   kvorumpb::Greeting whole;
   kvorumpb::Greeting part;

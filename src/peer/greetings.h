@@ -13,7 +13,7 @@
 
 namespace kvorum::peer {
 
-// Greetings on the wire (docs/formats.md, "Greetings").
+// The wire format of the join handshake (docs/formats.md, "Greetings").
 
 inline constexpr std::string_view kGreetPath = "/kvorum/greet";
 inline constexpr std::string_view kProofHeader = "x-kvorum-proof";
@@ -22,16 +22,16 @@ std::string EncodeGreeting(const member::Greeting& greeting);
 /// Errors: InvalidArgument.
 absl::StatusOr<member::Greeting> DecodeGreeting(const std::string& encoded);
 
-/// The secrets of --join-secret-file. A proof shows that the sender has one, without giving it away.
+/// The secrets of --join-secret-file. A proof shows that the sender has one, without revealing it.
 class JoinSecrets {
  public:
-  /// Without any, everything is accepted.
+  /// Without secrets, every proof is accepted.
   JoinSecrets() = default;
-  /// One a line. Errors: InvalidArgument, with the line.
+  /// One secret per line. Errors: InvalidArgument.
   static absl::StatusOr<JoinSecrets> Parse(std::string_view content);
 
   const std::vector<std::string>& all() const { return secrets_; }
-  /// By the first secret. `response` is empty for the proof of a request.
+  /// Uses the first secret. `response` is empty for the proof of a request.
   std::string Prove(std::string_view request, std::string_view response) const;
   bool Accepts(std::string_view proof, std::string_view request, std::string_view response) const;
 
@@ -39,7 +39,7 @@ class JoinSecrets {
   std::vector<std::string> secrets_;
 };
 
-/// `answer` runs on the peer loop, and gives nothing while there is nothing to say yet.
+/// `answer` runs on the peer loop, and returns null while the member cannot respond yet.
 std::unique_ptr<http::Handler> NewGreetingHandler(
     JoinSecrets secrets, std::function<std::optional<member::Greeting>(const member::Greeting&)> answer);
 

@@ -33,7 +33,7 @@ member::Refusal RefusalOf(const http::ClientResponse& response, raft::NodeId sen
 
 std::string_view StrangerBehind(const http::ClientResponse& response, ClusterId cluster) {
   const ClusterId theirs = ClusterOf(response);
-  // A member that starts or stops answers 503 without saying who it is, and one that wants TLS 401.
+  // Real members omit the cluster ID from 503 (starting or stopping) and from 401 (TLS required).
   if (response.status == kUnauthorized) return "";
   if (theirs == ClusterId(0))
     return response.status < kServerError ? "a server that is not a cluster member" : "";

@@ -9,8 +9,7 @@
 
 namespace kvorum::peer {
 
-// What members answer to requests of /raft that they turn down, and what that means
-// (docs/reference/peer-protocol.md, "Pipeline" and "Streams").
+// Interprets error responses to /raft requests (docs/reference/peer-protocol.md, "Pipeline" and "Streams").
 
 inline constexpr std::string_view kFromRemovedMember = "cannot process message from removed member";
 inline constexpr std::string_view kToMismatchedMember = "cannot process message to mismatch member";
@@ -19,8 +18,7 @@ inline constexpr std::string_view kToFieldMismatch = "to field mismatch";
 
 member::Refusal RefusalOf(const http::ClientResponse& response, raft::NodeId sender);
 
-/// Who gave `response`, in words, if it shows that this was not the member of `cluster` that was meant; else
-/// empty.
+/// Describes the responder if `response` did not come from the intended member of `cluster`. Otherwise empty.
 std::string_view StrangerBehind(const http::ClientResponse& response, ClusterId cluster);
 
 }  // namespace kvorum::peer

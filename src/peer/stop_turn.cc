@@ -10,7 +10,7 @@ namespace kvorum::peer {
 namespace {
 
 constexpr std::chrono::seconds kClaimTimeout(2);
-/// Of fewer voters, none can stop without an outage, so waiting would not help.
+/// With fewer voters, none can stop without an outage, so waiting would not help.
 constexpr size_t kMinVotersWithSpare = 3;
 
 /// A voter whose claim is unknown may be stopping.

@@ -14,12 +14,12 @@ namespace {
 
 using backend::ColdValues;
 
-/// How long a read into the page cache is waited for before the next look, at first and at most. Where memory
-/// is short, the system may not begin to read at all, so that the use itself has to.
+/// The first and the longest interval for polling the page cache. Under memory pressure the kernel may never
+/// start the read, so a blocking read follows.
 constexpr std::chrono::microseconds kFirstDiskWait(100);
 constexpr std::chrono::microseconds kLongestDiskWait(6'400);
 
-/// Waits for the disk. What cannot be read past the page cache comes through it.
+/// Blocks on the disk. Falls back to the page cache if a direct read fails.
 void Load(RecordPiece* piece) {
   for (const std::string_view record : piece->cold.awaited()) WaitUntilInMemory(record);
   if (piece->cold.reads().empty()) return;
@@ -51,7 +51,7 @@ void LoadElsewhere(Waiting waiting) {
   });
 }
 
-/// Looks again and again, because the system does not tell when a page has come into its cache.
+/// Polls, because the kernel does not signal when a page has entered the page cache.
 void AwaitCache(Waiting waiting, std::chrono::microseconds wait = kFirstDiskWait) {
   if (wait > kLongestDiskWait) return LoadElsewhere(std::move(waiting));
   IoExecutor& home = *waiting.threads.home;

@@ -8,15 +8,15 @@
 
 namespace kvorum::reads {
 
-// The records of a range may have to come from the disk, for which the caller's thread must not wait.
+// Loads the records of a range from disk without blocking the caller's thread.
 
-/// Whether some are not in memory. Then WhenInMemory is to follow.
+/// Whether some records are not in memory. If so, the caller must call WhenInMemory.
 bool FindCold(RecordPiece* piece);
 
-/// Calls `then` when they are, never at once. Both on `threads.home`.
+/// Calls `then` on `threads.home` after loading the records, never inside the call. Call on `threads.home`.
 void WhenInMemory(const Threads& threads, RecordPiece piece, absl::AnyInvocable<void(RecordPiece)> then);
 
-/// Both steps, on a thread that may wait. Gives the bytes that came from the disk.
+/// Finds and loads cold records, blocking the calling thread. Returns the bytes read from disk.
 size_t LoadIntoMemory(RecordPiece* piece);
 
 }  // namespace kvorum::reads

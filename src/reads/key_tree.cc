@@ -10,16 +10,16 @@
 namespace kvorum::reads {
 namespace {
 
-/// Keys that a search looks at under one hold of the index' lock, and for one page.
+/// The keys that a search examines per acquisition of the index's lock, and per page.
 constexpr size_t kKeysPerHold = 1024;
 constexpr int64_t kKeysPerSearch = 256 * kKeysPerHold;
-/// A page of a search or of a level also ends after so many bytes of names were looked at.
+/// A page also ends after this many bytes of key names.
 constexpr size_t kNameBytesPerPage = size_t{32} << 20;
 
-/// Of the search for the last changes: how many revisions at a time at most, and how many records.
+/// Limits of Recent.
 constexpr int64_t kRevisionsPerRead = 256;
 constexpr size_t kChangesPerCall = 20'000;
-/// A large record counts once more for each so many bytes.
+/// A record counts as one more change per this many bytes.
 constexpr size_t kBytesPerChange = 4096;
 
 constexpr int64_t kKeysPerUsage = 32 * kKeysPerHold;
@@ -27,7 +27,7 @@ constexpr size_t kLargestPrefixes = 100;
 
 constexpr std::string_view kOpenEnd("\0", 1);
 
-/// The first name behind all that begin with `prefix`; empty: there is none.
+/// The exclusive end of the keys with `prefix`; empty if unbounded.
 std::string EndOf(std::string_view prefix) {
   std::string end(prefix);
   while (!end.empty() && static_cast<unsigned char>(end.back()) == 0xff) end.pop_back();
@@ -35,7 +35,7 @@ std::string EndOf(std::string_view prefix) {
   return end;
 }
 
-/// Of two ends, of which an empty one is behind all.
+/// The smaller of two range ends. An empty end is unbounded.
 std::string_view Earlier(std::string_view a, std::string_view b) {
   if (a.empty() || b.empty()) return a.empty() ? b : a;
   return std::min(a, b);
@@ -43,14 +43,14 @@ std::string_view Earlier(std::string_view a, std::string_view b) {
 
 char ToLower(char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c + ('a' - 'A')) : c; }
 
-/// Whether `name` has `lower` in it, whatever the case of its letters. Takes linear time, unlike std::search.
+/// Whether `name` contains `lower`, ignoring case. Takes linear time, unlike std::search.
 bool Contains(std::string_view name, std::string_view lower, std::string* scratch) {
   scratch->resize(name.size());
   std::transform(name.begin(), name.end(), scratch->begin(), &ToLower);
   return ::memmem(scratch->data(), scratch->size(), lower.data(), lower.size()) != nullptr;
 }
 
-/// Calls `visit(from, to)` for what a set of keys has of a range, in order, until it returns false.
+/// Calls `visit(begin, end)` for each interval of `keys` within [from, to), until `visit` returns false.
 template <typename Visit>
 void ForEachPart(const auth::RangeSet& keys, std::string_view from, std::string_view to, Visit visit) {
   for (const auth::RangeSet::Interval& interval : keys.intervals()) {
@@ -62,7 +62,7 @@ void ForEachPart(const auth::RangeSet& keys, std::string_view from, std::string_
   }
 }
 
-/// Keys come in their order.
+/// REQUIRES: keys are added in sorted order
 void AddSize(std::string_view prefix, std::string_view key, size_t bytes, KeyTree::Usage* usage) {
   const auto add = [bytes](KeyTree::Size& size) {
     ++size.keys;
@@ -103,7 +103,7 @@ absl::StatusOr<KeyTree::Usage> KeyTree::Measure(std::string_view prefix, std::st
       next = store_->VisitKeys({at, end}, kKeysPerHold,
                                [&names](std::string_view key, mvcc::Revision) { names.emplace_back(key); });
       if (names.empty()) break;
-      // A record's own name could only be used after a check of all its bytes.
+      // The names come from the index, because using a record's key requires verifying the whole record.
       const absl::StatusOr<mvcc::RangeResult> found =
           store_->Range({.range = {at, next ? *next : end}, .limit = std::ssize(names), .check_later = true});
       status = found.status();
@@ -188,7 +188,7 @@ absl::StatusOr<KeyTree::Changes> KeyTree::Recent(int64_t after, size_t most, std
   Changes recent;
   size_t seen = 0;
   int64_t revisions = kRevisionsPerRead;
-  // The records stand in the order of their revisions: they are read some at a time, from the end on.
+  // Records are sorted by revision, and are read in batches from the newest backwards.
   for (int64_t to = current; to >= begin && !recent.more;) {
     const int64_t from = std::max(begin, to - revisions + 1);
     std::deque<Change> piece;
@@ -209,7 +209,7 @@ absl::StatusOr<KeyTree::Changes> KeyTree::Recent(int64_t after, size_t most, std
       return read < kChangesPerCall;
     };
     KVORUM_RETURN_IF_ERROR(store_->VisitChanges(from, to, visit));
-    if (read >= kChangesPerCall && from < to) {  // too many to reach the last ones, which count
+    if (read >= kChangesPerCall && from < to) {  // the batch ended before the newest changes
       revisions = (to - from + 1) / 2;
       recent.more = false;
       continue;

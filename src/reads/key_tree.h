@@ -13,9 +13,8 @@
 
 namespace kvorum::reads {
 
-/// The names of the keys that one caller may read, as a tree and to be searched. It reads a
-/// bounded piece at a time, so that a million keys take no longer to show than a hundred. Made by a ReadView.
-/// Thread-safe.
+/// Lists and searches the key names that one caller may read. Each call does bounded work, however many keys
+/// there are. Created by ReadView. Thread-safe.
 class KeyTree {
  public:
   /// A key, or all keys that begin with a name.
@@ -27,13 +26,13 @@ class KeyTree {
   };
   struct Page {
     std::vector<Entry> entries;
-    std::string next;  ///< where to go on; empty: these were the last
-    int64_t keys = 0;  ///< of a level: below its prefix; of a search: looked at
+    std::string next;  ///< the `from` of the next page; empty on the last page
+    int64_t keys = 0;  ///< Level: the keys under the prefix. Search: the keys examined
   };
 
-  /// The entries of one level, from the name `from` on: what follows `prefix` up to the next `separator`. A
-  /// prefix whose keys have more parts in common is shown with them. Errors, of both: those of
-  /// auth::ReadPermit::Check. REQUIRES, of both: most > 0
+  /// Lists the names under `prefix` up to the next `separator`, starting at `from`. Each listed prefix
+  /// includes further segments that all of its keys share. Errors, also of Search: those of
+  /// auth::ReadPermit::Check. REQUIRES, also for Search: `most` > 0
   absl::StatusOr<Page> Level(std::string_view prefix, std::string_view separator, std::string_view from,
                              size_t most) const;
   struct Change {
@@ -45,9 +44,9 @@ class KeyTree {
   };
   struct Changes {
     std::vector<Change> changes;  ///< the newest first
-    bool more = false;            ///< there are others, before these
+    bool more = false;            ///< older changes exist
   };
-  /// The last `most` changes after a revision. Errors besides: DataLoss.
+  /// The last `most` changes after a revision. Errors: as Level, and DataLoss.
   absl::StatusOr<Changes> Recent(int64_t after, size_t most, std::string_view prefix = "") const;
 
   struct Size {
@@ -58,13 +57,13 @@ class KeyTree {
   struct Usage {
     Size all;
     std::vector<Size> prefixes;  ///< the largest ones one level down, and the first and the last one
-    std::string next;            ///< as of a Page
+    std::string next;            ///< see Page::next
   };
-  /// The sizes of the records of some keys with a prefix, from the key `from` on. Values are not read. While
-  /// keys come and go, a size may be counted for a neighbour. Errors: as Recent.
+  /// Sums the record sizes of one page of keys under `prefix`, starting at `from`, without reading values.
+  /// During concurrent writes, a size may be attributed to a neighbouring key. Errors: as Recent.
   absl::StatusOr<Usage> Measure(std::string_view prefix, std::string_view from) const;
 
-  /// Keys with `text` in their name, Latin letters in either case, from the key `from` on.
+  /// Finds the keys that contain `text`, ignoring ASCII case, starting at `from`.
   absl::StatusOr<Page> Search(std::string_view text, std::string_view from, size_t most) const;
 
  private:
@@ -72,10 +71,9 @@ class KeyTree {
   KeyTree(mvcc::Store* store, auth::Store::Reach reach) : store_(store), reach_(std::move(reach)) {}
 
   int64_t Count(std::string_view from, std::string_view to) const;
-  /// The first key from `from` on, before `to`.
+  /// The first readable key in [from, to).
   std::optional<Entry> First(std::string_view from, std::string_view to) const;
-  /// All keys that begin with `prefix`, under the longest name that ends with `separator` and that they
-  /// share.
+  /// One entry for all keys under `prefix`, named by their longest common prefix that ends in `separator`.
   Entry Together(std::string prefix, std::string_view first_key, std::string_view separator) const;
 
   mvcc::Store* const store_;

@@ -5,17 +5,16 @@
 
 namespace kvorum::reads {
 
-/// How reads are divided between threads. The simulator makes these small, so that its few keys take all the
-/// paths.
+/// How reads are divided between threads. The simulator lowers the limits to reach all paths with few keys.
 struct Limits {
-  /// The most that the caller's thread looks at. A longer range goes on on a thread for long reads.
+  /// Limits for the caller's thread. A longer range continues on a thread for long reads.
   int64_t inline_records = 1000;
   int64_t inline_bytes = 4 << 20;
-  /// The most that one walk over the index takes. The writer can get the index's lock between two walks.
+  /// The limit for one walk over the index. The apply thread can take the index's lock between walks.
   int64_t piece_records = 10'000;
-  /// An answer up to this size is checked at once, a larger one while it is copied.
+  /// Responses up to this size are verified at once, and larger ones while being copied.
   size_t checked_bytes = 64 << 10;
-  /// The memory that a long answer may take. The rest is only measured, and read again while it is sent.
+  /// The memory limit of a long response. The rest is only measured, and read again while being sent.
   size_t kept_bytes = 8 << 20;
 };
 

@@ -14,13 +14,13 @@ namespace kvorum::reads {
 /// Not thread-safe.
 class RangeBody {
  public:
-  /// REQUIRES: the request that `origin` points into is still there, during this call
+  /// REQUIRES: the request that `origin` points into is alive during this call
   RangeBody(Records records, RangeOrigin origin);
 
   size_t size() const { return size_; }
-  /// As Records::Read. Errors besides: CompactedError, if the revision is compacted while memory is short.
+  /// As Records::Read. Further errors: CompactedError, if the revision is compacted while memory is short.
   absl::Status Read(char* out, size_t bytes);
-  /// Lets go of the records and the database's pages. Errors: DataLoss.
+  /// Releases the records and the database's pages. Errors: DataLoss.
   absl::Status Pause();
   size_t held_bytes() const { return records_.held_bytes(); }
 
@@ -29,12 +29,12 @@ class RangeBody {
   absl::Status Refill(size_t bytes);
 
   const std::string range_end_;
-  RangeOrigin origin_;  // without its range
+  RangeOrigin origin_;  // `range` is cleared
   const size_t size_;
   const size_t mean_record_bytes_;
   Records records_;
 
-  // The cursor: where the body goes on after `records_`. A plain range uses `origin_.next_key`.
+  // The cursor: where the body continues after `records_`. A plain range uses `origin_.next_key`.
   size_t position_;        // in `origin_.selected`
   size_t sent_bytes_ = 0;  // of that record
 };

@@ -12,7 +12,7 @@ struct RangeChunks::State {
   const std::shared_ptr<const void> request_bytes;
   const Limits limits;
   std::atomic<bool> cancelled{false};
-  std::optional<RecordPiece> piece;  // the next chunk, before and after it is loaded
+  std::optional<RecordPiece> piece;  // the next chunk, loaded or not
   absl::Status selected;
 
   State(RangeReader range, std::shared_ptr<const void> bytes, const Limits& given)

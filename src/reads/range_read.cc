@@ -8,7 +8,7 @@
 namespace kvorum::reads {
 namespace {
 
-/// How much of a long answer is loaded before it is sent. More might push its beginning out of memory again.
+/// How much of a long response is loaded before sending. More might evict the first records again.
 constexpr size_t kMaxLoadedBytes = 256 << 20;
 /// Keys are copied, and can be as long as values.
 constexpr size_t kMaxKeysPieceBytes = 32 << 20;
@@ -86,7 +86,7 @@ absl::StatusOr<RangeAnswer> RangeRead::ReadRest(const std::atomic<bool>& cancell
   RangeOrigin origin;
   size_t loaded_bytes = 0;
   const auto add = [&](RecordPiece piece) {
-    // This thread waits for the disk, so that the caller's need not when it copies the records.
+    // Blocks on the disk here, so that the caller's thread can copy the records without blocking.
     if (!keys_only && loaded_bytes < kMaxLoadedBytes) loaded_bytes += LoadIntoMemory(&piece);
     if (records.count() > 0 && records.held_bytes() >= limits_.kept_bytes) {
       origin.rest_bytes += apply::KvFieldsSize(piece.found, piece.count, keys_only).value();

@@ -34,9 +34,9 @@ class RangeRead {
   int64_t keys_needed() const { return reader_.needed(); }
   /// The memory to reserve until the answer is sent.
   int64_t selection_bytes() const { return reader_.selection_bytes(); }
-  /// Finish needs a thread for long reads, and not only the disk.
+  /// Whether Finish needs a thread for long reads, and not only the disk.
   bool is_long() const { return first_ == nullptr || !reader_.complete(); }
-  /// Lets go of the database's pages, for a wait before Finish, which then begins again. REQUIRES: is_long()
+  /// Releases the database's pages before a wait. Finish then starts over. REQUIRES: is_long()
   void Pause() { first_.reset(); }
 
   /// Reads the rest without blocking `threads.home`, where `done` runs. Ends with Cancelled soon after
@@ -44,7 +44,7 @@ class RangeRead {
   void Finish(const Threads& threads, std::shared_ptr<const std::atomic<bool>> cancelled, Done done) &&;
 
  private:
-  /// Reads the pieces that are left, and starts again if a compaction overtakes it.
+  /// Reads the remaining pieces, and starts over if a compaction removes the revision.
   absl::StatusOr<RangeAnswer> ReadLong(const std::atomic<bool>& cancelled);
   absl::StatusOr<RangeAnswer> ReadRest(const std::atomic<bool>& cancelled);
   absl::StatusOr<RangeAnswer> AnswerWith(RecordPiece piece);

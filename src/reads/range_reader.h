@@ -30,16 +30,15 @@ class RangeReader {
   absl::Status Select();
 
   /// Reads up to `records` more, and ends with the record that reaches `max_bytes`. For a request without
-  /// values, they come checked. REQUIRES: !complete()
+  /// values, the records are already verified. REQUIRES: !complete()
   absl::StatusOr<RecordPiece> Next(int64_t records, size_t max_bytes = SIZE_MAX);
-  /// Everything that the request needs was read.
   bool complete() const { return complete_; }
-  /// Begins again, at the store's revision of then.
+  /// Starts over. The next read chooses the revision again.
   void Restart() { *this = RangeReader(store_, request_, permit_); }
 
   /// An answer without records, for what was read so far.
   RangeAnswer Answer() const;
-  /// For reading on from here.
+  /// The cursor for resuming the read.
   RangeOrigin origin() const;
   int64_t taken() const { return taken_; }  ///< records so far
   /// The keys that the request looks at. REQUIRES: Next or HasLongSelection was called
@@ -59,7 +58,7 @@ class RangeReader {
   apply::RangeRequestView request_;
   auth::ReadPermit permit_;
   bool complete_ = false;
-  int64_t revision_ = 0;  // the store's at the first read
+  int64_t revision_ = 0;  // the store's revision at the first read
   int64_t count_ = 0;     // of keys in the range
   int64_t taken_ = 0;
   std::string next_key_;  // where the next piece of a plain range begins; empty before the second

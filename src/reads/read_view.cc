@@ -34,7 +34,7 @@ absl::StatusOr<KeyTree> ReadView::Tree() const {
 
 absl::StatusOr<apply::KvReply> ReadView::Txn(const apply::TxnRequestView& txn,
                                              const std::atomic<bool>* cancelled) const {
-  std::optional<auth::ReadPermit> permit;  // each is of the caller's revision: the last one speaks for all
+  std::optional<auth::ReadPermit> permit;  // all permits have the same revision, so one check suffices
   for (const apply::CompareView& compare : txn.compare) {
     KVORUM_ASSIGN_OR_RETURN(permit, users_.PermitRead(caller_, compare.key, compare.range_end));
   }
@@ -63,7 +63,7 @@ absl::StatusOr<bool> ReadView::ReadsAtMost(const apply::TxnRequestView& txn, app
 }
 
 bool ReadView::ReadsLittle(const apply::TxnRequestView& txn, apply::ReadCost* measured) const {
-  // If it cannot be measured, the long way will find the error again.
+  // If the estimate fails, the slow path reports the error.
   return apply::ReadsFewKeys(txn) ||
          ReadsAtMost(txn, {.keys = limits_.inline_records, .bytes = limits_.inline_bytes}, nullptr, measured)
              .value_or(false);

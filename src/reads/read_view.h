@@ -16,20 +16,20 @@
 
 namespace kvorum::reads {
 
-/// What one caller may read. Every read of keys by a client passes through this or a WatchStream. It is
-/// opened for each read, after the read was confirmed if it is to be linearizable. Thread-safe.
+/// One caller's access to the keys. Every client read uses a ReadView or a WatchStream. Open a view for each
+/// read, after the confirmation if the read is linearizable. Thread-safe.
 ///
-/// A result is only given out if users and permissions have not changed since they were checked: otherwise it
-/// may have been written for other eyes.
+/// A result is returned only if users and permissions have not changed since the check, because newer data
+/// may be forbidden to the caller.
 ///
-/// Errors, of all methods: those of auth/errors.h, and of the store.
+/// Errors of all methods: those of auth/errors.h and of the store.
 class ReadView {
  public:
   /// Borrows everything, also the caller's name.
   ReadView(mvcc::Store* store, const auth::Store* users, const Limits* limits, const auth::Caller& caller)
       : store_(store), users_(*users), limits_(*limits), caller_(caller) {}
 
-  /// What `request` points into must outlive the result.
+  /// The bytes that `request` points into must outlive the result.
   absl::StatusOr<RangeRead> Range(const apply::RangeRequestView& request) const;
   /// `request` points into `request_bytes`.
   absl::StatusOr<std::unique_ptr<RangeChunks>> Chunks(const apply::RangeRequestView& request,
@@ -41,12 +41,12 @@ class ReadView {
   /// As apply::ReadTxn. REQUIRES: IsReadOnly(txn)
   absl::StatusOr<apply::KvReply> Txn(const apply::TxnRequestView& txn,
                                      const std::atomic<bool>* cancelled = nullptr) const;
-  /// As apply::ReadsAtMost. What the caller may not read does not count, so that the result says nothing
-  /// about it. Ends with Cancelled soon after `cancelled` is set.
+  /// As apply::ReadsAtMost, but skips forbidden ranges, so that the result reveals nothing about them.
+  /// Returns Cancelled soon after `cancelled` is set.
   absl::StatusOr<bool> ReadsAtMost(const apply::TxnRequestView& txn, apply::ReadCost limit,
                                    const std::atomic<bool>* cancelled = nullptr,
                                    apply::ReadCost* measured = nullptr) const;
-  /// Whether `txn` is known to read so little that the caller's thread can run it.
+  /// Whether `txn` is known to be cheap enough for the caller's thread.
   bool ReadsLittle(const apply::TxnRequestView& txn, apply::ReadCost* measured = nullptr) const;
   // As the functions of apply/read_cost.h. Only for estimates of cost: permissions are not checked.
   apply::ChangeCost CostOfChanges(const apply::TxnRequestView& txn) const {

@@ -8,12 +8,11 @@
 
 namespace kvorum::reads {
 
-/// Some records of a range, as they lie in the database: perhaps not in memory, and perhaps damaged. They
-/// leave this folder only inside Records.
+/// Raw records of a range, possibly not in memory or corrupt. Other folders see them only through Records.
 struct RecordPiece {
   mvcc::RangeResult found;   ///< read with check_later
-  size_t count = 0;          ///< how many of its records are part of the range
-  backend::ColdValues cold;  ///< has the records that were read past the page cache
+  size_t count = 0;          ///< how many records of `found` belong to the range
+  backend::ColdValues cold;  ///< owns the records that bypassed the page cache
 
   std::span<std::string_view> records() { return std::span(found.records).first(count); }
   std::span<const std::string_view> records() const { return std::span(found.records).first(count); }

@@ -5,9 +5,9 @@
 
 namespace kvorum::reads {
 
-/// Where a read runs that cannot be answered at once. Both borrowed.
+/// The threads for a read that cannot finish inline. Both borrowed.
 struct Threads {
-  IoExecutor* home = nullptr;  ///< the caller's, which must not wait
+  IoExecutor* home = nullptr;  ///< the caller's thread, which must not block
   Executor* bulk = nullptr;    ///< may take long, and wait for the disk
 };
 

@@ -10,7 +10,7 @@
 namespace kvorum::reads {
 
 absl::StatusOr<int64_t> WatchStream::Watch(int64_t watch_id, mvcc::WatchSpec spec) {
-  // A negative start makes no watcher.
+  // A negative start revision creates no watcher.
   if (users_.enabled() && spec.start_revision >= 0) {
     KVORUM_ASSIGN_OR_RETURN(caller_, identify_());
     const std::string_view key = spec.key.empty() ? std::string_view("\0", 1) : std::string_view(spec.key);
@@ -22,7 +22,7 @@ absl::StatusOr<int64_t> WatchStream::Watch(int64_t watch_id, mvcc::WatchSpec spe
 WatchStream::Taken WatchStream::Take(size_t max_bytes, bool hold) {
   Taken taken;
   taken.batches = stream_->Take(max_bytes, hold);
-  // What was taken before this may have been written after a permission was taken away.
+  // Checked after Take, because the events may be newer than the revocation of a permission.
   if (users_.state() != checked_at_ && !IsPlanted(PlantedBug::kWatchKeepsRight)) CancelForbidden(&taken);
   return taken;
 }
@@ -31,7 +31,7 @@ void WatchStream::CancelForbidden(Taken* taken) {
   checked_at_ = users_.state();
   if (!users_.enabled()) return;
   if (caller_.user.empty()) caller_ = identify_().value_or(auth::Identity());
-  // A watch outlives its token's time, but not its user's password.
+  // A watch survives the expiry of the token, but not a password change.
   const bool logged_out = caller_.by_token && !users_.CheckLogin(caller_).ok();
   taken->forbidden = stream_->CancelUnless([&](const mvcc::KeyRange& range) {
     const auth::Caller now{.user = caller_.user, .revision = caller_.user.empty() ? 0 : users_.revision()};

@@ -15,11 +15,11 @@
 
 namespace kvorum::reads {
 
-/// The watchers of one client, each held to what he may read: when it is made, and again whenever users or
-/// permissions changed. Owned and called by one thread.
+/// The watchers of one client. Checks permissions when a watcher is created, and whenever users or
+/// permissions change. Not thread-safe.
 class WatchStream {
  public:
-  /// Who watches, as of now. Errors: those of auth/errors.h.
+  /// Returns the client's current identity. Errors: those of auth/errors.h.
   using Identify = std::function<absl::StatusOr<auth::Identity>()>;
 
   /// Borrows the store and the users. `ready`: see mvcc::WatchHub::NewStream.
@@ -29,13 +29,13 @@ class WatchStream {
         identify_(std::move(identify)),
         stream_(store->watch_hub().NewStream(std::move(ready))) {}
 
-  /// As mvcc::WatchStream::Watch. Errors besides its own: those of auth/errors.h.
+  /// As mvcc::WatchStream::Watch. Further errors: those of auth/errors.h.
   absl::StatusOr<int64_t> Watch(int64_t watch_id, mvcc::WatchSpec spec);
   bool Cancel(int64_t watch_id) { return stream_->Cancel(watch_id); }
 
   struct Taken {
     std::vector<mvcc::WatchBatch> batches;
-    /// Watchers that were ended since their client may not read their keys any more, and why.
+    /// The watchers that were cancelled because the client lost read permission, and the error.
     std::vector<int64_t> forbidden;
     absl::Status why;
   };
@@ -49,7 +49,7 @@ class WatchStream {
       return true;
     });
   }
-  /// Who watches; empty: nobody who has logged in.
+  /// Empty if the client is not authenticated.
   std::string_view user() const { return caller_.user; }
 
   size_t watcher_count() const { return stream_->watcher_count(); }
@@ -62,8 +62,8 @@ class WatchStream {
   const auth::Store& users_;
   const Identify identify_;
   const std::unique_ptr<mvcc::WatchStream> stream_;
-  auth::Identity caller_;    // as of the last watcher that was made
-  uint64_t checked_at_ = 0;  // the permissions' state when the watchers were looked at last
+  auth::Identity caller_;    // as of the newest watcher
+  uint64_t checked_at_ = 0;  // auth::Store::state at the last permission check
 };
 
 }  // namespace kvorum::reads

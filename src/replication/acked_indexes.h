@@ -9,10 +9,10 @@
 
 namespace kvorum::replication {
 
-/// Lets a member notice that its data directory was set back. A member's acked index is one up to which it
-/// once had the committed log on its disk. Such entries are never removed, so a log that ends before it has
-/// been lost. Members remember each other's, and put the receiver's into the messages that ask for a vote or
-/// an acknowledgement, in a field that is free there and that etcd ignores.
+/// Lets a member detect a stale data directory. A member's acked index is the end of the committed entries
+/// that the member once had on disk. Such entries are never removed, so a shorter log has lost data. Members
+/// remember each other's acked indexes, and send the receiver's in messages about votes and replication, in
+/// an unused field that etcd ignores.
 class AckedIndexes {
  public:
   using Map = std::map<raft::NodeId, raft::Index>;
@@ -25,7 +25,7 @@ class AckedIndexes {
       message.reject_hint = found->second;
   }
 
-  /// The receiver's acked index, as far as the sender knows it.
+  /// The receiver's acked index, according to the sender.
   static raft::Index StampOf(const raft::Message& message) {
     return IsCarriedBy(message.type) && !IsPlanted(PlantedBug::kOldCopyTrusted) ? message.reject_hint
                                                                                 : raft::Index(0);
@@ -33,7 +33,7 @@ class AckedIndexes {
   static void Erase(raft::Message& message) {
     if (IsCarriedBy(message.type)) message.reject_hint = raft::Index(0);
   }
-  /// How far the receiver's log has once reached, as far as `message` tells.
+  /// An index that the receiver's log has once reached, according to `message`.
   static raft::Index Reached(const raft::Message& message) {
     // A heartbeat commits no more than the receiver has acknowledged.
     return std::max(StampOf(message),

@@ -8,7 +8,7 @@
 namespace kvorum::replication {
 namespace {
 
-/// A lag of so many segments stays within wal::MaxLogBytes.
+/// A lag of this many segments stays within wal::MaxLogBytes.
 constexpr uint64_t kUsualLagSegments = 3;
 /// For a follower that makes progress, while the disk has room for as many more.
 constexpr uint64_t kLongLagSegments = 16;
@@ -57,7 +57,7 @@ bool CatchUp::TryFeed(raft::NodeId id, raft::Index applied) {
   if (core_.LedTerm() == raft::Term(0)) return false;
   Follower& follower = followers_[id];
   const raft::Index position = PositionOf(id);
-  // A new member takes the database faster than it would replay the log.
+  // For a new member, a snapshot is faster than replaying the log.
   const bool is_in_wal = parts_.wal.env != nullptr && position > raft::Index(0) && log_.IsInWal(position);
   follower.gets_snapshot = std::exchange(follower.needs_snapshot, false) || !is_in_wal;
   follower.feed = follower.gets_snapshot ? nullptr : std::make_unique<WalFeed>(&parts_, id, position);

@@ -29,7 +29,7 @@ class CatchUp {
   /// follower needs another snapshot. Otherwise returns zero.
   std::chrono::nanoseconds OnSnapshotSent(raft::NodeId id, bool arrived);
 
-  /// After the input of each turn.
+  /// Call after the input of each turn.
   void GoOn();
   void OnTick();
   void OnLeadershipLost() {
@@ -42,7 +42,7 @@ class CatchUp {
 
  private:
   struct Follower {
-    /// Where its log ends, or will after the snapshot, if the core's match index does not say so.
+    /// The end of the follower's log, now or after the snapshot, if Raft's match index is behind.
     raft::Index last{};
     std::unique_ptr<WalFeed> feed = nullptr;
     bool gets_snapshot = false;
@@ -50,7 +50,7 @@ class CatchUp {
     bool was_heard = false;  // since the last tick
     int outrun_snapshots = 0;
     std::optional<MonotonicTime> progress_at{};
-    /// While writers are paced for it: they wait when MemoryLog::total_bytes is beyond this.
+    /// Set while this follower throttles writes, which wait when MemoryLog::total_bytes exceeds the value.
     std::optional<uint64_t> allowed_total{};
   };
 

@@ -10,7 +10,7 @@ namespace {
 
 constexpr size_t kMostFollowers = 64;
 
-/// Others have to be answered: they look for what a follower has.
+/// Other empty appends probe the follower's log, and need a response.
 bool OnlyTellsCommit(const raft::Message& message, const raft::Membership& membership) {
   if (message.type != raft::MessageType::kApp || !message.entries.empty()) return false;
   const auto found = membership.progress.find(message.to);
@@ -23,7 +23,7 @@ bool OnlyTellsCommit(const raft::Message& message, const raft::Membership& membe
 void CommitNotices::OnRequest(raft::NodeId follower) {
   const MonotonicTime now = executor_.clock().Now();
   absl::MutexLock lock(&mutex_);
-  // A cluster has a few members; the name comes from outside.
+  // Bounds the map, because the IDs come from the network.
   if (asked_.size() >= kMostFollowers) asked_.clear();
   asked_[follower] = now;
 }
@@ -46,7 +46,7 @@ void CommitNotices::HoldBack(std::vector<raft::Message>& messages, const raft::M
   bool any = false;
   std::erase_if(messages, [&](raft::Message& message) {
     if (message.type != raft::MessageType::kApp) return false;
-    // It says what an earlier one said.
+    // This append supersedes any delayed notice.
     Forget(message.to);
     if (!OnlyTellsCommit(message, membership)) return false;
     any = true;
@@ -56,7 +56,7 @@ void CommitNotices::HoldBack(std::vector<raft::Message>& messages, const raft::M
   });
   if (any && pause_ > 0) --pause_;
   if (held_.empty()) {
-    if (timer_ != 0) next_pause_ = 0;  // the wait has paid
+    if (timer_ != 0) next_pause_ = 0;  // the delay saved a message
     return End();
   }
   if (timer_ != 0) return;

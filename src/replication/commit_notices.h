@@ -11,20 +11,19 @@
 
 namespace kvorum::replication {
 
-/// Holds back the messages in which a leader only tells a follower that more is committed. Where writes
-/// follow each other, the next one tells it as well, and the follower wakes up once for each write instead of
-/// twice. Without another write they leave after `kDelay`, and where that keeps happening, at once. A
-/// follower whose own clients write or read gets them at once, because these wait for it.
+/// Delays a leader's messages that carry only a new commit index. Under load, the next append carries that
+/// index too, so a follower wakes once per write instead of twice. Without another write, a notice is sent
+/// after `kDelay`, or at once if that keeps happening. Followers with active clients get notices at once,
+/// because those clients wait for the commit.
 ///
-/// On the executor only, unless a method says otherwise.
+/// On the executor only, unless noted.
 class CommitNotices {
  public:
-  /// Much shorter than a write of the log takes; longer than a client needs to send the next request.
+  /// Much shorter than a WAL write, but longer than a client needs to send the next request.
   static constexpr std::chrono::microseconds kDelay{250};
-  /// A follower that asked counts as one with clients for so long.
+  /// How long after a forwarded request a follower counts as having clients.
   static constexpr std::chrono::seconds kAttention{1};
-  /// Where waiting was in vain again and again, ever more turns with notices pass before it is tried again,
-  /// up to so many.
+  /// After useless delays, notices go undelayed for exponentially more turns, up to this number.
   static constexpr int kLongestPause = 32;
 
   /// Borrows the executor; `send` may be called until End.
@@ -33,9 +32,9 @@ class CommitNotices {
 
   /// `follower` forwarded a write, or asked for a read. Thread-safe.
   void OnRequest(raft::NodeId follower);
-  /// Takes out of a leader's messages what may wait.
+  /// Moves the notices that can wait out of `messages`.
   void HoldBack(std::vector<raft::Message>& messages, const raft::Membership& membership);
-  /// This member leads no more, or stops.
+  /// Drops the delayed notices, when this member loses leadership or stops.
   void End();
 
   void CheckInvariants(bool is_leader) const;
@@ -48,7 +47,7 @@ class CommitNotices {
   const std::function<void(std::vector<raft::Message>)> send_;
   std::vector<raft::Message> held_;  ///< one for each follower
   Executor::TimerId timer_ = 0;
-  int pause_ = 0;  ///< turns that are left of it
+  int pause_ = 0;  ///< the remaining turns without a delay
   int next_pause_ = 0;
 
   absl::Mutex mutex_;

@@ -36,12 +36,12 @@ class CommitNoticesTest : public ::testing::Test {
       progress.state = raft::ProgressState::kReplicate;
     }
   }
-  /// What leaves at once.
+  /// Returns the messages that are not delayed.
   std::vector<raft::Message> Send(std::vector<raft::Message> messages) {
     notices_.HoldBack(messages, membership_);
     return messages;
   }
-  /// How many notices left at once before.
+  /// Returns the number of notices sent before one was delayed.
   int SendUntilHeld() {
     int sent = 0;
     while (!Send({Notice(kSecond, 5)}).empty()) ++sent;

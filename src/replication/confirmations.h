@@ -10,14 +10,14 @@
 
 namespace kvorum::replication {
 
-/// On a leader: until when each member has confirmed the log. That is what its health is judged by. Times are
-/// those of ticks, and err on the early side. On the Raft thread, except Current.
+/// Tracks on the leader when each member last had the whole Raft log, which determines the member's health.
+/// Times are rounded down to ticks. On the Raft thread, except Current.
 class Confirmations {
  public:
   struct Times {
     MonotonicTime known_since{};  ///< to this leader
     std::optional<MonotonicTime> heard_at{};
-    /// It has on its disk all that the log had then, and has answered since.
+    /// The member has all entries from before this time on disk, and has responded since.
     std::optional<MonotonicTime> confirmed_at{};
   };
   using All = std::map<raft::NodeId, Times>;

@@ -33,8 +33,8 @@ class Core::Storage final : public raft::Storage {
   const std::optional<raft::ConfState> conf_state_;
 };
 
-/// With asynchronous writes, several answers of the disk name the same last entry. The core logs each
-/// repetition, which its scenario files need and a server's log does not.
+/// With asynchronous writes, several storage responses name the same last entry. Raft logs each repetition
+/// for the scenario tests. This logger demotes those lines to debug level.
 class Core::QuietLogger final : public Logger {
  public:
   explicit QuietLogger(Logger* logger) : logger_(logger) {}
@@ -75,7 +75,7 @@ absl::StatusOr<std::unique_ptr<Core>> Core::Create(const Setup& setup, const Opt
       std::max<int>(2, static_cast<int>(options.election_timeout / options.heartbeat_interval));
   config.heartbeat_ticks = 1;
   config.storage = core->storage_.get();
-  // The commit index on disk may lag behind what was applied: it is not synced on its own.
+  // The commit index on disk may lag behind the applied index, because a commit alone causes no sync.
   config.applied = std::min(setup.applied, initial.hard_state.commit);
   config.min_log_end = setup.min_log_end;
   config.max_size_per_message = core->limits_.batch_bytes;

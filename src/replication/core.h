@@ -14,18 +14,17 @@
 
 namespace kvorum::replication {
 
-/// The Raft state machine with our settings, and the state that its last Ready announced. RaftLoop owns it,
-/// and lends it to the other parts. On the Raft thread only.
+/// The Raft node with our settings, and the state from the last Ready. Owned by RaftLoop. Raft thread only.
 class Core {
  public:
   struct Setup {
     raft::NodeId id;
-    /// The configuration as of `applied`. If there is none, the log's snapshot has it.
+    /// The configuration as of `applied`. Null: the one in the log's snapshot.
     std::optional<raft::ConfState> conf_state;
     raft::Index applied;
     // See raft::Config.
     raft::EntryId min_log_end;
-    /// The first members of a new cluster; empty on a restart.
+    /// The initial members of a new cluster; empty on a restart.
     std::vector<raft::RawNode::Peer> founders;
   };
   /// Borrows `log`, `random` and `logger`.
@@ -45,7 +44,7 @@ class Core {
   // These two can only be refused for harmless reasons, which go to the debug log.
   void Step(raft::Message&& message);
   void Campaign();
-  /// The term in which this member leads right now; 0 if it does not.
+  /// The current term if this member leads, and 0 otherwise.
   raft::Term LedTerm() const;
 
   // As of the last Ready. Inside a turn, node() may be ahead.

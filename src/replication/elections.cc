@@ -10,7 +10,7 @@
 namespace kvorum::replication {
 namespace {
 
-/// How long to wait for connections before the first election takes its whole time.
+/// How long to wait for connections before falling back to the full election timeout.
 constexpr std::chrono::seconds kConnectTime(5);
 
 }  // namespace
@@ -42,8 +42,8 @@ void Elections::CampaignIfAlone() {
   }
 }
 
-/// A member that starts need not wait a whole election timeout for a leader that no longer exists. Once it
-/// reaches a quorum, a leader has two ticks to be heard.
+/// A starting member need not wait a whole election timeout for a leader that no longer exists. Once a quorum
+/// is connected, an existing leader has two ticks to send a message.
 void Elections::OnTick() {
   if (options_.serves_as_learner) ForgetSilentLeader();
   if (!advance_until_) return;

@@ -14,7 +14,7 @@
 namespace kvorum::replication {
 
 /// Starts elections earlier than Raft's timeout would, where waiting gains nothing: for the only voter, after
-/// a start, and when the leader has ended or was removed. On the Raft thread only.
+/// a start, and when the leader has exited or was removed. On the Raft thread only.
 class Elections {
  public:
   /// All borrowed.
@@ -31,7 +31,7 @@ class Elections {
   void Start();
   void Stop();
 
-  /// In each turn: the only voter need not wait for anybody.
+  /// Called in each turn. The only voter campaigns at once.
   void CampaignIfAlone();
   /// Before each tick of the core.
   void OnTick();
@@ -53,7 +53,7 @@ class Elections {
   const Parts parts_;
   const Options options_;
   Core& core_;
-  /// Invariant: it runs only with pre-vote, and never on a leader.
+  /// Invariant: runs only with pre-vote, and never on a leader.
   Succession succession_;
   bool running_ = false;
   /// Until then, the first election timeout is cut short as soon as a quorum is connected.

@@ -12,12 +12,11 @@
 
 namespace kvorum::replication {
 
-/// An entry on its way into the log.
 struct Proposal {
   ProposalId id;
   Bytes entry;
   MonotonicTime deadline;
-  /// If set, it is dropped unless this member leads in that term.
+  /// If set, the proposal is dropped unless this member leads in that term.
   std::optional<raft::Term> as_leader_of;
   compression::SharedValues compressed{};  ///< of `entry`
 };
@@ -26,7 +25,7 @@ struct Proposal {
 struct ConfChangeProposal {
   raft::Message message;
   MonotonicTime deadline;
-  /// Of a leader's own decision: who waits for it, and the applied index at which it was made.
+  /// For a leader's own change: the proposal's ID, and the applied index at the time of the decision.
   struct Decision {
     ProposalId id;
     raft::Index at;
@@ -34,17 +33,17 @@ struct ConfChangeProposal {
   std::optional<Decision> decision{};
 };
 
-/// A write that has reached the disk, with the messages that waited for it.
+/// A durable write, and the messages that were waiting for the write.
 struct Appended {
   Boxed<raft::Snapshot> snapshot;
   std::vector<raft::Entry> entries;
   std::vector<raft::Message> responses;
 };
 
-/// Collects what other threads have for the Raft thread, and wakes it once for a whole burst.
+/// Collects input for the Raft thread, with one wake-up per burst.
 ///
-/// Most reports of the disk and of the state machine only let the core forget something. Those wait for the
-/// next turn, which saves a wake-up for each batch, unless the loop has asked for them (SetWakeups).
+/// Most completions from the disk and the state machine only let Raft free memory. To save a wake-up per
+/// batch, those wait for the next turn, unless the loop has requested them (SetWakeups).
 ///
 /// Thread-safe, except where noted.
 class Inbox {
@@ -88,21 +87,20 @@ class Inbox {
   void Wake() {
     Post([](Batch&) {});
   }
-  /// Drops the message if too many wait. Raft sends it again.
+  /// Drops the message if the inbox is full. Raft retransmits.
   void AddMessage(raft::Message&& message);
   void AddApplied(std::vector<raft::Message> responses);
   void AddAppended(Appended appended);
 
   // On the Raft thread.
 
-  /// Takes all that waits; null once closed. The caller clears the batch before it takes the next.
+  /// Returns all queued input; null once closed. The caller must clear the batch before the next call.
   Batch* Take();
   void SetWakeups(Wakeups wakeups);
   bool turn_posted() const;
-  /// Takes nothing from now on, and runs the calls that wait.
+  /// Rejects further input, and runs the queued calls.
   void Close();
-  /// Checks that nothing waits which the loop needs, and that `needed` will wake it. REQUIRES:
-  /// !turn_posted()
+  /// Checks that no needed input is queued, and that `needed` wakes the loop. REQUIRES: !turn_posted()
   void CheckInvariants(Wakeups needed) const;
 
  private:
@@ -118,7 +116,7 @@ class Inbox {
   bool turn_posted_ ABSL_GUARDED_BY(mutex_) = false;
   bool closed_ ABSL_GUARDED_BY(mutex_) = false;
 
-  std::unique_ptr<Batch> taken_ = std::make_unique<Batch>();  // the Raft thread's
+  std::unique_ptr<Batch> taken_ = std::make_unique<Batch>();  // owned by the Raft thread
 };
 
 }  // namespace kvorum::replication

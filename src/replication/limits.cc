@@ -9,7 +9,7 @@ constexpr uint64_t kMiB = uint64_t{1} << 20;
 
 }  // namespace
 
-// More than the upper limits gains no throughput. wal::MaxLogBytes relies on that of the backlog.
+// Larger caps gain no throughput. wal::MaxLogBytes relies on the backlog's cap.
 Limits::Limits(const MemoryBudget& budget)
     : backlog_bytes(std::min(budget.replication_bytes() / 4, 64 * kMiB)),
       in_flight_bytes(backlog_bytes / 2),

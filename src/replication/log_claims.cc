@@ -44,7 +44,7 @@ std::optional<LogClaim> FindClaim(const Core& core, const OnlyVoter& only_voter,
   const raft::RaftLog& log = raft.log();
   const bool sender_leads = raft::IsFromLeader(message.type);
   const bool is_current = sender_leads && message.term >= core.node().term();
-  // The only voter raises its term without asking anybody, so that term says nothing about another leader.
+  // The only voter can raise the term alone, so a higher local term does not disprove another leader.
   const bool is_rival = sender_leads && core.IsOnlyVoter() && !raft.IsRefilling();
   if (only_voter.Contradicts(message))
     return LogClaim{.kind = Claim::kOtherVoters,
@@ -57,7 +57,7 @@ std::optional<LogClaim> FindClaim(const Core& core, const OnlyVoter& only_voter,
         .evidence = fmt::format("the Raft log ends at index {}, but member {:x} has seen it reach index {}",
                                 log.LastIndex(), message.from, had)};
   }
-  // If the only voter merely lags, it soon applies the other voters.
+  // An only voter that merely lags will soon apply the entries that add the other voters.
   if (is_rival)
     return LogClaim{.kind = Claim::kOtherVoters,
                     .evidence = "the other member leads, although this member is the only voter"};

@@ -9,7 +9,7 @@
 namespace kvorum::replication {
 namespace {
 
-/// So many writes wait only for a disk that hangs.
+/// Only a stalled disk queues this many writes.
 constexpr size_t kMaxWaitingWrites = 16384;
 
 }  // namespace
@@ -31,9 +31,9 @@ void LogPipeline::Append(raft::Message&& message) {
   const bool promises =
       !message.entries.empty() || !message.responses.empty() || message.snapshot.has_value();
   if (!promises) {
-    // Nothing waits for the commit index alone to be on disk, so it goes with the next write.
+    // A new commit index need not be durable, and goes with the next write.
     hard_state_unwritten_ = hard_state_unwritten_ || !state.empty();
-    // After a notice none may follow, and --force-new-cluster keeps only what the log says is committed.
+    // No write may follow a notice, and --force-new-cluster keeps only entries that the WAL marks committed.
     if (is_notice) FlushHardState();
     return;
   }
@@ -45,7 +45,7 @@ void LogPipeline::Append(raft::Message&& message) {
   }
   hard_state_unwritten_ = false;
   if (message.snapshot) {
-    // Its file was written before the core heard of it.
+    // The snapshot file was saved before Raft got the message.
     const raft::SnapshotMetadata& metadata = message.snapshot->metadata;
     write.snapshot = wal::SnapshotRecord{
         .index = metadata.index, .term = metadata.term, .conf_state = metadata.conf_state};
@@ -164,12 +164,12 @@ void LogPipeline::OnAppended(Appended&& appended) {
 
 void LogPipeline::Install(Appended&& appended) {
   const raft::Index index = appended.snapshot->metadata.index;
-  // The log begins behind everything that was applied so far.
+  // The log now starts after every applied entry.
   published_durable_ = index;
   parts_.state_machine->OnLogDurable(index);
   log_.Install(*appended.snapshot);
   log_.Append(std::move(appended.entries));
-  // The leader may know that the snapshot is durable. The core has to wait until it is installed.
+  // The leader may learn now that the snapshot is durable. The local core must wait for the installation.
   std::vector<raft::Message> for_core;
   for (raft::Message& response : appended.responses) {
     if (response.snapshot) {
@@ -243,7 +243,7 @@ void LogPipeline::WriteSnapshotRecord(raft::SnapshotMetadata metadata,
   if (index <= last_snapshot_record_) return done(false);
   last_snapshot_record_ = index;
   wal::LogStorage::Write write;
-  // The log vouches for a snapshot only up to its commit index, so that goes along.
+  // A snapshot record is valid only up to the WAL's commit index, so both are written together.
   write.hard_state = core_.hard_state();
   hard_state_unwritten_ = false;
   write.snapshot = wal::SnapshotRecord{

@@ -26,7 +26,7 @@ namespace kvorum::replication {
 ///     Append ─▶ LogStorage::Enqueue, or FlushInline ─▶ Inbox ─▶ OnAppended ─▶ MemoryLog, responses
 ///
 /// A member without followers writes its log on the Raft thread, which saves two thread switches and keeps
-/// nobody waiting.
+/// no peer waiting.
 ///
 /// On the Raft thread only, except where noted.
 class LogPipeline {
@@ -52,18 +52,17 @@ class LogPipeline {
   void Append(raft::Message&& message);
   /// Writes a commit index that no other write has carried yet.
   void FlushHardState();
-  /// Makes the writes that the Raft thread does itself. Waits for the disk.
+  /// Performs the inline writes. Blocks on the disk.
   void FlushInline();
   void OnAppended(Appended&& appended);
-  /// Tells the state machine how far the log is durable. To be called before it gets entries that are not.
+  /// Reports the durable index to the state machine. Call before handing over entries that are not durable.
   void PublishDurableIndex();
 
-  /// Whether something waits for the end of a write, so that the loop has to wake up for it.
+  /// Whether the loop must wake up when a write completes.
   bool AwaitsWrites() const;
-  /// So many entries wait for a quorum, the disk, the state machine or a lagging voter that a leader takes no
-  /// more proposals.
+  /// Whether a leader must delay proposals, because the backlog is full or a lagging voter throttles writes.
   bool IsBehind() const;
-  /// So many writes wait that a follower takes no message whose answer would be another.
+  /// Whether so many writes are queued that a follower must drop messages that could cause another write.
   bool IsClogged() const;
   /// Whether a follower has to ignore an append, because its disk or state machine is too far behind. The
   /// leader sends the entries again once the follower answers.
@@ -78,7 +77,7 @@ class LogPipeline {
   void SaveSnapshot(SnapshotPoint point, absl::AnyInvocable<void(bool saved)> done);
 
   CatchUp& catch_up() { return catch_up_; }
-  /// Lets the WAL go up to the last snapshot, as far as no follower needs it.
+  /// Releases the WAL up to the last snapshot, except for entries that followers need.
   void ReleaseWal();
 
   /// REQUIRES: between two turns
@@ -87,7 +86,7 @@ class LogPipeline {
  private:
   /// REQUIRES: `write.done` begins by calling OnWritten
   void Submit(wal::LogStorage::Write&& write);
-  /// On the storage's thread. Returns false if the write failed, and with it the member.
+  /// On the storage's thread. Returns false if the write failed, which is fatal.
   bool OnWritten(const absl::Status& status);
   void Note(StageTimes::Stage stage, const std::vector<raft::Entry>& entries) const;
   void Install(Appended&& appended);
@@ -112,14 +111,14 @@ class LogPipeline {
   raft::Index last_snapshot_record_;
   raft::Index published_durable_;
   std::optional<SnapshotPoint> due_compaction_;
-  // While a snapshot is being installed, the core must not hear that later entries are on disk: it would
-  // forget where they end. Invariant: nothing is held back unless installing_ > 0.
+  // While a snapshot is being installed, Raft must not learn that later entries are durable, or Raft would
+  // lose the end of the log. Invariant: `after_install_` is empty unless installing_ > 0.
   size_t installing_ = 0;
   std::vector<raft::Message> after_install_;
 
   mutable absl::Mutex mutex_;
   std::deque<MonotonicTime> write_starts_ ABSL_GUARDED_BY(mutex_);
-  /// The first of them, or the end of time. An atomic, because each get asks for the member's status.
+  /// The front of `write_starts_`, or the maximum. Atomic, because each get reads the member's status.
   std::atomic<MonotonicTime> oldest_write_{MonotonicTime::max()};
 };
 

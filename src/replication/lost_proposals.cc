@@ -13,7 +13,7 @@ bool LostProposals::NotesIn(raft::Term term) {
     notes_ = true;
     noted_.clear();
   } else if (now > begun_ + request_timeout_) {
-    // Nobody waits any more who did when the term began.
+    // All requests from before the term have timed out.
     notes_ = false;
     noted_ = {};
   }

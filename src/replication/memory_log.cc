@@ -9,7 +9,7 @@
 namespace kvorum::replication {
 
 uint64_t MemoryBytes(std::span<const raft::Entry> entries) {
-  // The entry, its running sum, and the header and padding of its data.
+  // The Entry, the running sum, and the header and padding of the data.
   constexpr uint64_t kOverheadBytes = 64;
   return raft::PayloadSize(entries) + entries.size() * kOverheadBytes;
 }

@@ -13,7 +13,7 @@
 
 namespace kvorum::replication {
 
-/// A point at which the log in memory may be cut: what a raft snapshot at `index` says.
+/// The contents of a Raft snapshot at `index`, where the in-memory log may be compacted.
 struct SnapshotPoint {
   raft::Index index;
   raft::Term term;
@@ -32,9 +32,9 @@ struct Terms {
   std::map<raft::Index, raft::Term> by_first_index;
 };
 
-/// The part of the log that followers can get: the catch-up entries, and what lagging followers still need.
-/// Of the applied entries, only the newest are in memory. Of those in the WAL, this knows the terms and the
-/// size. Not thread-safe: the raft loop's own.
+/// The entries that are available to followers: the catch-up entries, and those that lagging followers need.
+/// Only the newest applied entries stay in memory. For older ones in the WAL, the class keeps terms and
+/// sizes. On the Raft thread only.
 class MemoryLog {
  public:
   MemoryLog(std::unique_ptr<raft::MemoryStorage> storage, uint64_t catch_up_entries, const Limits& limits);
@@ -44,7 +44,7 @@ class MemoryLog {
   uint64_t BytesAfter(raft::Index index) const { return totals_.back() - TotalAt(index); }
 
   void Append(std::vector<raft::Entry> entries);
-  /// What came from the leader in the place of everything.
+  /// Replaces the whole log with the leader's snapshot.
   void Install(raft::Snapshot snapshot);
 
   /// Whether the entries after `index` are kept in the WAL.
@@ -54,12 +54,12 @@ class MemoryLog {
   /// The MemoryBytes of all entries that were ever appended.
   uint64_t total_bytes() const { return totals_.back(); }
 
-  /// What followers need.
+  /// The entries that followers need.
   struct Demand {
-    std::optional<raft::Index> after{};  ///< the entries after this one,
-    uint64_t max_bytes = UINT64_MAX;     ///< unless those are more than this
+    std::optional<raft::Index> after{};  ///< the entries after this index
+    uint64_t max_bytes = UINT64_MAX;     ///< limits the size of those entries
   };
-  /// Everything up to the point is in the database: drops what nobody will ask for.
+  /// Drops the entries that no follower needs. REQUIRES: all entries up to `point` are applied
   void Compact(const SnapshotPoint& point, const Demand& demand);
 
  private:

@@ -76,7 +76,7 @@ TEST_F(MemoryLogTest, BeginsBehindWhatWasInstalled) {
   Append(200, 10);
   log_->Install({.data = {}, .metadata = {.conf_state = {}, .index = Index(5000), .term = raft::Term(2)}});
   EXPECT_EQ(first(), 5001u);
-  Compact(150);  // of before
+  Compact(150);  // older than the snapshot
   EXPECT_EQ(first(), 5001u);
 }
 

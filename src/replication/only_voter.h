@@ -6,10 +6,10 @@
 
 namespace kvorum::replication {
 
-/// Keeps learners from following an old copy of the only voter. That needs nobody to commit, so its log can
-/// outgrow its acked index. An only voter therefore says from which index on it has voted alone, in a field
-/// that is free in its messages and that etcd ignores. Who has applied that index, and has other voters, is
-/// on another history.
+/// Keeps learners from following an only voter with a stale data directory. Such a voter commits alone, and
+/// can outgrow the acked index. An only voter's messages therefore carry the index since which there has been
+/// no other voter, in an unused field that etcd ignores. A receiver that has applied that index and has other
+/// voters belongs to another history.
 class OnlyVoter {
  public:
   /// Borrows `core`.
@@ -17,7 +17,7 @@ class OnlyVoter {
 
   /// 0: not known.
   void SetSince(raft::Index index) { since_ = index; }
-  /// A learner may apply a new voter first, so nothing is claimed while the log has one that is not applied.
+  /// Suspends Stamp while an entry that adds a voter is unapplied, because a learner may apply it first.
   void OnAppend(std::span<const raft::Entry> entries);
   void Stamp(std::span<raft::Message> messages) const;
 

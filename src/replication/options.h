@@ -8,13 +8,13 @@
 
 namespace kvorum::replication {
 
-/// The times of Raft, and how much of the log stays in memory.
+/// Raft's timeouts, and how much of the log stays in memory.
 struct Options {
   std::chrono::nanoseconds heartbeat_interval = std::chrono::milliseconds(100);
   std::chrono::nanoseconds election_timeout = std::chrono::milliseconds(1000);
   bool initial_election_tick_advance = true;
   bool pre_vote = true;
-  /// Clients use it without a vote, too. A learner never campaigns, so it then has to forget a silent leader.
+  /// The member serves clients as a learner. A learner never campaigns, so must forget an unreachable leader.
   bool serves_as_learner = false;
   uint64_t snapshot_catchup_entries = 5'000;
   /// A snapshot is due after this many bytes of entries. wal::MaxLogBytes relies on that.

@@ -16,7 +16,7 @@ bool Acknowledges(const raft::Message& message) {
   return message.type == raft::MessageType::kAppResp && !message.reject;
 }
 
-/// The last acknowledgement to the leader says what the earlier ones say.
+/// The last acknowledgement to the leader supersedes the earlier ones.
 void KeepLastAcknowledgement(std::vector<raft::Message>& messages) {
   const auto last = std::find_if(messages.rbegin(), messages.rend(), Acknowledges);
   if (last == messages.rend()) return;

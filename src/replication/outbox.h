@@ -11,22 +11,21 @@
 
 namespace kvorum::replication {
 
-/// Collects a turn's messages to other members, and sends them together, without those that others make
-/// unnecessary. On the Raft thread only, except where noted.
+/// Sends the messages of one turn together, and drops redundant ones. Raft thread only, except where noted.
 class Outbox {
  public:
   /// Borrows everything. `transport` is null if there are no other members.
   Outbox(Core* core, Transport* transport, Executor* executor);
 
   void Add(std::vector<raft::Message> messages);
-  /// A message that waited for the disk or the state machine: gives it to the core if it is for this member.
+  /// Passes `message` to the core if addressed to this member. Otherwise queues the message for Flush.
   void Deliver(raft::Message&& message);
   void Flush();
-  /// A client of `follower` waits, so commits are not held back from it. Thread-safe.
+  /// `follower` has a waiting client, and so gets commit notices at once. Thread-safe.
   void OnRequestFrom(raft::NodeId follower) { commit_notices_.OnRequest(follower); }
   void SetAckedIndexes(AckedIndexes::Map acked) { acked_.Set(std::move(acked)); }
   OnlyVoter& only_voter() { return only_voter_; }
-  /// Drops what is held back, because this member no longer leads.
+  /// Drops the delayed commit notices.
   void OnLeadershipLost() { commit_notices_.End(); }
 
   /// REQUIRES: between two turns

@@ -23,7 +23,7 @@ class StateMachine {
 
   /// Returns an error if members could not apply `entry`, which another member proposed. Thread-safe.
   virtual absl::Status Validate(const raft::Entry& entry) const = 0;
-  /// The data of a proposal, with the time at which this leader orders it.
+  /// Returns the data of a proposal with the leader's timestamp added.
   virtual Bytes Stamp(const Bytes& data, int64_t unix_seconds) const = 0;
   /// Takes committed entries in order, and calls `applied`, on any thread, when their effects are visible.
   /// `idle` says that the Raft thread has nothing else to do, so quick entries may be applied inside the
@@ -33,10 +33,10 @@ class StateMachine {
   /// disk before they do.
   virtual void OnLogDurable(raft::Index index) = 0;
   virtual void OnLeadershipLost() = 0;
-  /// Sends `message` to a follower, with the state as it is applied by then.
+  /// Sends `message` to a follower, with a snapshot of the applied state.
   virtual void SendSnapshot(raft::Message message) = 0;
-  /// Replaces the state with that of `snapshot`, after the entries given to Apply. Calls `installed` when
-  /// reads see it. The snapshot's file and its record in the log are durable already.
+  /// Replaces the state with `snapshot`, after the entries given to Apply. Calls `installed` when reads see
+  /// the new state. The snapshot file and the WAL record are already durable.
   virtual void Install(raft::Snapshot snapshot, absl::AnyInvocable<void()> installed) = 0;
 };
 
@@ -45,12 +45,11 @@ class Transport {
  public:
   virtual ~Transport() = default;
 
-  /// Keeps the order for each receiver, as far as the wire allows. Messages may be lost. REQUIRES: none is a
-  /// kSnap
+  /// Keeps the order per receiver if the connection does. Messages may be lost. REQUIRES: none is a kSnap
   virtual void Send(std::vector<raft::Message> messages) = 0;
-  /// Since when the member has been connected without a break, if it is.
+  /// The start of the current connection to the member. Null if disconnected.
   virtual std::optional<MonotonicTime> ActiveSince(raft::NodeId id) const = 0;
-  /// Whether the member takes a proposal only in the term that it is meant for (LostProposals).
+  /// Whether the member checks the term of forwarded proposals (LostProposals::Fence).
   virtual bool LooksAtTerms(raft::NodeId id) const = 0;
 };
 
@@ -72,7 +71,7 @@ class SnapshotWriter {
 
 using ProposalId = StrongInt<struct ProposalIdTag, uint64_t>;
 
-/// Those who wait for the results of this member's proposals. Thread-safe.
+/// The requests that wait for the results of this member's proposals. Thread-safe.
 class Waiters {
  public:
   struct Waiting {
@@ -83,9 +82,9 @@ class Waiters {
   };
 
   virtual ~Waiters() = default;
-  /// The proposals that somebody still waits for and that may be proposed again, ordered by id.
+  /// The pending proposals that may be retried, sorted by ID.
   virtual std::vector<Waiting> All() = 0;
-  /// The proposal was dropped, so there is no need to wait for its deadline.
+  /// Fails a dropped proposal without waiting for the deadline.
   virtual void Expire(ProposalId id) = 0;
 };
 

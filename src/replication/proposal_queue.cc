@@ -48,7 +48,7 @@ raft::Message ProposalQueue::PopForwarded() {
 }
 
 void ProposalQueue::ProposeForwarded(raft::Message&& message) {
-  // Its sender will propose it again.
+  // The sender will retry.
   if (!LostProposals::IsFor(message, core_.LedTerm())) return;
   const bool changes_conf =
       message.entries.size() == 1 && message.entries[0].type != raft::EntryType::kNormal;
@@ -63,7 +63,7 @@ void ProposalQueue::ProposeForwarded(raft::Message&& message) {
   conf_changes_.push_back({.message = std::move(message), .deadline = clock_.Now() + request_timeout_});
 }
 
-/// What a leader has decided is not handed on to its successor, which may know better.
+/// A leader's own proposal is not forwarded to the next leader, which may decide differently.
 bool ProposalQueue::IsStale(const Proposal& proposal) const {
   if (!proposal.as_leader_of) return false;
   const raft::Term led = core_.LedTerm();
@@ -115,7 +115,7 @@ void ProposalQueue::ProposeEntries() {
       batch.push_back({.data = proposal.entry, .compressed = proposal.compressed});
     }
     const auto end = proposals_.begin() + std::ssize(batch);
-    // Refused while leadership is moving. A later turn tries again.
+    // Refused during a leadership transfer. A later turn tries again.
     bool is_taken = false;
     ProposeStamped(&batch.front().data, [&] { is_taken = node.ProposeEntries(std::move(batch)).ok(); });
     if (!is_taken) return;

@@ -21,18 +21,17 @@ class ProposalQueue {
 
   void Add(Proposal&& proposal);
   void Add(ConfChangeProposal&& change) { conf_changes_.push_back(std::move(change)); }
-  /// Takes a kProp from another member. With `log_is_behind`, the message waits, or is dropped if too many
-  /// do.
+  /// Takes a forwarded kProp. With `log_is_behind`, the message is queued, or dropped if the queue is full.
   void AddForwarded(raft::Message&& message, bool log_is_behind);
-  /// Gives the core all that it takes. With `log_is_behind`, only changes of the membership.
+  /// Passes queued proposals to the core. With `log_is_behind`, passes only membership changes.
   void Propose(bool log_is_behind);
   bool empty() const { return proposals_.empty() && forwarded_.empty() && conf_changes_.empty(); }
 
-  /// The first entry of `term` was applied, so whoever still waits for an earlier proposal waits in vain.
+  /// Queues the proposals that were lost in earlier terms. REQUIRES: the first entry of `term` is applied
   void RequeueLost(raft::Term term);
   /// A snapshot may contain any of the proposals that wait, so none of them can count as lost.
   void OnSnapshot() { lost_.LeaveAlone(); }
-  /// Drops what is past its deadline.
+  /// Drops overdue proposals.
   void OnTick(MonotonicTime now);
 
   /// REQUIRES: between two turns
@@ -41,8 +40,7 @@ class ProposalQueue {
  private:
   void Drop(absl::FunctionRef<bool(const Proposal&)> which);
   bool IsStale(const Proposal& proposal) const;
-  /// A leader stamps the first proposal of its term, and of each second. `propose` gives the core what begins
-  /// with `*first`.
+  /// Calls `propose`, whose batch starts with `*first`. A leader stamps `*first` once per term and second.
   void ProposeStamped(Bytes* first, absl::FunctionRef<void()> propose);
   void ProposeForwarded(raft::Message&& message);
   raft::Message PopForwarded();

@@ -183,7 +183,7 @@ void RaftLoop::ReportSnapshot(raft::NodeId id, bool finished) {
       if (core_->LedTerm() == term)
         core_->node().ReportSnapshot(id, finished ? Result::kFinished : Result::kFailed);
     };
-    // Raft sends the follower no other snapshot until it has the report.
+    // Raft sends the follower no other snapshot before this report.
     const std::chrono::nanoseconds pause = log_.catch_up().OnSnapshotSent(id, finished);
     if (pause.count() == 0) return report();
     ports_.executor->PostAfter(pause, [this, report] { inbox_.Call(report); });
@@ -195,8 +195,8 @@ void RaftLoop::ApplyConfChange(raft::ConfChangeV2 change) {
     core_->ApplyConfChange(change);
     elections_.OnConfChange(change);
     PublishState();
-    // The change may remove a member that was needed to commit it. After a restart without the commit index,
-    // this member would wait for that one for ever.
+    // The change may remove a member that was part of the committing quorum. After a restart without the
+    // commit index, this member would wait for the removed one forever.
     if (!failed()) log_.FlushHardState();
   });
 }
@@ -340,7 +340,7 @@ bool RaftLoop::HandOut(raft::Message& message) {
 }
 
 Inbox::Wakeups RaftLoop::NeededWakeups() const {
-  // A member without a leader may campaign only when it has applied everything.
+  // A member without a leader may campaign only after applying all committed entries.
   return {.on_applied = core_->soft_state().lead == raft::kNoNode || !proposals_.empty() ||
                         reads_.AwaitsApplied() || unreported_bytes_ > core_->limits().applying_bytes / 4,
           .on_appended = log_.AwaitsWrites()};
@@ -358,7 +358,7 @@ void RaftLoop::Tick() {
   }
   tick_timer_ = ports_.executor->PostAt(now + options_.heartbeat_interval, [this] { Tick(); });
   if (failed()) return;
-  Turn();  // the core does not campaign until it has heard what was applied
+  Turn();  // the core needs the current applied index to campaign
   // Answers that came meanwhile may still wait in their sockets, and must not count as new.
   confirmations_.OnTick(was_held_up ? now - late : now);
   elections_.OnTick();
@@ -372,7 +372,7 @@ void RaftLoop::Tick() {
 }
 
 void RaftLoop::CheckInvariants() const {
-  // These hold whenever the loop sleeps. While a turn is posted, it still has work to do.
+  // These hold whenever the loop sleeps. While a turn is posted, the loop still has work to do.
   if (!ticking_ || failed() || inbox_.turn_posted()) return;
   core_->CheckInvariants();
   inbox_.CheckInvariants(NeededWakeups());

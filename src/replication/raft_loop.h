@@ -23,12 +23,12 @@
 
 namespace kvorum::replication {
 
-/// A replicated log. Other threads put their input into the inbox. Each turn, on the Raft thread, gives all
-/// of it to the core, and hands the result out in parallel: entries to the disk, messages to the peers,
+/// A replicated log. Other threads put their input into the inbox. Each turn of the Raft thread passes that
+/// input to the core, and dispatches the output in parallel: entries to the disk, messages to the peers, and
 /// committed entries to the state machine.
 ///
 /// Public methods are thread-safe. After Stop they do nothing, except that callbacks with a status get an
-/// error. Stop the loop first, then the log's storage, then the executor, and only then destroy it.
+/// error. Before destroying the loop, stop the loop, the log's storage and the executor, in that order.
 class RaftLoop {
  public:
   /// All borrowed.
@@ -46,7 +46,7 @@ class RaftLoop {
     metrics::Registry* metrics = nullptr;
     StageTimes* stage_times = nullptr;           ///< may be null
     std::function<void(absl::Status)> on_fatal;  ///< see Fail; may be null
-    /// Reports another member's conflicting claim (recovery/claims.h). May be null.
+    /// Reports another member's conflicting claim (identity/claims.h). May be null.
     std::function<void(const raft::Message& message, std::string evidence)> on_conflict = nullptr;
   };
   static absl::StatusOr<std::unique_ptr<RaftLoop>> Create(const Core::Setup& setup,
@@ -57,18 +57,18 @@ class RaftLoop {
   void Start();
   /// `done` runs on the Raft thread.
   void Stop(absl::AnyInvocable<void()> done);
-  /// Something failed that must not. Nothing is acknowledged any more, and `on_fatal` is called once.
+  /// Reports a fatal error. Nothing is acknowledged any more, and `on_fatal` is called once.
   void Fail(const absl::Status& status);
 
   // For clients.
 
-  /// Proposes them in this order, and moves from them.
+  /// Keeps the order, and moves from `proposals`.
   void Propose(std::span<Proposal> proposals);
   void ProposeConfChange(const raft::ConfChange& change, MonotonicTime deadline);
-  /// The change is dropped unless this member leads, and the membership is still the one that it has seen.
+  /// The change is dropped unless this member leads, and the membership is unchanged since `decision`.
   void ProposeConfChange(const raft::ConfChangeV2& change, MonotonicTime deadline,
                          ConfChangeProposal::Decision decision);
-  /// Calls `done` when this member has applied everything that was committed anywhere before the call. It
+  /// Calls `done` when this member has applied everything that was committed anywhere before the call. `done`
   /// runs on the Raft thread, on the thread that brings the leader's answer, or inside the call.
   void ConfirmRead(MonotonicTime deadline, absl::AnyInvocable<void(absl::Status)> done) {
     reads_.Confirm({.deadline = deadline, .done = std::move(done)});
@@ -90,7 +90,7 @@ class RaftLoop {
   void SetAckedIndexes(AckedIndexes::Map acked);
   /// See only_voter.h.
   void SetOnlyVoterSince(raft::Index index);
-  /// Fails the reads whose time is over, as each tick does. For when the Raft thread is held up.
+  /// Fails overdue reads while the Raft thread is stalled. Normally, each tick does that.
   void ExpireReads(MonotonicTime now) { reads_.OnTick(now); }
   std::optional<MonotonicTime> OldestWrite() const { return log_.OldestWrite(); }
 
@@ -103,18 +103,17 @@ class RaftLoop {
 
   // For the state machine.
 
-  /// A change that it has accepted, or refused (node id 0). The core takes it before it hears that the entry
-  /// was applied.
+  /// Passes an accepted or refused (node ID 0) change to the core, before the entry is reported as applied.
   void ApplyConfChange(raft::ConfChangeV2 change);
   /// Runs `task` on the Raft thread, once the core knows of all that was applied before the call.
   void AfterApplied(Executor::Task task);
-  /// The first entry of `term` was applied. Proposes again what was lost with the previous leader.
+  /// The first entry of `term` was applied. Retries the proposals lost with the previous leader.
   void OnTermApplied(raft::Term term);
   /// Everything up to `point` is applied, durably or not, so the log in memory may be compacted.
   void CompactMemory(SnapshotPoint point);
-  /// Everything up to `point` is applied durably. Writes a snapshot file and its record in the log, and
-  /// releases the log before it. `done` runs on the Raft thread, unless the member fails; `saved` is false if
-  /// a newer snapshot came from the leader meanwhile.
+  /// Writes a snapshot file and the WAL record, and releases the earlier WAL. `done` runs on the Raft thread,
+  /// unless the member fails; `saved` is false if a newer snapshot came from the leader meanwhile.
+  /// REQUIRES: all entries up to `point` are applied durably
   void SaveSnapshot(SnapshotPoint point, absl::AnyInvocable<void(bool saved)> done);
 
   /// Stops the process if an invariant of any part does not hold. REQUIRES: no other call and no task of the
@@ -137,7 +136,7 @@ class RaftLoop {
   void HandleReady();
   void OnSoftStateChange(const raft::SoftState& before);
   void PublishState();
-  /// Hands a message to the log or the state machine, and returns true, if it is for one of them.
+  /// Passes a message to the log or the state machine. Returns false if the message is for the outbox.
   bool HandOut(raft::Message& message);
   Inbox::Wakeups NeededWakeups() const;
   void Tick();
@@ -157,7 +156,7 @@ class RaftLoop {
   Confirmations confirmations_{core_.get()};
 
   // Owned by the Raft thread.
-  uint64_t unreported_bytes_ = 0;  // handed to the state machine since the core last heard from it
+  uint64_t unreported_bytes_ = 0;  // passed to the state machine since the last completion
   bool ticking_ = false;
   Executor::TimerId tick_timer_ = 0;
   MonotonicTime last_tick_;

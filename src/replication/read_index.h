@@ -42,7 +42,7 @@ class ReadIndex {
 
   /// See RaftLoop::ConfirmRead and RaftLoop::ConfirmReadAhead.
   void Confirm(PendingRead read);
-  /// Handles a message of another member without the core if it can, and returns whether it did.
+  /// Returns true if the message could be handled without the core.
   bool Intercept(const raft::Message& message);
 
   // On the Raft thread.
@@ -52,7 +52,7 @@ class ReadIndex {
   void OnReadState(const raft::ReadState& answer) { rounds_.OnAnswer(answer, applied()); }
   /// At the end of each turn.
   void OnApplied();
-  /// The role, term or membership may have changed. To be called before any message leaves that shows it.
+  /// The role, term or membership may have changed. Call before sending messages with the new state.
   void OnStateChange() { witness_.Show(parts_.core->LedTerm().value(), parts_.core->conf_state()); }
   void OnNewLeader() { rounds_.OnLeaderChange(); }
   void OnTick(MonotonicTime now) { rounds_.OnTick(now); }

@@ -25,7 +25,7 @@ uint64_t RoundOf(const Bytes& context) {
   return round;
 }
 
-/// Moves those whose time is over to the end of `overdue`.
+/// Moves the overdue reads to the end of `overdue`.
 void TakeOverdue(std::vector<PendingRead>& reads, MonotonicTime now, std::vector<PendingRead>& overdue) {
   const auto first = std::stable_partition(reads.begin(), reads.end(),
                                            [now](const PendingRead& read) { return read.deadline > now; });

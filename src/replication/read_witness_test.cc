@@ -78,7 +78,7 @@ TEST_F(ReadWitnessTest, LargerAndJointConfigurationsAreAskedAround) {
   EXPECT_FALSE(Answers(Question(NodeId(2), 5)));
   witness_.Show(5, {.voters = {kSelf, NodeId(2)}, .voters_outgoing = {kSelf, NodeId(2), NodeId(3)}});
   EXPECT_FALSE(Answers(Question(NodeId(2), 5)));
-  witness_.Show(5, {.voters = {NodeId(2), NodeId(3)}});  // its own removal is applied
+  witness_.Show(5, {.voters = {NodeId(2), NodeId(3)}});  // the leader's removal is applied
   EXPECT_FALSE(Answers(Question(NodeId(2), 5)));
   witness_.Show(5, {.voters = {kSelf, NodeId(2)}});
   EXPECT_TRUE(Answers(Question(NodeId(2), 5)));

@@ -8,16 +8,16 @@
 
 namespace kvorum::replication {
 
-/// Spares a follower the answer to a message that only tells it of a commit. That answer would repeat the one
-/// before, and wake the Raft thread and the leader for it.
+/// Drops a follower's response to a message that carries only a new commit index. The response would repeat
+/// the previous one, and wake both the Raft thread and the leader.
 ///
-/// If the one before was lost, the leader asks again after its next heartbeat. A question that brings no new
-/// commit is always answered, and the commit cannot rise beyond the end of the log.
+/// If the previous response was lost, the leader probes again after the next heartbeat. A message without a
+/// new commit index always gets a response, and the commit index cannot rise beyond the end of the log.
 class RepeatedAcks {
  public:
-  /// Whether there was one. REQUIRES: it gets all messages to raft::kAppendThread, in their order
+  /// Returns whether a response was removed. REQUIRES: sees all messages to raft::kAppendThread, in order
   bool RemoveFrom(raft::Message& append) {
-    const bool has_news = append.commit > raft::Index(0);  // the hard state comes only when it has changed
+    const bool has_news = append.commit > raft::Index(0);  // an unchanged hard state is omitted
     const auto is_needless = [&](const raft::Message& response) {
       if (response.type != raft::MessageType::kAppResp || response.reject) return false;
       const Ack ack(response.to, response.term, response.index);

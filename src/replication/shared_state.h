@@ -9,7 +9,7 @@
 
 namespace kvorum::replication {
 
-/// What the parts of one member show each other and the outside without a lock. Each field has one writer.
+/// State that a member's threads share without a lock. Each field has one writer.
 struct SharedState {
   // Written by StatePublisher.
   std::atomic<uint64_t> leader{0};
@@ -17,15 +17,14 @@ struct SharedState {
   std::atomic<uint64_t> vote{0};
   std::atomic<uint64_t> committed{0};
   std::atomic<raft::Role> role{raft::Role::kFollower};
-  /// The end of the log, or its min_log_end if that is further. The index is written first, and to be read
-  /// last.
+  /// The later of the log's end and min_log_end. The index is written first, and must be read last.
   std::atomic<uint64_t> last_index{0};
   std::atomic<uint64_t> last_term{0};
   std::atomic<uint64_t> acked_index{0};  ///< see AckedIndexes
   std::atomic<bool> is_refilling{false};
-  /// The term in which this member leads and is the only one, without learners; 0: it does not.
+  /// The current term if this member leads and has no other voters or learners. Otherwise 0.
   std::atomic<uint64_t> lone_leader_term{0};
-  /// What was committed when that began; written before it.
+  /// The commit index when `lone_leader_term` was set. Written first.
   std::atomic<uint64_t> lone_from{0};
   /// When this member was last elected; zero if never.
   std::atomic<MonotonicTime> elected_at{MonotonicTime()};
@@ -38,11 +37,11 @@ struct SharedState {
   std::atomic<uint64_t> applied{0};
   /// The term of that entry; written before `applied`.
   std::atomic<uint64_t> applied_term{0};
-  /// The term of the last empty entry applied, the first of its term's leader.
+  /// The term of the last applied empty entry, with which a leader starts a term.
   std::atomic<uint64_t> applied_leader_term{0};
   std::atomic<bool> is_restored{false};  ///< see recovery::Position
 
-  // Written by whoever sees it first; never reset.
+  // Set by any thread on a fatal error; never reset.
   std::atomic<bool> failed{false};
 
   bool is_leader() const { return role.load(std::memory_order_acquire) == raft::Role::kLeader; }
@@ -54,15 +53,14 @@ struct SharedState {
            applied_term.load(std::memory_order_acquire) == term.load(std::memory_order_acquire);
   }
 
-  /// True where a read may be answered from the store at once.
+  /// Whether a local read is linearizable without a confirmation.
   ///
-  /// Such a read is linearizable. As the only member this one commits alone, and a write is acknowledged only
-  /// after it was applied here: the store has every write that was acknowledged since then. What others
-  /// acknowledged before they left was committed by then, and is applied. A learner is one who may
-  /// acknowledge: it may have applied its promotion, and what was committed behind it, before this member
-  /// has. Writes of earlier terms and runs lie in the log before the term's first entry, which was applied.
-  /// Nobody else can have become leader without this member's vote, and the term is cleared before a vote
-  /// leaves.
+  /// A sole member commits alone and acknowledges only applied writes, so the store has every write
+  /// acknowledged since `lone_from`. Writes that former members acknowledged were committed by then, and are
+  /// applied. Learners count as members, because a learner may apply a promotion and later entries before
+  /// this member does. Writes from earlier terms and processes precede the term's first entry, which is
+  /// applied. No other member can be elected without this member's vote, and `lone_leader_term` is cleared
+  /// before a vote is sent.
   bool ReadsAreConfirmed() const {
     const uint64_t lone = lone_leader_term.load(std::memory_order_acquire);
     return lone != 0 && applied_leader_term.load(std::memory_order_acquire) == lone &&

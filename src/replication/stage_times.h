@@ -16,7 +16,7 @@ class StageTimes {
  public:
   enum class Stage : uint8_t { kAppended, kDurable, kCommitted };
 
-  /// Entries that were noted before are replaced by these, with all after them.
+  /// Replaces any times that were recorded for entries from `first` on.
   void Note(Stage stage, uint64_t first, uint64_t last, MonotonicTime now) {
     constexpr size_t kMaxBatches = 4096;
     const absl::MutexLock lock(&mutex_);
@@ -26,7 +26,7 @@ class StageTimes {
     batches.push_back({.first = first, .last = last, .time = now});
   }
 
-  /// Nothing if the entry has not got there, or long ago.
+  /// Null if the entry has not reached `stage`, or is too old.
   std::optional<MonotonicTime> When(Stage stage, uint64_t index) const {
     const absl::MutexLock lock(&mutex_);
     const std::deque<Batch>& batches = batches_[static_cast<size_t>(stage)];

@@ -17,9 +17,9 @@ class StatePublisher {
 
   /// The leader was `before`, and is now the one in the core's soft state. Either may be none.
   void OnLeaderChange(raft::NodeId before);
-  /// To be called before any message leaves that shows the new state.
+  /// Call before sending messages that reflect the new state.
   void Publish();
-  /// How far the log reaches. To be called before messages leave.
+  /// Publishes the end of the log. Call before sending messages.
   void PublishLog();
 
   /// REQUIRES: between two turns

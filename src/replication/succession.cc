@@ -7,7 +7,7 @@ namespace kvorum::replication {
 namespace {
 
 constexpr int kRounds = 4;
-/// Others notice a moment later, and until then they keep to the old leader.
+/// The first campaign waits this fraction of a turn, so that the other voters notice the exit too.
 constexpr int kNoticeShare = 8;
 
 }  // namespace

@@ -15,9 +15,9 @@
 
 namespace kvorum::replication {
 
-/// Sends one follower committed entries from the WAL, as ordinary appends of the leader's term. The core
-/// believes meanwhile that a snapshot is on its way. It sees the acknowledgements, and takes over when they
-/// reach the log in memory. On the Raft thread only; the WAL is read on another thread.
+/// Sends one follower committed entries from the WAL, as ordinary appends of the leader's term. Meanwhile the
+/// core assumes that a snapshot is in transit. The core sees the acknowledgements, and takes over when they
+/// reach the in-memory log. On the Raft thread only; the WAL is read on another thread.
 class WalFeed {
  public:
   /// All borrowed.
@@ -31,7 +31,7 @@ class WalFeed {
   /// Begins by asking whether the follower has the entry `last`. REQUIRES: this member leads
   WalFeed(const Parts* parts, raft::NodeId follower, raft::Index last);
 
-  /// Takes a kAppResp, and returns the MemoryBytes that it acknowledges.
+  /// Takes a kAppResp, and returns the acknowledged MemoryBytes.
   uint64_t OnResponse(const raft::Message& response);
   /// Finds out whether an append was lost.
   void Probe();

@@ -12,7 +12,7 @@
 
 namespace kvorum::apply {
 
-/// A state and the log that makes it, without a member around them.
+/// A State and a Raft log, without a member.
 class Replica {
  public:
   static constexpr MemberId kId{0x1234};
@@ -21,7 +21,7 @@ class Replica {
 
   State& state() { return *state_; }
 
-  /// Puts an entry behind the last one and applies it.
+  /// Appends and applies an entry.
   absl::StatusOr<EntryApplier::Outcome> Add(raft::EntryType type, std::string_view data) {
     raft::Entry entry{.type = type, .data = Bytes::Copy(data)};
     entry.index = log_.LastIndex() + 1;
@@ -33,7 +33,7 @@ class Replica {
     return Add(raft::EntryType::kNormal, BuildEntry(kind, body, RequestId(++last_id_), {}).view());
   }
 
-  /// Forgets all that was not committed, goes on from the rest, and applies anew what is missing.
+  /// Simulates a crash: drops uncommitted database writes, reopens the state and replays the log.
   absl::Status Restart() {
     applier_.reset();
     state_.reset();

@@ -8,7 +8,7 @@
 
 namespace kvorum::member {
 
-/// Reads a short range, without confirming it.
+/// A serializable read of a short range.
 inline etcdserverpb::RangeResponse ReadNow(Member& member, const apply::RangeRequestView& request) {
   reads::RangeAnswer answer = member.reads().Open({}).Range(request).value().TryNow().value().value();
   std::string records(answer.records.size(), '\0');

@@ -55,7 +55,7 @@ void Fleet::Strike() {
     if (MayLoseData(node)) Wipe(node);
     return;
   }
-  // Until then the list of machines is fixed.
+  // The list of machines is fixed until the cluster is bootstrapped.
   if (check_.members().empty()) return;
   switch (what) {
     case 2:
@@ -75,8 +75,8 @@ void Fleet::Strike() {
   }
 }
 
-/// No leader can be elected once half of the voters have lost their data. While the voters change, either set
-/// may come to count. And for a moment the first founder has the only copy.
+/// No leader can be elected once half of the voters have lost their data. During a membership change, either
+/// set of voters may count. During the bootstrap, one initial member briefly has the only copy.
 bool Fleet::MayLoseData(const Node& node) const {
   const std::vector<cluster::Member>& members = check_.members();
   if (members.empty()) return !has_lost_ && std::ranges::count_if(stage_.present(), &Node::has_run) != 1;
@@ -107,13 +107,13 @@ void Fleet::Lose() {
 void Fleet::Clone() {
   Node& original = stage_.Any();
   if (!original.published() || original.terminating() || check_.IsBanned(original)) return;
-  // Two odd ones could be most of the voters, whose flags then count.
+  // Two members with deviating flags could be a majority, whose flags would take effect.
   health::Profile profile = original.profile();
   SetFlags(profile, /*are_odd=*/false);
   Node& clone = stage_.AddJoiner(NewUrl(), profile, 0);
   clone.PutImage(original.TakeImage());
   stage_.Say("{} has a copy of the files of {}", clone.name(), original.name());
-  // It can be told from a member that has moved only while the original answers.
+  // A clone differs from a member that has moved only while the original is reachable.
   stage_.Retire(clone);
   clone.Rehearse();
   clone.Start([this, &original, began = scheduler_.now()](const absl::Status& status) {
@@ -128,7 +128,7 @@ void Fleet::Clone() {
 void Fleet::Readdress(const std::vector<Node*>& nodes) {
   std::vector<std::string> urls;
   urls.reserve(nodes.size());
-  // Some get an address that another one had.
+  // Sometimes the machines swap addresses.
   const bool shuffles = nodes.size() > 1 && scheduler_.chance().OneIn(1, 2);
   for (size_t i = 0; i < nodes.size(); ++i)
     urls.push_back(shuffles ? nodes[(i + 1) % nodes.size()]->peer_urls().front() : NewUrl());
@@ -158,7 +158,7 @@ Node* Fleet::AnyLearner() {
   return learners.empty() ? nullptr : learners[scheduler_.chance().Below(learners.size())];
 }
 
-/// As with a large snapshot.
+/// Stalls a learner's apply thread, as a large snapshot would.
 void Fleet::LoadSlowly() {
   Node* const node = AnyLearner();
   if (node == nullptr) return;
@@ -198,7 +198,7 @@ void Fleet::End() {
   for (Node* node : stage_.present()) {
     if (node->up()) node->HangApply(false);
   }
-  // A removal that was asked for may still come.
+  // A requested removal may still be committed.
   scheduler_.After(15 * kOneSecond, [this] {
     for (Node* node : stage_.present()) {
       if (check_.IsBanned(*node) && check_.IsRemoved(node->id())) Wipe(*node);

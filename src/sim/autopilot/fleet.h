@@ -9,18 +9,18 @@
 
 namespace kvorum::sim {
 
-/// The machines of a cluster that runs itself, and what happens to them. Nobody mends anything.
+/// The machines of a cluster with autopilot, and their faults. No operator repairs anything.
 class Fleet {
  public:
   explicit Fleet(Stage* stage) : stage_(*stage), scheduler_(stage->scheduler()), check_(stage) {}
 
   /// Sets the machines up. They start at different times.
   void Build();
-  /// One of the things below, by chance.
+  /// Injects one random fault.
   void Strike();
-  /// A person asks for the member's removal until it is done, and then empties its machine.
+  /// Acts as an operator who retries the member's removal until success, and then wipes the machine.
   void Dismiss(Node& node, std::function<void()> done);
-  /// Ends what goes on, and empties the machines that are refused.
+  /// Ends the faults, and wipes the machines of removed members.
   void End();
   const FleetCheck& check() const { return check_; }
   std::string Ailments() const {
@@ -28,10 +28,10 @@ class Fleet {
   }
 
  private:
-  /// Sets the flags of the cluster settings. Odd ones may differ from the plan.
+  /// Sets the flags of the cluster settings. With `are_odd`, the flags may differ from the plan.
   void SetFlags(health::Profile& profile, bool are_odd) const;
   void InitUntilFounded();
-  /// Whether Raft survives it.
+  /// Whether the cluster tolerates the loss of this node's data.
   bool MayLoseData(const Node& node) const;
   void Wipe(Node& node);
   void Lose();

@@ -6,7 +6,7 @@ namespace kvorum::sim {
 namespace {
 
 constexpr Instant kLookInterval = 50'000'000;
-/// A machine that has been reachable for so long cannot be taken for dead.
+/// A machine that has been reachable for this long must not count as dead.
 constexpr Instant kPlainlyAlive = 10'000'000'000;
 
 size_t VotersOf(const std::vector<cluster::Member>& members) {

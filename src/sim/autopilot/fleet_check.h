@@ -9,19 +9,18 @@
 
 namespace kvorum::sim {
 
-/// Follows the membership of a cluster that runs itself, and checks what plan.h promises of it.
+/// Tracks the membership of a cluster with autopilot, and checks the guarantees in plan.h.
 class FleetCheck {
  public:
   explicit FleetCheck(Stage* stage) : stage_(*stage) {}
 
   void Begin();
-  /// As the member that has applied most has them; none before the cluster is founded.
+  /// The membership at the highest applied index. Empty before the bootstrap.
   const std::vector<cluster::Member>& members() const { return members_; }
   /// The machine that has this member's data.
   Node* MachineOf(MemberId id) const;
-  /// The machine's disk was emptied.
   void OnWiped(const Node& node);
-  /// A person asks for this member's removal.
+  /// An operator has requested this member's removal.
   void OnBan(const Node& node) {
     banned_[&node] = node.id();
     bans_.insert(node.id());
@@ -30,9 +29,9 @@ class FleetCheck {
   bool IsRemoved(MemberId id) const { return removed_.contains(id); }
   /// A leader has decided on a change, or one is in a log and not applied yet.
   bool AreVotersChanging() const;
-  /// It has run, and has been in reach of all.
+  /// Whether the node has been running and reachable from all other nodes since `time`.
   bool IsWellSince(Node& node, Instant time) const;
-  /// What is not as it should be in the end; empty if all is.
+  /// Describes how the cluster differs from the expected final state. Empty if there is no difference.
   std::string Ailments() const;
 
  private:
@@ -48,14 +47,14 @@ class FleetCheck {
 
   Stage& stage_;
   ClusterId cluster_;
-  uint64_t seen_ = 0;  // the index that `members_` is of
+  uint64_t seen_ = 0;  // the applied index of `members_`
   std::vector<cluster::Member> members_;
   std::set<MemberId> removed_;
-  std::set<MemberId> lost_;  // their data
+  std::set<MemberId> lost_;  // members that have lost their data
   std::set<MemberId> bans_;
-  // Looked up only.
+  // Never iterated, because the order of pointers is not deterministic.
   std::map<const Node*, MemberId> banned_;
-  std::map<const Node*, Instant> troubled_at_;  // when it was last down, or cut off from anybody
+  std::map<const Node*, Instant> troubled_at_;  // when the node was last down or partitioned
 };
 
 }  // namespace kvorum::sim

@@ -9,11 +9,11 @@ namespace kvorum::sim {
 namespace {
 
 constexpr Instant kOutageSecond = 1'000'000'000;
-/// Until a fault that leaves the process running is plain to see.
+/// The time to detect a fault that leaves the process running.
 constexpr Instant kTimeToNotice = 6 * kOutageSecond;
 /// What docs/autopilot.md allows beyond --replace-after and --promote-after.
 constexpr Instant kTimeToReplace = 15 * kOutageSecond;
-/// Longer than the cluster may stand still.
+/// Longer than the cluster may be unavailable.
 constexpr Instant kAWhile = 13 * kOutageSecond;
 constexpr Instant kForGood = 1'000 * kOutageSecond;
 
@@ -55,7 +55,7 @@ void Outages::Strike() {
   due_ = struck_at_ + plan.replace_after + plan.promote_after + kTimeToReplace;
   const auto kind = static_cast<Kind>(scheduler_.chance().Below(static_cast<uint64_t>(Kind::kFullLink) + 1));
   Break(kind);
-  // One that crashes again and again is well in between.
+  // A member in a crash loop is healthy between crashes.
   const bool is_down = kind == Kind::kPowerOff || kind == Kind::kKilled;
   const uint64_t besides = kind == Kind::kCrashLoop ? 3 : scheduler_.chance().Below(3);
   if (is_down && scheduler_.chance().OneIn(1, 2)) {
@@ -73,7 +73,7 @@ void Outages::Strike() {
   Later(2 * kTimeToNotice + 2 * kOutageSecond, [this] { AwaitStrength(); });
 }
 
-/// Both confirm the leader's entries, but without it neither could be elected.
+/// The followers still acknowledge the leader's entries, but could not elect a new leader.
 void Outages::SeparateFollowers() {
   std::vector<Node*> followers;
   for (const cluster::Member& member : fleet_.members()) {
@@ -128,7 +128,7 @@ void Outages::CutOff(bool in, bool out, Network::Trouble trouble) {
   }
 }
 
-/// It never runs for as long as a standby needs to prove itself.
+/// The victim never runs long enough to count as stable.
 void Outages::Crash() {
   stage_.Shut(*victim_, scheduler_.Between(0, kOutageSecond));
   Later(kOutageSecond, [this] { Crash(); });
@@ -161,7 +161,7 @@ void Outages::StopWhomStatusAllows() {
         allowed.push_back(fleet_.MachineOf(one.id));
     }
     if (allowed.empty()) return;
-    // The leader is missed most.
+    // Stopping the leader is the hardest case.
     const auto leader = std::ranges::find_if(
         allowed, [](Node* node) { return node->member() != nullptr && node->member()->status().is_leader; });
     StopForAWhile(leader != allowed.end() ? **leader : *allowed[scheduler_.chance().Below(allowed.size())]);

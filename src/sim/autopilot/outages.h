@@ -8,9 +8,9 @@
 
 namespace kvorum::sim {
 
-/// Lets one voter of a cluster that runs itself fail, and keeps it so until the cluster is at full strength
-/// without it; then the next one. Meanwhile the standby may die, or a person may stop whom the status allows,
-/// or remove another voter. In between, two followers may lose sight of each other.
+/// Fails one voter at a time, until autopilot has replaced that voter. During an outage, the standby may
+/// fail, or an operator may stop a member that the status says is safe to stop, or remove another voter.
+/// Between outages, the followers may be partitioned from each other.
 class Outages {
  public:
   /// All borrowed.
@@ -39,7 +39,7 @@ class Outages {
     kFullLink
   };
 
-  /// Unless the outage is over by then.
+  /// Runs `step` after `delay`, unless the outage has ended.
   void Later(Instant delay, std::function<void()> step);
   Node& AnyMember(bool voter);
   void Strike();
@@ -60,10 +60,10 @@ class Outages {
   const FleetCheck& fleet_;
   ProgressCheck& progress_;
   StatusCheck& status_;
-  uint64_t outage_ = 0;     // rises when one ends
+  uint64_t outage_ = 0;     // incremented at the end of each outage
   Node* victim_ = nullptr;  // null between outages
   Instant struck_at_ = 0;
-  Instant due_ = 0;  // full strength
+  Instant due_ = 0;  // the deadline for the replacement
   bool is_removing_ = false;
   bool is_over_ = false;
 };

@@ -12,7 +12,7 @@ namespace {
 constexpr Instant kLookInterval = 10'000'000;
 constexpr uint64_t kLooksPerQuestion = 300;
 constexpr Instant kLongestLook = 2'000'000'000;
-/// What it has sent last may be on its way for so long, if a link was cut or a thread is slow.
+/// A stopped member's last messages may be in flight this long, after a partition or on a slow thread.
 constexpr Instant kPlainlyDown = 3'000'000'000;
 
 }  // namespace
@@ -50,7 +50,7 @@ void StatusCheck::Ask(Done done) {
 }
 
 void StatusCheck::Check(const Node& observer, const health::ClusterHealth& view, Instant asked_at) {
-  NoteRunning();  // one that was paused may have gone on and answered since the last look
+  NoteRunning();  // a paused node may have resumed and responded since the last check
   for (const health::MemberHealth& one : view.members) {
     const auto ran = ran_at_.find(one.id);
     if (is_over_ || !view.IsWell(one) || ran == ran_at_.end() || ran->second + kPlainlyDown > asked_at)

@@ -10,7 +10,7 @@
 namespace kvorum::sim {
 namespace {
 
-/// The first revision from `held.revision` on at which the key that he holds by is not there.
+/// The first revision from `held.revision` on at which the holder's key does not exist.
 int64_t EndOf(const LockHeld& held, const KvModel& model) {
   for (int64_t revision = held.revision; revision <= model.last_revision(); ++revision) {
     const mvccpb::KeyValue* pair = model.Get(held.key, revision);
@@ -41,7 +41,7 @@ Violations CheckLocks(const History& history, const KvModel& model, const KvVerd
         reports.Add("{} holds {} from revision {} on, and a request takes {} away at revision {}",
                     held->client, name, held->revision, held->key, end);
       }
-      // Who asks twice with one key holds it once.
+      // Two calls with the same key are one holder.
       if (last != nullptr && last->key_revision != held->key_revision && held->revision < last_end) {
         reports.Add("{} holds {} from revision {} on, and {} does so from {} to {}", held->client, name,
                     held->revision, last->client, last->revision, last_end);

@@ -6,9 +6,8 @@
 
 namespace kvorum::sim {
 
-/// Whether no lock had two holders at one revision: who was told that he holds it does so from the revision
-/// that he was told until his key ends, whatever he knows of that. And whether no request took a holder's key
-/// away before he gave it back.
+/// Checks that no lock had two holders at one revision, and that no request deleted a holder's key before the
+/// release. A client holds a lock from the revision of the grant until the key is deleted, even unnoticed.
 Violations CheckLocks(const History& history, const KvModel& model, const KvVerdict& verdict);
 
 }  // namespace kvorum::sim

@@ -12,8 +12,7 @@ using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 using ::testing::IsEmpty;
 
-/// One holds the lock from revision 2 until his key is deleted at revision 4; another waits from revision 3
-/// on.
+/// Client 1 holds the lock from revision 2 until the deletion at revision 4. Client 2 waits from revision 3.
 class LockChecker : public ::testing::Test {
  protected:
   LockChecker() {

@@ -14,7 +14,7 @@ namespace {
 using etcdserverpb::TxnRequest;
 using Outcome = Operation::Outcome;
 
-/// Something that a user has to be allowed.
+/// A permission that a request needs.
 struct Need {
   bool write = false;
   std::string_view key;
@@ -54,7 +54,7 @@ int64_t RevisionOf(const Operation::Response& response) {
   return std::visit([](const auto& message) { return message.header().revision(); }, response);
 }
 
-/// The keys behind the last one of a range: "" alone is less than every key, so it stands for none.
+/// A range of keys. With `open`, the range has no end.
 struct Span {
   std::string begin;
   std::string end;  // exclusive
@@ -66,7 +66,7 @@ Span SpanOf(std::string_view key, std::string_view range_end) {
   return {.begin = std::string(key), .end = std::string(range_end)};
 }
 
-/// Whether the user's grants together cover every key of the range: walked over from its begin on.
+/// Whether the union of the grants covers the range.
 bool Covers(const std::vector<RightsAt::Grant>& grants, const Need& need) {
   const Span wanted = SpanOf(need.key, need.range_end);
   std::string at = wanted.begin;
@@ -120,7 +120,7 @@ class Checker {
   void CheckAnswer(size_t i, const Needs& needs) {
     const Operation& op = history_.operations[i];
     const int64_t revision = RevisionOf(op.response);
-    // A write makes its revision: it was not there yet when the rights began that it was judged by.
+    // A write creates a revision, so the permissions that allowed the write began at an earlier revision.
     const bool wrote = Wrote(op.response);
     for (size_t at = 0; at < history_.rights.size(); ++at) {
       const RightsAt& rights = history_.rights[at];
@@ -155,7 +155,7 @@ class Checker {
 }  // namespace
 
 Violations CheckRights(const History& history) {
-  // A run in which nobody changed a user has none.
+  // Runs without users record no permissions.
   return history.rights.empty() ? Violations() : Checker(history).Run();
 }
 

@@ -4,16 +4,13 @@
 
 namespace kvorum::sim {
 
-/// Whether nobody was given what he had no right to, while users and permissions changed
-/// (docs/reference/v3-api.md, "Authentication"): History::rights says who might do what between two revisions
-/// of the store.
+/// Checks that permissions were enforced while users and roles changed (docs/reference/v3-api.md,
+/// "Authentication"). History::rights has the permissions for each range of revisions.
 ///
-///  - Of an answered write the revision that it made lies where its user might write those keys, and read
-///  what he
-///    was told of them.
-///  - What a read was answered with is of a time at which he might read all of it.
-///  - A watch sends nothing of after the last time at which he might read the key.
-///  - Who is denied something was not allowed it all the time.
+///  - At the revision of a successful write, the user could write the keys and read the returned values.
+///  - At the revision of a successful read, the user could read the whole range.
+///  - A watch sends no event from after the last revision at which the user could read the key.
+///  - A denied request was forbidden at some time.
 Violations CheckRights(const History& history);
 
 }  // namespace kvorum::sim

@@ -12,13 +12,13 @@ namespace {
 constexpr Instant kMillisecond = 1'000'000;
 constexpr Instant kMinWay = 20'000;
 constexpr Instant kMaxWay = 500'000;
-/// A connection that says nothing for so long is taken for broken.
+/// The time after which a request without a response fails.
 constexpr Instant kPatience = 4'000 * kMillisecond;
 constexpr uint64_t kLocks = 2;
 
 }  // namespace
 
-/// The requests of one place in a queue, on their way to one process and back.
+/// Sends the requests of one QueuePlace to one process, with network delays.
 class Locker::Calls final : public lock::KeyCalls {
  public:
   explicit Calls(Locker* locker)
@@ -61,7 +61,7 @@ class Locker::Calls final : public lock::KeyCalls {
     Operate<etcdserverpb::RangeResponse>(request, std::move(done));
   }
   void Txn(const etcdserverpb::TxnRequest& request, Done<etcdserverpb::TxnResponse> done) override {
-    // The checkers know a put by its value.
+    // The checkers need a unique value in each put.
     etcdserverpb::TxnRequest unique = request;
     for (etcdserverpb::RequestOp& op : *unique.mutable_success()) {
       if (!op.has_request_put()) continue;
@@ -95,7 +95,7 @@ class Locker::Calls final : public lock::KeyCalls {
   void Cancel() override { Begin(); }
 
   void StopWatching() { stream_.reset(); }
-  /// The process there is gone.
+  /// The process of `node` has exited.
   void Break(const Node& node) {
     if (&node != &node_) return;
     stream_.reset();
@@ -112,7 +112,7 @@ class Locker::Calls final : public lock::KeyCalls {
     return ++call_;
   }
 
-  /// `ask(member, answer)` runs when the request is there; what it answers travels back.
+  /// Runs `ask(member, answer)` after a network delay, and delays the response too.
   template <typename Response, typename Question>
   void Send(Done<Response> done, Question ask) {
     const uint64_t call = Begin();
@@ -170,7 +170,7 @@ class Locker::Calls final : public lock::KeyCalls {
       if (!response.ParseFromString(encoded)) std::abort();
       response.set_canceled(batch.compact_revision != 0);
       response.set_compact_revision(batch.compact_revision);
-      if (told_) told_(std::move(response));  // it may begin another call
+      if (told_) told_(std::move(response));  // the callback may start another call
       if (stream_ == nullptr) return;
     }
   }
@@ -227,7 +227,7 @@ void Locker::Enter(int64_t lease) {
   place_->Enter([this, is_awaited](const absl::Status& status) {
     if (is_awaited()) OnHeld(status);
   });
-  // Some do not wait for ever.
+  // Some clients give up early.
   const Instant patience = (scheduler_.chance().OneIn(1, 2) ? 20'000 : 1'500) * kMillisecond;
   scheduler_.After(scheduler_.Between(0, patience), [this, is_awaited, lease] {
     if (is_awaited()) Abandon(lease);
@@ -235,7 +235,7 @@ void Locker::Enter(int64_t lease) {
 }
 
 void Locker::Abandon(int64_t lease) {
-  // A server that stood still has not even heard of its turn.
+  // A stalled server misses the event that grants the lock.
   if (scheduler_.chance().OneIn(1, 2)) calls_.rbegin()->second->StopWatching();
   scheduler_.After(scheduler_.Between(0, 4'000 * kMillisecond), [place = place_] { place->Leave(); });
   const std::vector<Node*>& nodes = nodes_();
@@ -246,7 +246,7 @@ void Locker::Abandon(int64_t lease) {
 
 void Locker::OnHeld(const absl::Status& status) {
   waiting_ = false;
-  // Not inside the call: the place goes on with what it does.
+  // Deferred, because the QueuePlace is still running.
   scheduler_.After(0, [this, status] {
     if (!status.ok()) return Again();
     history_.locks.push_back({.client = id_,
@@ -254,7 +254,7 @@ void Locker::OnHeld(const absl::Status& status) {
                               .key = place_->key(),
                               .key_revision = place_->revision(),
                               .revision = place_->held().revision()});
-    // Perhaps for longer than the lease lives, as a process that stood still.
+    // May exceed the lease's TTL, as for a paused process.
     scheduler_.After(scheduler_.Between(0, 6'000 * kMillisecond),
                      [this, held = history_.locks.size() - 1] { GiveBack(held); });
   });
@@ -269,7 +269,7 @@ void Locker::GiveBack(size_t held) {
 }
 
 void Locker::Leave(const Node& node) {
-  // Each may end others, or itself.
+  // Break may destroy any element of `calls_`.
   for (auto calls = calls_.begin(); calls != calls_.end();) {
     const uint64_t number = calls->first;
     calls->second->Break(node);

@@ -13,9 +13,9 @@
 
 namespace kvorum::sim {
 
-/// Somebody who wants a lock, holds it for a while, perhaps longer than its lease lives, and gives it back,
-/// or forgets to. He stands in the queue as the server's lock service does it for its callers. At times he
-/// abandons a call and asks again elsewhere; the first server hears of that seconds later.
+/// A client that acquires a lock with the lock service's code, holds the lock, possibly beyond the lease's
+/// TTL, and usually releases it. Sometimes the client abandons a call and retries on another member, and the
+/// first member notices seconds later.
 class Locker {
  public:
   Locker(uint64_t id, Scheduler* scheduler, Client::Nodes nodes, History* history);
@@ -23,7 +23,7 @@ class Locker {
 
   void Start();
   void Stop() { stopped_ = true; }
-  /// The process there ends.
+  /// The process of `node` is exiting.
   void Leave(const Node& node);
 
  private:
@@ -45,7 +45,7 @@ class Locker {
   Node* node_ = nullptr;
   uint64_t values_ = 0;
   uint64_t last_calls_ = 0;
-  std::map<uint64_t, Calls*> calls_;  // all that there are, by number
+  std::map<uint64_t, Calls*> calls_;  // all live objects, by number
   std::string name_;
   std::shared_ptr<lock::QueuePlace> place_;
   bool waiting_ = false;  // for place_

@@ -11,7 +11,7 @@
 
 namespace kvorum::sim {
 
-/// A user who watches keys that he may or may not read, for as long as he is let, and notes what he is sent.
+/// A user who watches keys, with or without permission, and records the events received.
 class UserWatcher {
  public:
   UserWatcher(std::string user, Scheduler* scheduler, Client::Nodes nodes, History* history)
@@ -19,7 +19,7 @@ class UserWatcher {
 
   void Start() { Again(); }
   void Stop() { stopped_ = true; }
-  /// The process there ends.
+  /// The process of `node` is exiting.
   void Leave(const Node& node) {
     if (node_ == &node) stream_.reset();
   }

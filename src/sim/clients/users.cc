@@ -13,10 +13,10 @@ using authpb::Permission;
 
 constexpr Instant kMillisecond = 1'000'000;
 constexpr uint64_t kUsers = 3;
-/// How often authentication is switched off, in changes.
+/// One in this many changes disables authentication.
 constexpr uint64_t kOffOneIn = 20;
 
-/// What the workload's keys begin with, as ranges, and parts of them.
+/// Ranges that cover all or some of the workload's keys.
 constexpr std::pair<const char*, const char*> kRanges[] = {{"d", "e"},  {"k", "l"},   {"t", "u"},
                                                            {"k", "k3"}, {"k2", "k9"}, {"a", "z"}};
 

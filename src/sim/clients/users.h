@@ -12,14 +12,14 @@
 
 namespace kvorum::sim {
 
-/// The user that client `number` is, while users are part of a run.
+/// The user name of client `number`, in runs with authentication.
 std::string UserOf(uint64_t number);
 
-/// Who `user` is to a member that he has just shown his token; nobody while authentication is off there.
+/// The identity of `user` after authenticating at `member`. Empty while authentication is off.
 auth::Identity IdentityAt(const member::Member& member, const std::string& user);
 
-/// The administrator of a run's users: makes them, and then changes what they may do, switches authentication
-/// off and on, and deletes them, while they work. He believes no answer, and asks again for what is missing.
+/// Creates a run's users. Then changes permissions, deletes users and toggles authentication while the
+/// clients work. Ignores responses, and repeats the setup whenever authentication is off.
 class UserAdmin {
  public:
   UserAdmin(Scheduler* scheduler, Client::Nodes nodes, History* history)
@@ -28,9 +28,9 @@ class UserAdmin {
   void Start() { Again(); }
   void Stop() { stopped_ = true; }
 
-  /// A member applied the entry at `index`: notes what its users may do from there on.
+  /// Records the permissions after `member` has applied the entry at `index`.
   void Look(member::Member& member, uint64_t index);
-  /// Writes into the history what was noted.
+  /// Moves the recorded permissions into the history.
   void Conclude();
   const Violations& violations() const { return violations_; }
 
@@ -48,7 +48,7 @@ class UserAdmin {
   History& history_;
   bool stopped_ = false;
   std::map<uint64_t, RightsAt> rights_;   // by index
-  std::map<MemberId, uint64_t> seen_at_;  // the state of its users when a member was looked at last
+  std::map<MemberId, uint64_t> seen_at_;  // each member's auth::Store::state at the last Look
   Violations violations_;
 };
 

@@ -5,9 +5,9 @@
 
 namespace kvorum::sim {
 
-/// The request as the v2 API takes it, without a URL. REQUIRES: it has no expiration
+/// The HTTP request for `operation`, without a URL. REQUIRES: the operation has no expiration
 http::ClientRequest V2RequestOf(const V2Operation& operation);
-/// As NoteV2Answer. False, with nothing noted, where the answer is not the store's.
+/// As NoteV2Answer. Returns false, and records nothing, if the response is not from the store.
 bool NoteV2Response(const http::ClientResponse& response, V2Operation* operation);
 
 }  // namespace kvorum::sim

@@ -12,8 +12,8 @@
 
 namespace kvorum::sim {
 
-/// How clients reach the APIs: each user has a machine with a certificate, and with connections of its own.
-/// Errors have the texts that they had inside the member, as far as checkers look at them.
+/// Connects simulated clients to the APIs. Each user has a separate machine, certificate and connections.
+/// Errors that the checkers compare are mapped back to the member's internal texts.
 class Wire {
  public:
   using CallId = uint64_t;
@@ -22,13 +22,13 @@ class Wire {
   explicit Wire(Network* network) : network_(*network), clock_(&network->scheduler()) {}
   ~Wire() { Close(); }
 
-  /// One request of gRPC, and all that is answered to it.
+  /// Sends one gRPC request, and collects all responses.
   void Call(Node& node, const std::string& user, std::string method,
             const google::protobuf::MessageLite& request, Done done);
-  /// One that stays open. Root asks.
+  /// Opens a gRPC stream as root.
   CallId Open(Node& node, std::string method, const google::protobuf::MessageLite& request,
               grpc::ClientConnection::StreamCallbacks callbacks);
-  /// Its callbacks may still run for a moment.
+  /// The call's callbacks may still run for a moment.
   void Cancel(CallId call);
   /// `request` has no URL yet.
   void CallHttp(Node& node, http::ClientRequest request,
@@ -38,7 +38,7 @@ class Wire {
 
  private:
   using Task = absl::AnyInvocable<void(grpc::ClientConnection*)>;
-  /// To one process.
+  /// The connection to one process.
   struct Line {
     std::unique_ptr<grpc::ClientConnection> connection;
     std::vector<Task> waiting;  ///< for the connection
@@ -55,7 +55,7 @@ class Wire {
   Machine& MachineOf(const std::string& user);
   CallId Begin(Node& node, const std::string& user, std::string method, std::string request, bool is_last,
                grpc::ClientConnection::StreamCallbacks callbacks);
-  /// Gives null where there is no connection to be had.
+  /// `task` gets null if the connection fails.
   static void WithConnection(Machine& machine, Node& node, uint64_t start, Task task);
 
   Network& network_;

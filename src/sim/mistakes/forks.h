@@ -19,7 +19,7 @@ class Forks {
 
   /// Does nothing while a fork or a membership change is under way.
   void Begin();
-  /// The operator stops the fork, and gives the member its address and its data back.
+  /// The operator stops the fork, and restores the member's address and data.
   void End();
   bool is_active() const { return original_ != nullptr; }
 

@@ -8,8 +8,8 @@
 
 namespace kvorum::sim {
 
-/// Checks that automatic compaction keeps the history that it promises, and notes each one as a request, so
-/// that the other checkers expect it.
+/// Checks that automatic compaction respects the retention, and records each compaction as a request for the
+/// other checkers.
 class AutoCompactions {
  public:
   /// Borrows the history and the violations.

@@ -31,7 +31,7 @@ void ProgressCheck::Probe(Node& node) {
   Ask(node, read, [this](const absl::StatusOr<Operation::Response>& answer) {
     if (answer.ok()) last_read_ = stage_.scheduler().now();
   });
-  // Clears an alarm that is not there: an entry of the log that no other checker has to know of.
+  // Disarming an inactive alarm is a write that the other checkers can ignore.
   etcdserverpb::AlarmRequest write;
   write.set_action(etcdserverpb::AlarmRequest::DEACTIVATE);
   write.set_alarm(etcdserverpb::NOSPACE);

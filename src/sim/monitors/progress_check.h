@@ -5,13 +5,13 @@
 
 namespace kvorum::sim {
 
-/// Checks that a cluster goes on while a minority of its members is sick, in runs that have no other faults:
-/// it answers linearizable reads, the log grows, and a member that hangs neither leads nor calls itself well.
+/// Checks that a cluster stays available while a minority is unhealthy, in runs without other faults.
+/// Linearizable reads and writes must succeed, and a stalled member must report the stall and stop leading.
 class ProgressCheck {
  public:
   ProgressCheck(Stage* stage, const DiskFaults* disks) : stage_(*stage), disks_(*disks) {}
 
-  /// `time_to_notice`: what a fault may take before an election begins.
+  /// `time_to_notice` is the longest time from a fault to the start of an election.
   void Begin(Instant time_to_notice = 0);
   void End() { over_ = true; }
 

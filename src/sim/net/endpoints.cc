@@ -12,7 +12,7 @@
 namespace kvorum::sim {
 namespace {
 
-/// Simulated databases are no files.
+/// Simulated databases are not files.
 class ReceivedInMemory final : public peer::RecordSink {
  public:
   ReceivedInMemory(Disk* disk, backend::AppliedPosition position) : disk_(*disk), position_(position) {

@@ -21,8 +21,7 @@ namespace kvorum::sim {
 inline constexpr uint16_t kClientPort = 2379;
 inline constexpr uint16_t kPeerPort = 2380;
 
-/// The ports of one process, and its connections to other members: peer/ and the APIs, put together as
-/// server/ does it.
+/// The listeners and peer connections of one process: peer/ and the APIs, assembled as in server/.
 class Endpoints {
  public:
   /// All borrowed.
@@ -43,11 +42,11 @@ class Endpoints {
   /// Listens for peers.
   explicit Endpoints(Parts parts);
 
-  // In this order.
+  // Call these in order.
 
-  /// For the questions before a start.
+  /// For requests to other members during startup.
   member::PeerCalls* first_calls() { return first_calls_.get(); }
-  /// What it answers while it waits for its repair.
+  /// Sets the report to serve while the member waits for a repair.
   void SetWaiting(const health::Report& report);
   server::Platform::Network Open(const member::StartState& start, std::vector<std::string> peer_urls);
   void ServePeers(member::Member* member);

@@ -11,12 +11,12 @@
 namespace kvorum::sim {
 namespace {
 
-// Linux's times.
+// Linux's defaults.
 constexpr Instant kFirstRetransmission = 200'000'000;
 constexpr Instant kLastRetransmission = 120'000'000'000;
 constexpr Instant kFirstSynRetry = 1'000'000'000;
 constexpr std::chrono::seconds kConnectTimeout(127);
-/// As http/io/byte_stream.cc sets it.
+/// As in http/io/byte_stream.cc.
 constexpr Instant kKeepAlive = 60'000'000'000;
 
 }  // namespace
@@ -179,7 +179,7 @@ void Socket::HangUp() {
 void Socket::Vanish() {
   is_open_ = false;
   unsent_.clear();
-  // A sender whose window is closed probes it.
+  // A blocked sender sends a zero-window probe.
   network_.scheduler_.After(kFirstRetransmission, [peer = peer_] {
     if (const std::shared_ptr<Socket> there = peer.lock(); there && !there->is_writable()) there->Send({});
   });
@@ -224,7 +224,7 @@ class SimConnector final : public http::Connector {
     attempt->done = std::move(done);
     KVORUM_CHECK(size == sizeof attempt->address, "the simulated network has only IPv4");
     std::memcpy(&attempt->address, address, size);
-    // The timer owns the attempt, so that it ends with the loop.
+    // The timer owns the attempt, which therefore ends with the loop.
     timer_ = loop_.PostAfter(kConnectTimeout, [attempt] { attempt->connector->Finish(*attempt, ETIMEDOUT); });
     attempt_ = attempt;
     SendSyn(kFirstSynRetry);
@@ -243,7 +243,7 @@ class SimConnector final : public http::Connector {
     Done done;
   };
 
-  /// Unless the attempt is over by then.
+  /// Runs `step` after `delay`, unless the attempt has ended.
   template <typename Step>
   void After(Instant delay, Step step) {
     host_.network().scheduler().After(delay, [attempt = attempt_, step] {

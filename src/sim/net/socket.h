@@ -8,19 +8,19 @@
 
 namespace kvorum::sim {
 
-/// One end of a TCP connection. What is lost on the way is sent again after growing pauses, and holds up what
-/// is behind it. Shared between its stream and what it has on its way.
+/// One end of a TCP connection. A lost segment is retransmitted with backoff, and blocks later segments.
+/// Shared by the stream and by scheduled events.
 class Socket final : public std::enable_shared_from_this<Socket> {
  public:
   using User = http::ByteStream::User;
 
   Socket(Host* host, http::Loop* loop, Host* remote);
 
-  /// The two ends of a new connection, each for its loop.
+  /// Returns the client's and the server's end of a new connection.
   static std::pair<std::unique_ptr<http::ByteStream>, std::unique_ptr<http::ByteStream>> Pair(
       Host& client, http::Loop* client_loop, Host& server, http::Loop* server_loop);
 
-  // What the kernel does. Its user is not told of the first two, which are the end of the process.
+  // Kernel events. HangUp and Vanish model the end of the process, and do not notify the socket's user.
 
   void HangUp();
   void Vanish();
@@ -41,7 +41,7 @@ class Socket final : public std::enable_shared_from_this<Socket> {
   void Send(Segment segment);
   void Transmit();
   void RetransmitLater();
-  /// When something that leaves `remote_` now is here: nothing overtakes.
+  /// The arrival time of a segment that `remote_` sends now. Segments stay in order.
   Instant NextArrival();
   void Arrive(Segment segment);
   void Break();
@@ -49,7 +49,7 @@ class Socket final : public std::enable_shared_from_this<Socket> {
 
   bool is_readable() const { return !inbox_.empty() || got_end_ || is_broken_; }
   bool is_writable() const { return unread_ < network_.manner_.window || is_broken_; }
-  /// Has the loop tell the users that wait, if there is something to tell.
+  /// Posts a notification if a waiting reader or writer can proceed.
   void Wake();
   void Tell();
 
@@ -65,14 +65,14 @@ class Socket final : public std::enable_shared_from_this<Socket> {
   bool sent_end_ = false;
   bool got_end_ = false;
   std::deque<Segment> unsent_;
-  Instant pause_ = 0;  // before the next attempt; 0: none is waited for
-  size_t unread_ = 0;  // of what was written, by the other side
+  Instant pause_ = 0;  // the retransmission backoff; 0 if none is scheduled
+  size_t unread_ = 0;  // bytes written that the peer has not read
   std::string inbox_;
   Instant last_arrival_ = 0;
 
   bool is_waking_ = false;
   std::shared_ptr<User> reader_;
-  char* buffer_ = nullptr;  // null: it waits and reads nothing
+  char* buffer_ = nullptr;  // null for WaitReadable
   size_t buffer_size_ = 0;
   std::shared_ptr<User> writer_;
 };

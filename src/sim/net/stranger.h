@@ -5,8 +5,8 @@
 
 namespace kvorum::sim {
 
-/// A machine that gets a member's address for a while. It answers as badly as one of another cluster could:
-/// it has removed whoever calls, and knows no lease.
+/// A machine that temporarily takes a member's address, and gives the most harmful responses that a member of
+/// another cluster could: every caller was removed, and no lease exists.
 class Stranger final : http::Handler {
  public:
   explicit Stranger(Network* network);

@@ -25,7 +25,7 @@ void Tap::Line::Receive(raft::Message message) {
     return one_in != 0 && tap_.scheduler_.chance().OneIn(1, one_in);
   };
   if (happens(manner.lost_one_in)) return;
-  // A forwarded proposal has no number by which a second one would be known.
+  // The receiver could not detect a duplicate of a forwarded proposal.
   if (message.type != raft::MessageType::kProp && happens(manner.doubled_one_in)) Deliver(message);
   if (!happens(manner.late_one_in)) return Deliver(std::move(message));
   loop_.PostAfter(std::chrono::nanoseconds(tap_.scheduler_.Between(0, manner.late)),

@@ -11,20 +11,19 @@
 
 namespace kvorum::sim {
 
-/// What becomes of single Raft messages, in one of so many (0: none). TCP does that to them only when
-/// connections break at the right moment, which a run sees too seldom.
+/// Fault rates for single Raft messages, as one in N (0: never). Over TCP, these faults need a connection to
+/// break at the right moment, which is too rare in a run.
 struct MessageManner {
   uint64_t lost_one_in = 0;
   uint64_t doubled_one_in = 0;
-  uint64_t late_one_in = 0;  ///< it is overtaken by those behind it
+  uint64_t late_one_in = 0;  ///< later messages overtake the delayed one
   Instant late = 300'000'000;
 };
 
-/// Stands between each member and its transport: notes what is sent, and meddles with what arrives. One
-/// thread.
+/// Wraps each member's transport, to record sent messages and inject faults on arrival. Not thread-safe.
 class Tap {
  public:
-  /// Of one process.
+  /// The wrapper for one process.
   class Line final : public member::PeerTransport, public member::PeerReceiver {
    public:
     /// All borrowed. `loop` is the transport's.
@@ -78,12 +77,12 @@ class Tap {
   uint64_t messages() const { return messages_; }
   uint64_t snapshots() const { return snapshots_; }
 
-  // For scripts.
+  // For scenarios.
 
-  /// Shown each message when it arrives; one that it returns false for is not delivered.
+  /// Called for each arriving message. Returning false drops the message.
   using Filter = absl::AnyInvocable<bool(const raft::Message& message)>;
   void SetFilter(Filter filter) { filter_ = std::move(filter); }
-  /// Hands `message` to its receiver now, whatever holds of the network.
+  /// Delivers `message` now, regardless of network faults.
   void Inject(raft::Message message);
 
  private:

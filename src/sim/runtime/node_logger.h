@@ -9,7 +9,7 @@
 
 namespace kvorum::sim {
 
-/// Hands on a member's log lines without their time, which the simulation knows better.
+/// Forwards a member's log lines without timestamps, because the simulator has its own time.
 class NodeLogger final : public Logger {
  public:
   /// `on_line` may be null.

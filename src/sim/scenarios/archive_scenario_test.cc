@@ -10,8 +10,8 @@
 namespace kvorum::sim {
 namespace {
 
-// The archive is out of reach while a member fills many files of its log, and is started again: what the
-// archive lacks is in these files alone.
+// While the archive is unreachable, a member fills many WAL segments and restarts. Only those segments have
+// the entries that the archive lacks.
 TEST(ArchiveScenario, GetsWhatWasWrittenWhileItWasOutOfReach) {
   Vault vault;
   Scene::Options options{.members = 1, .vault = &vault};
@@ -78,7 +78,7 @@ TEST(ArchiveScenario, WhatIsLeftOfAnAbandonedClusterBeginsNoTimeline) {
   for (const bool has_written : {true, false}) {
     Vault vault;
     Scene scene({.vault = &vault});
-    scene.ForgetHistory();  // of two clusters
+    scene.ForgetHistory();  // the checkers cannot follow two clusters
     Node& leader = scene.Leader();
     Node& forced = scene.Other(leader);
     Node& left = scene.Other(leader, &forced);
@@ -107,7 +107,7 @@ TEST(ArchiveScenario, MembersThatComeBackLateBeginOneTimeline) {
   for (Instant late = 14 * kSecond; late < 34 * kSecond; late += 5 * kSecond) {
     Vault vault;
     Scene scene({.vault = &vault});
-    scene.ForgetHistory();  // which forks
+    scene.ForgetHistory();  // the history forks
     scene.Put(scene.Leader(), "k", "both");
     scene.Settle();
     std::vector<Node::Image> images;

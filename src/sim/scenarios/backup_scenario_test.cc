@@ -25,8 +25,8 @@ constexpr Instant kDay = 86'400 * kSecond;
 
 /// A cluster whose history forks, with clocks that jump and an archive that fails, lies and loses objects.
 ///
-/// The rule: every restore gives a state that the cluster really had at that point, or an error; and when the
-/// faults have ended, and the operator has given up a lost archive, what the leader reports as restorable is.
+/// Every restore must fail, or yield a state that the cluster really had at that point. Once the faults have
+/// ended and the operator has reset a lost archive, the range that the leader reports must be restorable.
 class BackupRun {
  public:
   explicit BackupRun(uint64_t seed) : dice_(seed), scene_({.vault = &vault_}), live_(scene_.nodes()) {
@@ -48,10 +48,10 @@ class BackupRun {
   }
 
  private:
-  /// Each has a value of its own. The first one makes revision 2.
+  /// Each write has a unique value. The first write creates revision 2.
   struct Write {
     std::string value;
-    int64_t second = 0;  ///< the true one
+    int64_t second = 0;  ///< the true time, regardless of clock faults
   };
   using Writes = std::vector<Write>;
 
@@ -75,10 +75,10 @@ class BackupRun {
 
   void KillAll() {
     for (Node* node : scene_.nodes()) node->Kill(false);
-    scene_.Let(kSecond);  // no message of theirs is on its way any more
+    scene_.Let(kSecond);  // lets the messages in flight expire
   }
 
-  /// The members go on from a state that `parent` had.
+  /// Restarts the members from a state in the history `parent`.
   void Fork(Writes parent) {
     for (Node* node : live_) {
       // A forced start waits for the other members first.
@@ -121,7 +121,7 @@ class BackupRun {
     Fork(histories_.back());
   }
 
-  /// To the archive it looks like a restore with the same token: the same ids, and a log that begins anew.
+  /// To the archive, this looks like a restore with the same token: the same IDs, and a new Raft log.
   void BeginAnew() {
     KillAll();
     live_ = scene_.nodes();
@@ -207,7 +207,7 @@ class BackupRun {
     const auto end = history.begin() + std::ssize(values);
     if (!std::ranges::equal(history.begin(), end, values.begin(), values.end(), {}, &Write::value))
       return false;
-    // A history that has ended may lack its last writes; within its second a state may lack the later one.
+    // An abandoned history may lack the last writes. A state may lack later writes of the same second.
     return !goal.unix_seconds || ((values.empty() || (end - 1)->second <= goal.unix_seconds) &&
                                   (end == history.end() || end->second >= goal.unix_seconds));
   }
@@ -231,7 +231,7 @@ class BackupRun {
   }
 
   member::ArchiveStatus AwaitStatus() {
-    // For two passes of the scrub, and the patience of the members.
+    // Enough for two scrub passes and the members' timeouts.
     scene_.Let(static_cast<Instant>(60 + 4 * vault_.objects().size()) * kSecond);
     return Leader().member()->history()->archive().value_or(member::ArchiveStatus());
   }
@@ -282,7 +282,7 @@ class BackupRun {
   std::string story_;
 };
 
-/// KVORUM_BACKUP_SEEDS=1-200 runs others.
+/// KVORUM_BACKUP_SEEDS=1-200 runs other seeds.
 TEST(BackupScenario, RestoresWhatWasOrFails) {
   const char* const given = std::getenv("KVORUM_BACKUP_SEEDS");
   const std::pair<std::string, std::string> seeds = absl::StrSplit(given == nullptr ? "1-6" : given, '-');

@@ -10,10 +10,10 @@ namespace kvorum::sim {
 namespace {
 
 constexpr Instant kHour = 3'600 * kSecond;
-/// A leader takes leases back, and tells the log the time, twice a second.
+/// A leader revokes expired leases, and logs the v2 time, twice a second.
 constexpr Instant kMostLate = 2 * kSecond;
 
-/// A clock that is as far ahead of the true time as one hour, and another one as far behind.
+/// Sets the wall clocks alternately one hour ahead and one hour behind.
 void SetClocksAsunder(Scene& scene) {
   int64_t offset = kHour;
   for (Node* node : scene.nodes()) {
@@ -53,7 +53,7 @@ TEST(ClockScenario, AKeyOfTheV2ApiEndsInItsTimeWhereverClocksAreSet) {
   scene.Let(2 * kSecond + kMostLate);
   EXPECT_FALSE(HasV2(leader, "/1/second"));
   EXPECT_FALSE(HasV2(leader, "/1/third"));
-  // The next leader goes on with the time of this one.
+  // The next leader continues from this leader's time.
   scene.CutOff(leader);
   ASSERT_TRUE(scene.Until([&] {
     const MemberId next = follower.member()->status().leader;

@@ -24,7 +24,7 @@ class ForkRun {
  public:
   ForkRun(uint64_t seed, bool uses_join)
       : dice_(seed), uses_join_(uses_join), scene_({.members = uses_join ? 0U : 3U, .vault = &vault_}) {
-    scene_.ForgetHistory();  // its checkers follow one history
+    scene_.ForgetHistory();  // the checkers follow one history
     for (int i = 0; i < 3 && uses_join; ++i) scene_.AddWithJoin({});
     Supervise(scene_, scene_.nodes(), 5 * kSecond);
     order_ = scene_.nodes();
@@ -143,7 +143,7 @@ class ForkRun {
     for (Node* node : order_) EXPECT_EQ(scene_.Get(*node, "side"), "true");
   }
 
-  /// What the manual advises.
+  /// Abandons one side, as the manual advises.
   void GiveUp(Node& node, const std::string& side) {
     node.Kill(false);
     node.Wipe();
@@ -162,7 +162,7 @@ class ForkRun {
   Vault vault_;
   Scene scene_;
   std::vector<Node*> order_;
-  std::map<const Node*, std::string> side_;  // looked up only
+  std::map<const Node*, std::string> side_;  // never iterated
 };
 
 void PlayForks(Mistake mistake, bool uses_join) {

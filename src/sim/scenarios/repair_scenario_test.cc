@@ -9,7 +9,7 @@ namespace {
 
 uint64_t Repairs(Node& node) { return node.member()->condition().repair.count; }
 
-/// A write is on the leader and on one follower, which then loses it while the leader is down.
+/// Only the leader and one follower have a write. The follower loses the write while the leader is down.
 struct LostCopy {
   LostCopy() {
     scene.Put(leader, "k", "old");
@@ -21,7 +21,7 @@ struct LostCopy {
     leader.Kill(false);
     forgetful.Kill(false);
   }
-  /// What is read when the two have had their chance without the leader.
+  /// Returns the value after the two followers have had time to elect a leader.
   std::string Outcome() {
     Supervise(scene, {&behind, &forgetful}, 15 * kSecond);
     const bool elected = behind.ready();
@@ -69,10 +69,10 @@ TEST(RepairScenario, ARepairGoesOnAfterAPeerUrlHasLedToAnotherMember) {
   EXPECT_EQ(scene.Get(emptied, "k"), "v");
 }
 
-/// A cluster has grown to three. Its first member, cut off, has an image from before, and has led alone.
+/// A cluster has grown to three. The first member, partitioned, has led alone on a stale data directory.
 struct OldFounder {
   explicit OldFounder(bool uses_join) : scene(uses_join ? 0 : 1) {
-    scene.ForgetHistory();  // which forks
+    scene.ForgetHistory();  // the history forks
     first = uses_join ? &scene.AddWithJoin({}) : &scene.node(0);
     Supervise(scene, {first}, 3 * kSecond);
     Node::Image image = first->TakeImage();
@@ -86,7 +86,7 @@ struct OldFounder {
     for (int i = 0; i < 50; ++i) scene.Put(*first, "k", "apart");
     while (scene.Leader().member()->status().term <= first->member()->status().term)
       scene.Restart(scene.Leader());
-    first->Pause();  // so that the true leader's messages wait for it
+    first->Pause();  // lets the true leader's messages queue up
     scene.network().HealAll();
   }
 
@@ -153,7 +153,7 @@ TEST(RepairScenario, AForcedMemberOutlastsAnOldLeaderThatItDoesNotKnow) {
     forced.SetForceNewCluster(true);
     Supervise(old.scene, {&forced}, 20 * kSecond);
     old.scene.Put(forced, "k", "forced");
-    for (int i = 0; i < 3; ++i) old.scene.Restart(old.scene.Leader());  // its term is the higher one
+    for (int i = 0; i < 3; ++i) old.scene.Restart(old.scene.Leader());  // raises the old cluster's term
     forced.Pause();
     old.scene.network().HealAll();
     old.scene.Let(kSecond);
@@ -175,8 +175,8 @@ void SetVoting(Scene& scene, Node& node, bool votes) {
 
 enum class Growth : uint8_t { kWithJoin, kLearnerVotes, kLearnerVotesAndPauses, kAnotherVotes, kBothVote };
 
-/// The only voter gets back an image from the time when it had a learner, and outgrows the cluster's log.
-/// Its term is below, at or above the learner's; what it would send first is entries or a snapshot.
+/// The only voter restarts on a stale data directory that lists a learner, and outgrows the cluster's log.
+/// The voter's term is below, at or above the learner's, and the voter sends either entries or a snapshot.
 class OldLeaderScenario : public ::testing::TestWithParam<std::tuple<Growth, int, bool>> {};
 
 TEST_P(OldLeaderScenario, IsNotFollowedByTheLearnerThatItKnew) {
@@ -185,7 +185,7 @@ TEST_P(OldLeaderScenario, IsNotFollowedByTheLearnerThatItKnew) {
   member::MemberOptions options;
   if (sends_snapshot) options.snapshot_count = options.snapshot_catchup_entries = 10;
   Scene scene({.members = uses_join ? 0u : 1u, .member = options});
-  scene.ForgetHistory();  // which forks
+  scene.ForgetHistory();  // the history forks
   Node& first = uses_join ? scene.AddWithJoin({.member = options}) : scene.node(0);
   Supervise(scene, {&first}, 3 * kSecond);
   Node& learner = uses_join ? scene.AddWithJoin({.member = options}) : scene.Join(/*learner=*/true);
@@ -257,7 +257,7 @@ TEST(RepairScenario, AVoterThatAppliesAPromotionLateIsFollowedMeanwhile) {
   EXPECT_FALSE(scene.Until([&] { return learner.member()->status().leader != first.id(); }, 5 * kSecond));
 }
 
-// etcd and release 0.1 leave the record as it is.
+// etcd and release 0.1 do not update the identity file.
 TEST(RepairScenario, AVoterThatIsAloneAgainIsFollowedAlthoughItsRecordHasMissedThat) {
   Scene scene(1);
   Node& first = scene.node(0);
@@ -316,7 +316,7 @@ TEST(RepairScenario, TheDatabaseOfAnotherClusterIsNotServed) {
   EXPECT_EQ(Repairs(node), 1u);
 }
 
-// The member hears from both others, but the leader dies before it has sent anything.
+// The member hears from both others, but the leader dies before sending any entries.
 TEST(RepairScenario, AMemberThatIsNotRefilledYetElectsNobodyWhoLacksAWrite) {
   Scene scene;
   Node& leader = scene.Leader();
@@ -358,7 +358,7 @@ TEST(RepairScenario, MembersThatWereAllSetBackGoOnWithTheNewestData) {
   }
   for (Node* node : scene.nodes()) node->Kill(false);
   for (size_t i = 0; i < images.size(); ++i) scene.node(i).PutImage(std::move(images[i]));
-  // Without the newest, the others could not know better.
+  // Without the newest member, the others could not detect that their data is stale.
   scene.network().Cut(scene.node(0).host(), scene.node(1).host());
   Supervise(scene, scene.nodes(), 5 * kSecond);
   scene.network().HealAll();
@@ -421,7 +421,7 @@ void WrongValue(backend::MemoryBackend& database) {
   database.Put(Bucket::kKey, key, Bytes::Copy(value.replace(value.find("right"), 5, "wrong")));
 }
 
-/// Kills the member, and changes its database so that no checksum tells.
+/// Kills the member, and changes the database in a way that checksums cannot detect.
 void Falsify(Scene& scene, Node& node, Falsehood falsehood) {
   scene.Put(node, "k", "right");
   scene.Let(kSecond);
@@ -565,7 +565,7 @@ TEST(ComparisonScenario, NoCopyIsSpreadDuringADispute) {
   Supervise(scene, scene.nodes(), 30 * kSecond);
   EXPECT_FALSE(cluster.behind.ready());
 
-  // What docs/repair.md advises.
+  // As docs/repair.md advises.
   cluster.wrong.Kill(false);
   cluster.wrong.Wipe();
   cluster.wrong.JoinAgain();
@@ -634,10 +634,10 @@ TEST(StallScenario, AnswersThatWaitedForAPausedLeaderMakeNobodyWell) {
     Node& dead = scene.Other(leader);
     scene.Let(kSecond);
     dead.Pause();
-    scene.Let(300 * kMillisecond);  // heartbeats wait for it
+    scene.Let(300 * kMillisecond);  // heartbeats queue up
     leader.Pause();
     dead.Resume();
-    scene.Let(100 * kMillisecond);  // its answers wait for the leader
+    scene.Let(100 * kMillisecond);  // the responses queue up at the leader
     dead.Kill(false);
     scene.Let(3 * kSecond);  // less than the timeout of a stream
     leader.Slow(slow_thread, 10 * kMillisecond);

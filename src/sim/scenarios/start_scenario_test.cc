@@ -29,7 +29,7 @@ TEST(StartScenario, ARestoreSurvivesPowerCutsAtAnyTime) {
   for (uint64_t operations = 0; operations < 90; operations += 3) {
     Vault vault;
     Scene scene({.members = 1, .vault = &vault});
-    scene.ForgetHistory();  // of two clusters
+    scene.ForgetHistory();  // the checkers cannot follow two clusters
     Node& old = scene.node(0);
     scene.Put(old, "k", "saved");
     ASSERT_TRUE(scene.Until([&] { return vault.End() >= old.member()->applied_index(); }));

@@ -8,7 +8,7 @@
 
 namespace kvorum::sim {
 
-/// A database that passes everything on; for scripts that step in somewhere.
+/// Forwards every call. Scenarios override single methods.
 class WrappedBackend : public backend::Backend {
  public:
   explicit WrappedBackend(backend::MemoryBackend* database) : database_(database) {}
@@ -40,8 +40,7 @@ class WrappedBackend : public backend::Backend {
   backend::MemoryBackend* const database_;
 };
 
-/// Tells of each record of a bucket that is read one after the other: what else happens at that moment, as
-/// on another thread, is the script's.
+/// Calls `on_record` for each record in a scan of `bucket`, so that a scenario can interleave other work.
 class ObservedBackend final : public WrappedBackend {
  public:
   ObservedBackend(backend::MemoryBackend* database, backend::Bucket bucket, std::function<void()> on_record)

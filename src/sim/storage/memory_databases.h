@@ -10,7 +10,7 @@
 
 namespace kvorum::sim {
 
-/// Lets the restore that ships fill a database in memory.
+/// Lets the production restore code fill an in-memory database.
 class MemoryDatabases final : public restore::DatabaseMaker {
  public:
   Made OfRecords(const Order& order,
@@ -30,7 +30,7 @@ class MemoryDatabases final : public restore::DatabaseMaker {
     return absl::UnimplementedError("a simulated machine has no file of a database");
   }
 
-  /// What the last one has made durable.
+  /// The durable contents of the last restored database.
   std::unique_ptr<backend::MemoryBackend> Take() { return std::exchange(last_, nullptr)->Crash(); }
 
  private:

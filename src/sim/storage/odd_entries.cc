@@ -100,7 +100,7 @@ std::string OddEntries::Txn(int depth) {
     }
     AppendBytes(out, 1, compare);
   }
-  // Clients cannot write a key twice in one transaction, so that there is one write on each way through it.
+  // Clients cannot write a key twice in one transaction, so each path has at most one write.
   for (const uint32_t branch : {2, 3}) {
     bool may_write = true;
     for (uint64_t n = random_.Below(3); n > 0; --n) {
@@ -133,7 +133,7 @@ std::string OddEntries::Body(uint32_t kind) {
     case Number(RequestKind::kTxn):
       return Txn(0);
     case Number(RequestKind::kCompaction):
-      AppendUint(out, 1, 1 + random_.Below(40));  // after one of 0 etcd tells a wrong hash
+      AppendUint(out, 1, 1 + random_.Below(40));  // etcd reports a wrong hash after a compaction to 0
       return out;
     case Number(RequestKind::kLeaseGrant):
       AppendUint(out, 1, 100'000 + random_.Below(1000));
@@ -152,7 +152,7 @@ std::string OddEntries::Body(uint32_t kind) {
     case Number(RequestKind::kAlarm):
       AppendUint(out, 1, random_.OneIn(1, 5) ? 1 : 2 * random_.Below(2));  // raised less often than disarmed
       AppendUint(out, 2, 1 + random_.Below(2));
-      AppendUint(out, 3, random_.Below(2));  // a corrupt cluster would take nothing more
+      AppendUint(out, 3, random_.Below(2));  // never CORRUPT, which would block later requests
       return out;
     case Number(RequestKind::kAuthRoleGrantPermission):
       AppendBytes(out, 1, Name());
@@ -186,7 +186,7 @@ std::string OddEntries::Request() {
   AppendUint(header, 1, ++next_id_);
   if (random_.OneIn(1, 2)) {
     AppendBytes(header, 2, random_.OneIn(1, 2) ? "root" : Name());
-    AppendUint(header, 3, random_.OneIn(1, 4) ? random_.Below(60) : 1'000'000);  // few know old permissions
+    AppendUint(header, 3, random_.OneIn(1, 4) ? random_.Below(60) : 1'000'000);  // sometimes an old revision
   }
   std::string out;
   if (kind < kHeader) AppendBytes(out, kind, Body(kind));

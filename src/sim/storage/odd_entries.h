@@ -7,19 +7,17 @@
 
 namespace kvorum::sim {
 
-/// Data of log entries as nobody who works well writes them, and requests of every kind with arbitrary
-/// content: what members have to bear all the same, each alike.
+/// Generates malformed entries and arbitrary requests, which all members must survive with equal results.
 class OddEntries {
  public:
   /// Borrowed.
   explicit OddEntries(Random* random) : random_(*random) {}
 
-  /// A request of any kind, well-formed, of names and keys that come again.
+  /// A well-formed request of any kind, using a small set of names and keys.
   std::string Request();
-  /// The same with bytes changed, cut off or put in; or noise.
+  /// A request that is mutated, truncated or extended, or random bytes.
   std::string Broken();
-  /// One of either that changes no key, lease or alarm, nor who is a member, and that a member of this
-  /// release can go on after: at most users and roles.
+  /// Either of the above, but changing at most users and roles, and never stopping a member of this release.
   std::string Harmless();
 
  private:

@@ -15,7 +15,7 @@ namespace {
 
 using member::World;
 
-/// What clients can see of a member.
+/// The state that clients can observe.
 std::string StateOf(World& world) {
   member::Member& member = world.member();
   std::string state = std::to_string(member::Inspect::Store(member).Hash(0)->hash) + "@" +
@@ -31,7 +31,7 @@ std::string StateOf(World& world) {
   return state + std::to_string(member.cluster().members().size()) + member.cluster().version();
 }
 
-// Whatever the log holds, a member goes on, and one that applies it anew comes to the same.
+// No entry stops a member, and a replay produces the same state.
 RC_GTEST_PROP(SimOddEntries, StopNoMember, ()) {
   Random random(*rc::gen::arbitrary<uint64_t>());
   OddEntries entries(&random);
@@ -41,7 +41,7 @@ RC_GTEST_PROP(SimOddEntries, StopNoMember, ()) {
   for (int i = 0; i < 60; ++i) {
     const std::string data = random.OneIn(1, 3) ? entries.Broken() : entries.Request();
     const raft::Entry entry{.data = Bytes::Copy(data)};
-    // One of a later release may stop it, and a broken one may be that.
+    // A mutated entry may look like one from a newer release, which is allowed to stop the member.
     if (!apply::CheckKnown(entry).ok()) continue;
     const std::optional<apply::EntryView> view = apply::ParseEntry(data);
     const bool has_id = view && view->id != apply::RequestId(0);

@@ -11,34 +11,33 @@
 
 namespace kvorum::sim {
 
-/// Where the members of a cluster keep their archive: it outlives them all, and is out of reach at times.
+/// A simulated archive bucket, which outlives the members and is sometimes unreachable.
 class Vault {
  public:
   static constexpr const char* kPlace = "s3://vault";
 
   enum class Fate : uint8_t {
     kStored,
-    kDropped,       ///< though the writer is told that it is stored
-    kGarbled,       ///< likewise
-    kStoredUnsaid,  ///< the writer is told that it has failed
+    kDropped,       ///< not stored, but reported as a success
+    kGarbled,       ///< corrupted, but reported as a success
+    kStoredUnsaid,  ///< stored, but reported as a failure
     kRefused,
   };
 
   void SetReachable(bool reachable) { reachable_ = reachable; }
-  /// Decides what becomes of each write; null: all are stored.
+  /// Chooses the outcome of each write. Null: all writes succeed.
   void SetFate(std::function<Fate()> fate) { fate_ = std::move(fate); }
-  /// As a process sees it.
   std::unique_ptr<archive::Target> NewTarget();
-  /// For a restore from here.
+  /// The ports for a restore from this archive.
   restore::Ports PortsWith(Env& env, const Clock& clock, restore::DatabaseMaker& databases);
   std::map<std::string, std::string>& objects() { return objects_; }
 
-  /// Whether those who alone had some entries may have left for good before the archive could be reached.
+  /// Whether the only members with some entries may have left while the archive was unreachable.
   enum class Losses : uint8_t { kNone, kMembersLeft };
-  /// What is wrong with the archive of one history in the end: a gap without such a loss, a fork, or an entry
-  /// that no member applied.
+  /// Checks the final archive for gaps that `losses` does not explain, forks, and entries that nobody
+  /// applied.
   Violations Check(const History& history, Losses losses);
-  /// The last log entry that it reaches.
+  /// The index of the last archived entry.
   uint64_t End();
 
  private:
