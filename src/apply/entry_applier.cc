@@ -29,7 +29,7 @@ absl::StatusOr<EntryApplier::Outcome> EntryApplier::Apply(const raft::Entry& ent
   const int64_t after = state_.store().current_revision();
   if (after != before) outcome->revision = after;
   outcome->is_stamped = state_.times().Note(entry, before, after);
-  if (outcome->kind == static_cast<uint32_t>(RequestKind::kCompaction))
+  if (outcome->kind == KindNumber(RequestKind::kCompaction))
     state_.times().ForgetBefore(state_.store().compact_revision());
   backend.EndEntry({.index = entry.index.value(), .term = entry.term.value()});
   return outcome;
@@ -48,7 +48,7 @@ absl::StatusOr<EntryApplier::Outcome> EntryApplier::ApplyNormal(const raft::Entr
   }
   const Want want = is_awaited(view->id) ? Want::kReply : Want::kEffectOnly;
   KVORUM_ASSIGN_OR_RETURN(Result result, requests_.Apply(*view, want));
-  if (view->kind >= static_cast<uint32_t>(RequestKind::kClusterVersionSet)) state_.v2().Follow(entry);
+  if (view->kind >= KindNumber(RequestKind::kClusterVersionSet)) state_.v2().Follow(entry);
   return Outcome{.kind = view->kind, .result = std::move(result), .for_core = std::nullopt};
 }
 

@@ -23,47 +23,49 @@ using wire::Field;
 using wire::Type;
 
 constexpr uint32_t kIdField = 1;
-constexpr uint32_t kRangeKind = 3;
 
-constexpr uint32_t Number(RequestKind kind) { return static_cast<uint32_t>(kind); }
+struct NamedKind {
+  uint32_t number;
+  std::string_view name;
+};
 
 /// Every kind of request, in the order in which etcd looks for them in an entry.
-constexpr uint32_t kKinds[] = {
-    kV2Kind,
-    Number(RequestKind::kClusterVersionSet),
-    Number(RequestKind::kClusterMemberAttrSet),
-    Number(RequestKind::kDowngradeInfoSet),
-    kDowngradeVersionTest,
-    kRangeKind,
-    Number(RequestKind::kPut),
-    Number(RequestKind::kDeleteRange),
-    Number(RequestKind::kTxn),
-    Number(RequestKind::kCompaction),
-    Number(RequestKind::kLeaseGrant),
-    Number(RequestKind::kLeaseRevoke),
-    Number(RequestKind::kLeaseCheckpoint),
-    Number(RequestKind::kAlarm),
-    Number(RequestKind::kAuthenticate),
-    Number(RequestKind::kAuthEnable),
-    Number(RequestKind::kAuthDisable),
-    Number(RequestKind::kAuthStatus),
-    Number(RequestKind::kAuthUserAdd),
-    Number(RequestKind::kAuthUserDelete),
-    Number(RequestKind::kAuthUserChangePassword),
-    Number(RequestKind::kAuthUserGrantRole),
-    Number(RequestKind::kAuthUserGet),
-    Number(RequestKind::kAuthUserRevokeRole),
-    Number(RequestKind::kAuthRoleAdd),
-    Number(RequestKind::kAuthRoleGrantPermission),
-    Number(RequestKind::kAuthRoleGet),
-    Number(RequestKind::kAuthRoleRevokePermission),
-    Number(RequestKind::kAuthRoleDelete),
-    Number(RequestKind::kAuthUserList),
-    Number(RequestKind::kAuthRoleList),
+constexpr NamedKind kKinds[] = {
+    {kV2Kind, "V2"},
+    {KindNumber(RequestKind::kClusterVersionSet), "ClusterVersionSet"},
+    {KindNumber(RequestKind::kClusterMemberAttrSet), "ClusterMemberAttrSet"},
+    {KindNumber(RequestKind::kDowngradeInfoSet), "DowngradeInfoSet"},
+    {kDowngradeVersionTest, "DowngradeVersionTest"},
+    {kRangeKind, "Range"},
+    {KindNumber(RequestKind::kPut), "Put"},
+    {KindNumber(RequestKind::kDeleteRange), "DeleteRange"},
+    {KindNumber(RequestKind::kTxn), "Txn"},
+    {KindNumber(RequestKind::kCompaction), "Compaction"},
+    {KindNumber(RequestKind::kLeaseGrant), "LeaseGrant"},
+    {KindNumber(RequestKind::kLeaseRevoke), "LeaseRevoke"},
+    {KindNumber(RequestKind::kLeaseCheckpoint), "LeaseCheckpoint"},
+    {KindNumber(RequestKind::kAlarm), "Alarm"},
+    {KindNumber(RequestKind::kAuthenticate), "Authenticate"},
+    {KindNumber(RequestKind::kAuthEnable), "AuthEnable"},
+    {KindNumber(RequestKind::kAuthDisable), "AuthDisable"},
+    {KindNumber(RequestKind::kAuthStatus), "AuthStatus"},
+    {KindNumber(RequestKind::kAuthUserAdd), "AuthUserAdd"},
+    {KindNumber(RequestKind::kAuthUserDelete), "AuthUserDelete"},
+    {KindNumber(RequestKind::kAuthUserChangePassword), "AuthUserChangePassword"},
+    {KindNumber(RequestKind::kAuthUserGrantRole), "AuthUserGrantRole"},
+    {KindNumber(RequestKind::kAuthUserGet), "AuthUserGet"},
+    {KindNumber(RequestKind::kAuthUserRevokeRole), "AuthUserRevokeRole"},
+    {KindNumber(RequestKind::kAuthRoleAdd), "AuthRoleAdd"},
+    {KindNumber(RequestKind::kAuthRoleGrantPermission), "AuthRoleGrantPermission"},
+    {KindNumber(RequestKind::kAuthRoleGet), "AuthRoleGet"},
+    {KindNumber(RequestKind::kAuthRoleRevokePermission), "AuthRoleRevokePermission"},
+    {KindNumber(RequestKind::kAuthRoleDelete), "AuthRoleDelete"},
+    {KindNumber(RequestKind::kAuthUserList), "AuthUserList"},
+    {KindNumber(RequestKind::kAuthRoleList), "AuthRoleList"},
 };
 
 size_t Rank(uint32_t kind) {
-  return std::find(std::begin(kKinds), std::end(kKinds), kind) - std::begin(kKinds);
+  return std::ranges::find(kKinds, kind, &NamedKind::number) - std::begin(kKinds);
 }
 
 bool ParseHeader(std::string_view encoded, EntryView* out) {
@@ -94,10 +96,10 @@ absl::Status CheckText(std::string_view text, std::string_view what) {
 
 /// Checks names and versions. etcd 3.7 exits on a string that is not UTF-8.
 absl::Status CheckTexts(uint32_t kind, std::string_view body) {
-  if (kind == Number(RequestKind::kClusterVersionSet)) {
+  if (kind == KindNumber(RequestKind::kClusterVersionSet)) {
     return ParseClusterVersion(body) ? absl::OkStatus() : Bad("an invalid cluster version");
   }
-  if (kind == Number(RequestKind::kClusterMemberAttrSet)) {
+  if (kind == KindNumber(RequestKind::kClusterMemberAttrSet)) {
     absl::Status status;
     Scan(body, [&status](const Field& field) {
       if (field.number != 2) return true;
@@ -109,15 +111,15 @@ absl::Status CheckTexts(uint32_t kind, std::string_view body) {
     return status;
   }
   const bool of_auth =
-      kind >= Number(RequestKind::kAuthEnable) && kind < Number(RequestKind::kClusterVersionSet);
+      kind >= KindNumber(RequestKind::kAuthEnable) && kind < KindNumber(RequestKind::kClusterVersionSet);
   if (!of_auth) return absl::OkStatus();
   const std::optional<AuthFields> fields = ParseAuthRequest(body);
   if (!fields) return Bad("a malformed request");
   // All strings in Auth requests are names, except the keys of a revoked permission.
-  const size_t names = kind == Number(RequestKind::kAuthRoleRevokePermission) ? 1 : fields->size() - 1;
+  const size_t names = kind == KindNumber(RequestKind::kAuthRoleRevokePermission) ? 1 : fields->size() - 1;
   for (size_t i = 1; i <= names; ++i) {
-    const bool is_message = (kind == Number(RequestKind::kAuthUserAdd) && i == 3) ||
-                            (kind == Number(RequestKind::kAuthRoleGrantPermission) && i == 2);
+    const bool is_message = (kind == KindNumber(RequestKind::kAuthUserAdd) && i == 3) ||
+                            (kind == KindNumber(RequestKind::kAuthRoleGrantPermission) && i == 2);
     const std::optional<std::string_view>& text = (*fields)[i];
     if (text && !is_message) KVORUM_RETURN_IF_ERROR(CheckText(*text, "a user's or role's name"));
   }
@@ -152,7 +154,7 @@ absl::Status CheckConfChange(const raft::Entry& entry) {
 }  // namespace
 
 bool IsKnownKind(uint32_t kind) {
-  const bool common = kind >= kV2Kind && kind <= Number(RequestKind::kLeaseCheckpoint);
+  const bool common = kind >= kV2Kind && kind <= KindNumber(RequestKind::kLeaseCheckpoint);
   return common || Rank(kind) < std::size(kKinds);
 }
 
@@ -192,18 +194,18 @@ bool IsWellFormed(const EntryView& entry) {
   switch (entry.kind) {
     case kRangeKind:
       return ParseRangeRequest(body).has_value();
-    case Number(RequestKind::kPut):
+    case KindNumber(RequestKind::kPut):
       return ParsePutRequest(body).has_value();
-    case Number(RequestKind::kDeleteRange):
+    case KindNumber(RequestKind::kDeleteRange):
       return ParseDeleteRangeRequest(body).has_value();
-    case Number(RequestKind::kTxn):
+    case KindNumber(RequestKind::kTxn):
       return ParseTxnRequest(body).has_value();
-    case Number(RequestKind::kCompaction):
-    case Number(RequestKind::kLeaseGrant):
+    case KindNumber(RequestKind::kCompaction):
+    case KindNumber(RequestKind::kLeaseGrant):
       return numbers(2);
-    case Number(RequestKind::kLeaseRevoke):
+    case KindNumber(RequestKind::kLeaseRevoke):
       return numbers(1);
-    case Number(RequestKind::kAlarm):
+    case KindNumber(RequestKind::kAlarm):
       return numbers(3);
     default:
       return Scan(body, [](const Field&) { return true; });
@@ -249,9 +251,9 @@ std::vector<std::string_view> ValueFields(std::string_view data) {
     };
     if (is(Kind::kPut, kValue)) {
       fields.push_back(before.substr(0, before.size() - rest.size()));
-    } else if (is(Kind::kEntry, Number(RequestKind::kPut)) || is(Kind::kOp, kOpPut)) {
+    } else if (is(Kind::kEntry, KindNumber(RequestKind::kPut)) || is(Kind::kOp, kOpPut)) {
       open.emplace_back(Kind::kPut, field.bytes);
-    } else if (is(Kind::kEntry, Number(RequestKind::kTxn)) || is(Kind::kOp, kOpTxn)) {
+    } else if (is(Kind::kEntry, KindNumber(RequestKind::kTxn)) || is(Kind::kOp, kOpTxn)) {
       open.emplace_back(Kind::kTxn, field.bytes);
     } else if (is(Kind::kTxn, kSuccess) || is(Kind::kTxn, kFailure)) {
       open.emplace_back(Kind::kOp, field.bytes);
@@ -289,74 +291,7 @@ std::optional<AuthFields> ParseAuthRequest(std::string_view body) {
   return ok ? std::optional(fields) : std::nullopt;
 }
 
-std::string_view KindName(uint32_t kind) {
-  switch (kind) {
-    case 2:
-      return "V2";
-    case 3:
-      return "Range";
-    case 4:
-      return "Put";
-    case 5:
-      return "DeleteRange";
-    case 6:
-      return "Txn";
-    case 7:
-      return "Compaction";
-    case 8:
-      return "LeaseGrant";
-    case 9:
-      return "LeaseRevoke";
-    case 10:
-      return "Alarm";
-    case 11:
-      return "LeaseCheckpoint";
-    case 1000:
-      return "AuthEnable";
-    case 1011:
-      return "AuthDisable";
-    case 1012:
-      return "Authenticate";
-    case 1013:
-      return "AuthStatus";
-    case 1100:
-      return "AuthUserAdd";
-    case 1101:
-      return "AuthUserDelete";
-    case 1102:
-      return "AuthUserGet";
-    case 1103:
-      return "AuthUserChangePassword";
-    case 1104:
-      return "AuthUserGrantRole";
-    case 1105:
-      return "AuthUserRevokeRole";
-    case 1106:
-      return "AuthUserList";
-    case 1107:
-      return "AuthRoleList";
-    case 1200:
-      return "AuthRoleAdd";
-    case 1201:
-      return "AuthRoleDelete";
-    case 1202:
-      return "AuthRoleGet";
-    case 1203:
-      return "AuthRoleGrantPermission";
-    case 1204:
-      return "AuthRoleRevokePermission";
-    case 1300:
-      return "ClusterVersionSet";
-    case 1301:
-      return "ClusterMemberAttrSet";
-    case 1302:
-      return "DowngradeInfoSet";
-    case 9900:
-      return "DowngradeVersionTest";
-    default:
-      return "unknown";
-  }
-}
+std::string_view KindName(uint32_t kind) { return IsKnownKind(kind) ? kKinds[Rank(kind)].name : "unknown"; }
 
 absl::Status CheckKnown(const raft::Entry& entry) {
   if (entry.type != raft::EntryType::kNormal || entry.data.empty()) return absl::OkStatus();
@@ -379,7 +314,7 @@ absl::Status CheckProposal(const raft::Entry& entry) {
     return Bad(fmt::format("a malformed {} request", KindName(view->kind)));
   }
   // etcd exits on an empty operation.
-  const bool is_txn = view->kind == Number(RequestKind::kTxn);
+  const bool is_txn = view->kind == KindNumber(RequestKind::kTxn);
   if (is_txn && HasEmptyOperation(*ParseTxnRequest(view->body)))
     return Bad("a transaction with an empty operation");
   KVORUM_RETURN_IF_ERROR(CheckText(view->username, "a user's name"));

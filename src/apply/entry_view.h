@@ -31,8 +31,11 @@ struct EntryView {
 };
 /// The kind of an entry whose body is a request of the v2 API. Most such entries are the bare request.
 inline constexpr uint32_t kV2Kind = 2;
+inline constexpr uint32_t kRangeKind = 3;
 /// A no-op that etcd's own tests propose.
 inline constexpr uint32_t kDowngradeVersionTest = 9900;
+
+constexpr uint32_t KindNumber(RequestKind kind) { return static_cast<uint32_t>(kind); }
 /// Null if `data` is not an InternalRaftRequest, such as a bare v2 request. If the entry has several
 /// requests, returns the one that etcd would apply.
 std::optional<EntryView> ParseEntry(std::string_view data);

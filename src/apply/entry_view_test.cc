@@ -3,51 +3,31 @@
 #include <utility>
 #include <vector>
 
-#include "base/wire.h"
+#include "apply/testing/entries.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "proto/rpc.pb.h"
-#include "raft/codec.h"
 
 namespace kvorum::apply {
 namespace {
 
 using ::testing::HasSubstr;
 
-raft::Entry Normal(std::string_view data) { return {.data = Bytes::Copy(data)}; }
-
-raft::Entry Request(RequestKind kind, std::string_view body) {
-  return Normal(BuildEntry(kind, body, RequestId(7), {}).view());
-}
-
-/// The body of a kClusterMemberAttrSet.
-std::string Attributes(MemberId id, std::string_view name) {
-  std::string attributes;
-  wire::AppendBytes(attributes, 1, name);
-  std::string body;
-  wire::AppendUint(body, 1, id.value());
-  wire::AppendBytes(body, 2, attributes);
-  return body;
-}
-
-raft::Entry Change(const raft::ConfChange& change) {
-  return {.type = raft::EntryType::kConfChange, .data = Bytes::Copy(raft::Encode(change))};
-}
-
 TEST(EntryView, RefusesProposalsThatWouldStopMembers) {
   const std::pair<raft::Entry, const char*> cases[] = {
-      {Normal("\x12\x03PU"), "no request"},
-      {Request(RequestKind::kPut, "\x08\x01"), "a malformed Put request"},
-      {Request(RequestKind::kClusterMemberAttrSet, Attributes(MemberId(0x1234), "caf\xe9")), "not UTF-8"},
-      {Request(RequestKind::kClusterVersionSet, "\x0a\x03new"), "an invalid cluster version"},
-      {Request(RequestKind::kAuthUserAdd, "\x0a\x01\xff"), "not UTF-8"},
-      {Request(static_cast<RequestKind>(1400), ""), "a newer release (field 1400)"},
-      {Change({.type = raft::ConfChangeType::kAddNode}), "without a member"},
-      {Change({.type = raft::ConfChangeType::kAddNode, .node_id = raft::NodeId(5)}),
+      {NormalEntry("\x12\x03PU"), "no request"},
+      {RequestEntry(RequestKind::kPut, "\x08\x01"), "a malformed Put request"},
+      {RequestEntry(RequestKind::kClusterMemberAttrSet, AttributesBody(MemberId(0x1234), "caf\xe9")),
+       "not UTF-8"},
+      {RequestEntry(RequestKind::kClusterVersionSet, "\x0a\x03new"), "an invalid cluster version"},
+      {RequestEntry(RequestKind::kAuthUserAdd, "\x0a\x01\xff"), "not UTF-8"},
+      {RequestEntry(static_cast<RequestKind>(1400), ""), "a newer release (field 1400)"},
+      {ChangeEntry({.type = raft::ConfChangeType::kAddNode}), "without a member"},
+      {ChangeEntry({.type = raft::ConfChangeType::kAddNode, .node_id = raft::NodeId(5)}),
        "without the data of its member"},
-      {Change({.type = raft::ConfChangeType::kAddNode,
-               .node_id = raft::NodeId(5),
-               .context = Bytes::Copy(R"({"id":6,"peerURLs":["http://a:1"]})")}),
+      {ChangeEntry({.type = raft::ConfChangeType::kAddNode,
+                    .node_id = raft::NodeId(5),
+                    .context = Bytes::Copy(R"({"id":6,"peerURLs":["http://a:1"]})")}),
        "two different member IDs"},
   };
   for (const auto& [entry, why] : cases) {
@@ -58,13 +38,14 @@ TEST(EntryView, RefusesProposalsThatWouldStopMembers) {
 TEST(EntryView, LetsUsualProposalsPass) {
   etcdserverpb::PutRequest put;
   put.set_key("\xff");  // keys are bytes
-  EXPECT_TRUE(CheckProposal(Request(RequestKind::kPut, put.SerializeAsString())).ok());
+  EXPECT_TRUE(CheckProposal(RequestEntry(RequestKind::kPut, put.SerializeAsString())).ok());
+  EXPECT_TRUE(CheckProposal(RequestEntry(RequestKind::kClusterMemberAttrSet,
+                                         AttributesBody(MemberId(0x1234), "caf\xc3\xa9")))
+                  .ok());
+  EXPECT_TRUE(CheckProposal(NormalEntry(BuildLegacyPut("/0/version", "3.5.0", RequestId(1)).view())).ok());
   EXPECT_TRUE(
-      CheckProposal(Request(RequestKind::kClusterMemberAttrSet, Attributes(MemberId(0x1234), "caf\xc3\xa9")))
+      CheckProposal(ChangeEntry({.type = raft::ConfChangeType::kRemoveNode, .node_id = raft::NodeId(5)}))
           .ok());
-  EXPECT_TRUE(CheckProposal(Normal(BuildLegacyPut("/0/version", "3.5.0", RequestId(1)).view())).ok());
-  EXPECT_TRUE(
-      CheckProposal(Change({.type = raft::ConfChangeType::kRemoveNode, .node_id = raft::NodeId(5)})).ok());
 }
 
 }  // namespace

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "apply/request_view.h"
+#include "mvcc/record_format.h"
 #include "mvcc/store.h"
 
 namespace kvorum::apply {
@@ -14,15 +15,7 @@ namespace kvorum::apply {
 // Converts between range requests, store reads and responses (docs/reference/v3-api.md, "Range"), inside and
 // outside transactions. Records are encoded mvccpb.KeyValue, and are copied without parsing if possible.
 
-/// The views point into the record.
-struct RecordView {
-  std::string_view key;
-  int64_t create_revision = 0;
-  int64_t mod_revision = 0;
-  int64_t version = 0;
-  std::string_view value;
-  LeaseId lease;
-};
+using RecordView = mvcc::Record;
 /// REQUIRES: a record of the store, which is well formed.
 RecordView ParseRecord(std::string_view record);
 

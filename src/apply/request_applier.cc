@@ -19,10 +19,7 @@ namespace {
 
 using cluster::Cluster;
 
-constexpr uint32_t kRange = 3;
 constexpr cluster::Version kFirstWithStorageVersion{.major = 3, .minor = 6};
-
-constexpr uint32_t Kind(RequestKind kind) { return static_cast<uint32_t>(kind); }
 
 absl::Status Malformed(const EntryView& entry) { return MalformedError(KindName(entry.kind)); }
 
@@ -66,36 +63,36 @@ absl::StatusOr<Result> RequestApplier::Apply(const EntryView& entry, Want want) 
 }
 
 absl::Status RequestApplier::Gate(const EntryView& entry) const {
-  const bool of_keys = entry.kind >= kRange && entry.kind <= Kind(RequestKind::kLeaseRevoke);
+  const bool of_keys = entry.kind >= kRangeKind && entry.kind <= KindNumber(RequestKind::kLeaseRevoke);
   if (of_keys && state_.alarms().Any(AlarmType::kCorrupt)) return CorruptError();
   return permissions_.CheckKind(entry);
 }
 
 absl::StatusOr<KvReply> RequestApplier::Dispatch(const EntryView& entry, Want want) {
   switch (entry.kind) {
-    case Kind(RequestKind::kPut):
+    case KindNumber(RequestKind::kPut):
       return Put(entry, want);
-    case Kind(RequestKind::kDeleteRange):
+    case KindNumber(RequestKind::kDeleteRange):
       return DeleteRange(entry, want);
-    case Kind(RequestKind::kTxn):
+    case KindNumber(RequestKind::kTxn):
       return Txn(entry, want);
-    case Kind(RequestKind::kCompaction):
+    case KindNumber(RequestKind::kCompaction):
       return Compact(entry);
-    case Kind(RequestKind::kLeaseGrant):
+    case KindNumber(RequestKind::kLeaseGrant):
       return GrantLease(entry);
-    case Kind(RequestKind::kLeaseRevoke):
+    case KindNumber(RequestKind::kLeaseRevoke):
       return RevokeLease(entry);
-    case Kind(RequestKind::kLeaseCheckpoint):
+    case KindNumber(RequestKind::kLeaseCheckpoint):
       return CheckpointLeases(entry);
-    case Kind(RequestKind::kAlarm):
+    case KindNumber(RequestKind::kAlarm):
       return ChangeAlarm(entry);
-    case Kind(RequestKind::kClusterVersionSet):
+    case KindNumber(RequestKind::kClusterVersionSet):
       return SetClusterVersion(entry);
-    case Kind(RequestKind::kClusterMemberAttrSet):
+    case KindNumber(RequestKind::kClusterMemberAttrSet):
       return SetAttributes(entry);
-    case Kind(RequestKind::kDowngradeInfoSet):
+    case KindNumber(RequestKind::kDowngradeInfoSet):
       return SetDowngrade(entry);
-    case kRange: {
+    case kRangeKind: {
       if (want == Want::kEffectOnly) return Reply();
       const std::optional<RangeRequestView> request = ParseRangeRequest(entry.body);
       if (!request) return Malformed(entry);

@@ -39,6 +39,7 @@ kvorum_library(member
     lease_requests_test.cc
     member_test.cc
     membership_test.cc
+    observation_test.cc
     range_read_test.cc
     read_witness_test.cc
     renewal_forwarder_test.cc
@@ -46,5 +47,4 @@ kvorum_library(member
     threads_test.cc
     unapplied_changes_test.cc
     v2_gate_test.cc
-    v2_test.cc
-    observation_test.cc)
+    v2_test.cc)

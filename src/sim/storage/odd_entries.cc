@@ -10,44 +10,41 @@ namespace kvorum::sim {
 
 namespace {
 
+using apply::KindNumber;
 using apply::RequestKind;
 using wire::AppendBytes;
 using wire::AppendUint;
 
-constexpr uint32_t kRange = 3;
-constexpr uint32_t kHeader = 100;
-
-constexpr uint32_t Number(RequestKind kind) { return static_cast<uint32_t>(kind); }
-
-constexpr uint32_t kKinds[] = {kRange,
-                               Number(RequestKind::kPut),
-                               Number(RequestKind::kDeleteRange),
-                               Number(RequestKind::kTxn),
-                               Number(RequestKind::kCompaction),
-                               Number(RequestKind::kLeaseGrant),
-                               Number(RequestKind::kLeaseRevoke),
-                               Number(RequestKind::kLeaseCheckpoint),
-                               Number(RequestKind::kAlarm),
-                               Number(RequestKind::kAuthEnable),
-                               Number(RequestKind::kAuthDisable),
-                               Number(RequestKind::kAuthStatus),
-                               Number(RequestKind::kAuthUserAdd),
-                               Number(RequestKind::kAuthUserDelete),
-                               Number(RequestKind::kAuthUserGet),
-                               Number(RequestKind::kAuthUserChangePassword),
-                               Number(RequestKind::kAuthUserGrantRole),
-                               Number(RequestKind::kAuthUserRevokeRole),
-                               Number(RequestKind::kAuthUserList),
-                               Number(RequestKind::kAuthRoleList),
-                               Number(RequestKind::kAuthRoleAdd),
-                               Number(RequestKind::kAuthRoleDelete),
-                               Number(RequestKind::kAuthRoleGet),
-                               Number(RequestKind::kAuthRoleGrantPermission),
-                               Number(RequestKind::kAuthRoleRevokePermission)};
+constexpr uint32_t kKinds[] = {apply::kRangeKind,
+                               KindNumber(RequestKind::kPut),
+                               KindNumber(RequestKind::kDeleteRange),
+                               KindNumber(RequestKind::kTxn),
+                               KindNumber(RequestKind::kCompaction),
+                               KindNumber(RequestKind::kLeaseGrant),
+                               KindNumber(RequestKind::kLeaseRevoke),
+                               KindNumber(RequestKind::kLeaseCheckpoint),
+                               KindNumber(RequestKind::kAlarm),
+                               KindNumber(RequestKind::kAuthEnable),
+                               KindNumber(RequestKind::kAuthDisable),
+                               KindNumber(RequestKind::kAuthStatus),
+                               KindNumber(RequestKind::kAuthUserAdd),
+                               KindNumber(RequestKind::kAuthUserDelete),
+                               KindNumber(RequestKind::kAuthUserGet),
+                               KindNumber(RequestKind::kAuthUserChangePassword),
+                               KindNumber(RequestKind::kAuthUserGrantRole),
+                               KindNumber(RequestKind::kAuthUserRevokeRole),
+                               KindNumber(RequestKind::kAuthUserList),
+                               KindNumber(RequestKind::kAuthRoleList),
+                               KindNumber(RequestKind::kAuthRoleAdd),
+                               KindNumber(RequestKind::kAuthRoleDelete),
+                               KindNumber(RequestKind::kAuthRoleGet),
+                               KindNumber(RequestKind::kAuthRoleGrantPermission),
+                               KindNumber(RequestKind::kAuthRoleRevokePermission)};
 
 bool IsOfAuth(uint32_t kind) {
-  return kind > Number(RequestKind::kAuthEnable) && kind <= Number(RequestKind::kAuthRoleRevokePermission) &&
-         kind != Number(RequestKind::kAuthenticate);
+  return kind > KindNumber(RequestKind::kAuthEnable) &&
+         kind <= KindNumber(RequestKind::kAuthRoleRevokePermission) &&
+         kind != KindNumber(RequestKind::kAuthenticate);
 }
 
 }  // namespace
@@ -125,55 +122,55 @@ std::string OddEntries::Txn(int depth) {
 std::string OddEntries::Body(uint32_t kind) {
   std::string out;
   switch (kind) {
-    case kRange:
-    case Number(RequestKind::kDeleteRange):
+    case apply::kRangeKind:
+    case KindNumber(RequestKind::kDeleteRange):
       return RangeOf();
-    case Number(RequestKind::kPut):
+    case KindNumber(RequestKind::kPut):
       return Put();
-    case Number(RequestKind::kTxn):
+    case KindNumber(RequestKind::kTxn):
       return Txn(0);
-    case Number(RequestKind::kCompaction):
+    case KindNumber(RequestKind::kCompaction):
       AppendUint(out, 1, 1 + random_.Below(40));  // etcd reports a wrong hash after a compaction to 0
       return out;
-    case Number(RequestKind::kLeaseGrant):
+    case KindNumber(RequestKind::kLeaseGrant):
       AppendUint(out, 1, 100'000 + random_.Below(1000));
       AppendUint(out, 2, random_.Below(4));
       return out;
-    case Number(RequestKind::kLeaseRevoke):
+    case KindNumber(RequestKind::kLeaseRevoke):
       AppendUint(out, 1, random_.Below(4));
       return out;
-    case Number(RequestKind::kLeaseCheckpoint): {
+    case KindNumber(RequestKind::kLeaseCheckpoint): {
       std::string item;
       AppendUint(item, 1, random_.Below(4));
       AppendUint(item, 2, 100'000 + random_.Below(1000));
       AppendBytes(out, 1, item);
       return out;
     }
-    case Number(RequestKind::kAlarm):
+    case KindNumber(RequestKind::kAlarm):
       AppendUint(out, 1, random_.OneIn(1, 5) ? 1 : 2 * random_.Below(2));  // raised less often than disarmed
       AppendUint(out, 2, 1 + random_.Below(2));
       AppendUint(out, 3, random_.Below(2));  // never CORRUPT, which would block later requests
       return out;
-    case Number(RequestKind::kAuthRoleGrantPermission):
+    case KindNumber(RequestKind::kAuthRoleGrantPermission):
       AppendBytes(out, 1, Name());
       if (!random_.OneIn(1, 8)) AppendBytes(out, 2, Permission());
       return out;
-    case Number(RequestKind::kAuthRoleRevokePermission):
+    case KindNumber(RequestKind::kAuthRoleRevokePermission):
       AppendBytes(out, 1, Name());
       AppendBytes(out, 2, Key());
       if (random_.OneIn(1, 2)) AppendBytes(out, 3, Key());
       return out;
-    case Number(RequestKind::kAuthUserAdd):
+    case KindNumber(RequestKind::kAuthUserAdd):
       AppendBytes(out, 1, Name());
       if (random_.OneIn(1, 4)) AppendBytes(out, 3, "\x08\x01");
       AppendBytes(out, 4, "JDJhJDA0JA==");
       return out;
-    case Number(RequestKind::kAuthUserChangePassword):
+    case KindNumber(RequestKind::kAuthUserChangePassword):
       AppendBytes(out, 1, Name());
       AppendBytes(out, 3, "JDJhJDA1JA==");
       return out;
     default:
-      if (kind < Number(RequestKind::kAuthUserAdd)) return out;
+      if (kind < KindNumber(RequestKind::kAuthUserAdd)) return out;
       AppendBytes(out, 1, Name());
       AppendBytes(out, 2, Name());
       return out;
@@ -189,9 +186,9 @@ std::string OddEntries::Request() {
     AppendUint(header, 3, random_.OneIn(1, 4) ? random_.Below(60) : 1'000'000);  // sometimes an old revision
   }
   std::string out;
-  if (kind < kHeader) AppendBytes(out, kind, Body(kind));
-  AppendBytes(out, kHeader, header);
-  if (kind > kHeader) AppendBytes(out, kind, Body(kind));
+  if (kind < apply::kHeaderField) AppendBytes(out, kind, Body(kind));
+  AppendBytes(out, apply::kHeaderField, header);
+  if (kind > apply::kHeaderField) AppendBytes(out, kind, Body(kind));
   return out;
 }
 

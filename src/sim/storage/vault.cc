@@ -13,7 +13,7 @@ class Vault::View final : public archive::Target {
   explicit View(Vault* vault) : vault_(*vault) {}
 
   absl::StatusOr<std::vector<Object>> List(const std::string& prefix) override {
-    if (!Reach()) return Away();
+    if (!vault_.reachable_) return Away();
     std::vector<Object> objects;
     for (auto it = vault_.objects_.lower_bound(prefix); it != vault_.objects_.end(); ++it) {
       if (!it->first.starts_with(prefix)) break;
@@ -22,13 +22,13 @@ class Vault::View final : public archive::Target {
     return objects;
   }
   absl::StatusOr<std::string> Read(const std::string& name) override {
-    if (!Reach()) return Away();
+    if (!vault_.reachable_) return Away();
     const auto found = vault_.objects_.find(name);
     if (found == vault_.objects_.end()) return absl::NotFoundError(name);
     return found->second;
   }
   absl::Status Write(const std::string& name, std::string_view content) override {
-    if (!Reach()) return Away();
+    if (!vault_.reachable_) return Away();
     const Fate fate = vault_.fate_ ? vault_.fate_() : Fate::kStored;
     if (fate == Fate::kRefused) return Away();
     if (fate != Fate::kDropped) vault_.objects_[name] = content;
@@ -36,13 +36,12 @@ class Vault::View final : public archive::Target {
     return fate == Fate::kStoredUnsaid ? Away() : absl::OkStatus();
   }
   absl::Status Remove(const std::string& name) override {
-    if (!Reach()) return Away();
+    if (!vault_.reachable_) return Away();
     vault_.objects_.erase(name);
     return absl::OkStatus();
   }
 
  private:
-  bool Reach() const { return vault_.reachable_; }
   static absl::Status Away() { return absl::UnavailableError("the archive is out of reach"); }
 
   Vault& vault_;
