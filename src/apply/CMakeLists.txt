@@ -5,7 +5,7 @@ kvorum_library(apply
     request_applier.cc request_view.cc revision_times.cc state.cc v2_tree.cc
   USES base raft backend mvcc v2store lease auth cluster
   LIBS kvorum_proto
-  TESTS control_entry_test.cc auth_requests_test.cc damage_test.cc entry_applier_test.cc entry_view_test.cc
+  TESTS control_entry_test.cc auth_requests_test.cc corruption_test.cc entry_applier_test.cc entry_view_test.cc
     history_holds_test.cc kv_test.cc quick_entry_test.cc read_cost_test.cc request_test.cc revision_times_test.cc
   TEST_LIBS kvorum_log_proto)
 kvorum_fuzzer(apply_request_fuzzer SRCS request_fuzzer.cc LIBS kvorum_apply CORPUS corpus/request)

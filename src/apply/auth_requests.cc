@@ -96,8 +96,8 @@ absl::StatusOr<std::string> Reply(absl::Status status) {
 }
 
 /// On success, invalidates the tokens of `user`.
-absl::StatusOr<std::string> ReplyAndForget(absl::Status status, auth::SimpleTokens& tokens,
-                                           std::string_view user) {
+absl::StatusOr<std::string> ReplyAndRevokeTokens(absl::Status status, auth::SimpleTokens& tokens,
+                                                 std::string_view user) {
   if (status.ok()) tokens.ForgetUser(user);
   return Reply(std::move(status));
 }
@@ -148,8 +148,8 @@ absl::Status WritePermissions::CheckPut(const EntryView& entry, const PutRequest
   if (request.lease != LeaseId(0) && (checked == nullptr || checked->insert(request.lease.value()).second)) {
     KVORUM_RETURN_IF_ERROR(CheckLease(entry, request.lease));
   }
-  const bool shown = request.prev_kv && !IsPlanted(PlantedBug::kPreviousUnjudged);
-  return shown ? Check(entry, Access::kRead, request.key, {}) : absl::OkStatus();
+  const bool returns_previous = request.prev_kv && !IsPlanted(PlantedBug::kPreviousUnjudged);
+  return returns_previous ? Check(entry, Access::kRead, request.key, {}) : absl::OkStatus();
 }
 
 absl::Status WritePermissions::CheckDeleteRange(const EntryView& entry,
@@ -225,12 +225,12 @@ absl::StatusOr<std::string> ApplyAuthRequest(auth::Store& store, auth::SimpleTok
       return Reply(store.AddUser(text(1), {.clear = text(2), .hash_base64 = text(4)}, *no_password));
     }
     case RequestKind::kAuthUserDelete:
-      return ReplyAndForget(store.DeleteUser(text(1)), tokens, text(1));
+      return ReplyAndRevokeTokens(store.DeleteUser(text(1)), tokens, text(1));
     case RequestKind::kAuthUserGet:
       return GetUser(store, entry, text(1));
     case RequestKind::kAuthUserChangePassword:
-      return ReplyAndForget(store.ChangePassword(text(1), {.clear = text(2), .hash_base64 = text(3)}), tokens,
-                            text(1));
+      return ReplyAndRevokeTokens(store.ChangePassword(text(1), {.clear = text(2), .hash_base64 = text(3)}),
+                                  tokens, text(1));
     case RequestKind::kAuthUserGrantRole:
       return Reply(store.GrantRole(text(1), text(2)));
     case RequestKind::kAuthUserRevokeRole:

@@ -57,9 +57,9 @@ TEST_F(AbilityRequests, AreUsedFromTheSwitchOnAndAfterARestart) {
 
 TEST_F(AbilityRequests, EndWithTheEntryThatShowsAMemberWithoutThem) {
   ASSERT_TRUE(Use(all_, applied()).ok());
-  const cluster::Abilities one = {*all_.begin()};
-  Publish(kOther, one);
-  EXPECT_EQ(in_use(), one);
+  const cluster::Abilities subset = {*all_.begin()};
+  Publish(kOther, subset);
+  EXPECT_EQ(in_use(), subset);
   AddMember(kOther + 1);
   EXPECT_THAT(in_use(), IsEmpty());
 }

@@ -51,8 +51,8 @@ TEST(EntryApplier, MakesTheStateFromAListOfEntries) {
 
 // Replaying the Raft log restores the changes that had not reached the disk.
 TEST(EntryApplier, ComesToTheSameAfterARestart) {
-  Observer nobody;
-  Replica replica(&nobody);
+  Observer observer;
+  Replica replica(&observer);
   ASSERT_TRUE(replica.Add(raft::EntryType::kConfChange, AddMember(Replica::kId.value())).ok());
   ASSERT_TRUE(replica.Add(RequestKind::kPut, Put("a", "1")).ok());
   replica.Commit();
@@ -65,8 +65,8 @@ TEST(EntryApplier, ComesToTheSameAfterARestart) {
 }
 
 TEST(EntryApplier, AnEntryOfALaterReleaseIsLeftAlone) {
-  Observer nobody;
-  Replica replica(&nobody);
+  Observer observer;
+  Replica replica(&observer);
   ASSERT_TRUE(replica.Add(raft::EntryType::kConfChange, AddMember(Replica::kId.value())).ok());
   EXPECT_FALSE(replica.Add(static_cast<RequestKind>(1400), "").ok());
   EXPECT_EQ(replica.state().backend().applied().index, 1u) << "a later release applies it";

@@ -86,18 +86,18 @@ bool ParseHeader(std::string_view encoded, EntryView* out) {
   });
 }
 
-absl::Status Bad(std::string_view what) {
-  return absl::InvalidArgumentError(fmt::format("a proposal has {}", what));
+absl::Status InvalidProposal(std::string_view description) {
+  return absl::InvalidArgumentError(fmt::format("a proposal has {}", description));
 }
 
-absl::Status CheckText(std::string_view text, std::string_view what) {
-  return IsUtf8(text) ? absl::OkStatus() : Bad(fmt::format("{} that is not UTF-8", what));
+absl::Status CheckText(std::string_view text, std::string_view description) {
+  return IsUtf8(text) ? absl::OkStatus() : InvalidProposal(fmt::format("{} that is not UTF-8", description));
 }
 
 /// Checks names and versions. etcd 3.7 exits on a string that is not UTF-8.
 absl::Status CheckTexts(uint32_t kind, std::string_view body) {
   if (kind == KindNumber(RequestKind::kClusterVersionSet)) {
-    return ParseClusterVersion(body) ? absl::OkStatus() : Bad("an invalid cluster version");
+    return ParseClusterVersion(body) ? absl::OkStatus() : InvalidProposal("an invalid cluster version");
   }
   if (kind == KindNumber(RequestKind::kClusterMemberAttrSet)) {
     absl::Status status;
@@ -110,11 +110,11 @@ absl::Status CheckTexts(uint32_t kind, std::string_view body) {
     });
     return status;
   }
-  const bool of_auth =
+  const bool is_auth =
       kind >= KindNumber(RequestKind::kAuthEnable) && kind < KindNumber(RequestKind::kClusterVersionSet);
-  if (!of_auth) return absl::OkStatus();
+  if (!is_auth) return absl::OkStatus();
   const std::optional<AuthFields> fields = ParseAuthRequest(body);
-  if (!fields) return Bad("a malformed request");
+  if (!fields) return InvalidProposal("a malformed request");
   // All strings in Auth requests are names, except the keys of a revoked permission.
   const size_t names = kind == KindNumber(RequestKind::kAuthRoleRevokePermission) ? 1 : fields->size() - 1;
   for (size_t i = 1; i <= names; ++i) {
@@ -141,14 +141,14 @@ absl::Status CheckConfChange(const raft::Entry& entry) {
     return raft::DecodeConfChangeV2(entry.data.view()).status();
   }
   KVORUM_ASSIGN_OR_RETURN(const raft::ConfChange change, raft::DecodeConfChange(entry.data.view()));
-  if (change.node_id == raft::kNoNode) return Bad("a membership change without a member");
+  if (change.node_id == raft::kNoNode) return InvalidProposal("a membership change without a member");
   if (change.type == raft::ConfChangeType::kRemoveNode) return absl::OkStatus();
   const absl::StatusOr<cluster::ChangeContext> context =
       cluster::ChangeContextFromJson(change.context.view());
-  if (!context.ok()) return Bad("a membership change without the data of its member");
+  if (!context.ok()) return InvalidProposal("a membership change without the data of its member");
   return context->member.id.value() == change.node_id.value()
              ? absl::OkStatus()
-             : Bad("a membership change with two different member IDs");
+             : InvalidProposal("a membership change with two different member IDs");
 }
 
 }  // namespace
@@ -160,7 +160,7 @@ bool IsKnownKind(uint32_t kind) {
 
 std::optional<EntryView> ParseEntry(std::string_view data) {
   EntryView view;
-  uint32_t later = 0;
+  uint32_t unknown_kind = 0;
   const bool ok = Scan(data, [&](const Field& field) {
     if (field.number == kIdField) {
       if (field.varint != 0) view.id = RequestId(field.varint);
@@ -168,7 +168,7 @@ std::optional<EntryView> ParseEntry(std::string_view data) {
     }
     if (field.number == kHeaderField) return field.type == Type::kLength && ParseHeader(field.bytes, &view);
     if (!IsKnownKind(field.number)) {
-      if (field.type == Type::kLength) later = field.number;
+      if (field.type == Type::kLength) unknown_kind = field.number;
       return true;
     }
     if (field.type != Type::kLength) return false;
@@ -181,7 +181,7 @@ std::optional<EntryView> ParseEntry(std::string_view data) {
   });
   if (!ok) return std::nullopt;
   // Every real request has an ID, unlike bytes that merely parse as a field.
-  if (view.kind == 0 && view.id != RequestId(0)) view.kind = later;
+  if (view.kind == 0 && view.id != RequestId(0)) view.kind = unknown_kind;
   return view;
 }
 
@@ -306,17 +306,17 @@ absl::Status CheckProposal(const raft::Entry& entry) {
   if (entry.data.empty()) return absl::OkStatus();
   const std::optional<EntryView> view = ParseEntry(entry.data.view());
   if (!view || view->kind == kV2Kind) {
-    return V2RequestOf(entry.data.view(), view) ? absl::OkStatus() : Bad("no request");
+    return V2RequestOf(entry.data.view(), view) ? absl::OkStatus() : InvalidProposal("no request");
   }
   if (!IsKnownKind(view->kind))
-    return Bad(fmt::format("a request from a newer release (field {})", view->kind));
+    return InvalidProposal(fmt::format("a request from a newer release (field {})", view->kind));
   if (!IsWellFormed(*view)) {
-    return Bad(fmt::format("a malformed {} request", KindName(view->kind)));
+    return InvalidProposal(fmt::format("a malformed {} request", KindName(view->kind)));
   }
   // etcd exits on an empty operation.
   const bool is_txn = view->kind == KindNumber(RequestKind::kTxn);
   if (is_txn && HasEmptyOperation(*ParseTxnRequest(view->body)))
-    return Bad("a transaction with an empty operation");
+    return InvalidProposal("a transaction with an empty operation");
   KVORUM_RETURN_IF_ERROR(CheckText(view->username, "a user's name"));
   return CheckTexts(view->kind, view->body);
 }

@@ -10,12 +10,12 @@ namespace kvorum::apply {
 namespace {
 
 /// The tolerated difference between the clocks of two machines, in seconds.
-constexpr int64_t kSkew = 300;
+constexpr int64_t kMaxSkewSeconds = 300;
 
 /// Returns the positions of the trusted stamps, whose times never decrease.
 std::vector<size_t> Trusted(std::span<const Stamp> stamps, int64_t now) {
   const auto time = [&](size_t i) {
-    return stamps[i].unix_seconds > now + kSkew ? 0 : stamps[i].unix_seconds;
+    return stamps[i].unix_seconds > now + kMaxSkewSeconds ? 0 : stamps[i].unix_seconds;
   };
   std::vector<size_t> trusted;
   for (size_t i = 0; i < stamps.size(); ++i) {

@@ -16,7 +16,7 @@ namespace kvorum::apply {
 class HistoryHolds {
  public:
   static constexpr std::chrono::seconds kPeriod{30};
-  static constexpr std::chrono::hours kLongestRollback{1};
+  static constexpr std::chrono::hours kMaxRollbackTime{1};
 
   explicit HistoryHolds(const Clock* clock) : clock_(clock) {}
 
@@ -44,7 +44,7 @@ class HistoryHolds {
     if (now < rollback_until_ && rollback_to_ < revision) return;
     if (is_done && rollback_to_ != revision) return;
     rollback_to_ = revision;
-    rollback_until_ = is_done ? now : now + kLongestRollback;
+    rollback_until_ = is_done ? now : now + kMaxRollbackTime;
   }
 
   /// The target revision of an unfinished rollback.

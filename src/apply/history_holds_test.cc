@@ -32,7 +32,7 @@ TEST(HistoryHolds, ARollbackCountsUntilItIsDoneOrGivenUp) {
   EXPECT_EQ(holds.Unfinished(), std::nullopt);
   holds.NoteRollback(9, /*is_done=*/false);
   EXPECT_EQ(holds.Unfinished(), 9);
-  clock.Set(clock.Now() + HistoryHolds::kLongestRollback);
+  clock.Set(clock.Now() + HistoryHolds::kMaxRollbackTime);
   EXPECT_EQ(holds.Unfinished(), std::nullopt);
 }
 

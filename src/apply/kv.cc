@@ -60,7 +60,7 @@ void AppendHead(std::string& out, uint32_t field, std::string_view header, size_
 
 /// Maps every read error to DataLoss. Other members do not share a failure of the local database, so the
 /// error must not become the result of the request.
-absl::StatusOr<mvcc::RangeResult> AsWriter(absl::StatusOr<mvcc::RangeResult> found) {
+absl::StatusOr<mvcc::RangeResult> ErrorAsDataLoss(absl::StatusOr<mvcc::RangeResult> found) {
   if (found.ok()) return found;
   return absl::DataLossError(found.status().message());
 }
@@ -71,12 +71,12 @@ class Body {
   explicit Body(Want want) : wanted_(want == Want::kReply) {}
 
   bool wanted() const { return wanted_; }
-  bool given_up() const { return given_up_; }
+  bool is_too_large() const { return is_too_large_; }
   /// Reserves `bytes` more. Returns false if the response is not wanted, or would be too large.
-  bool HasRoomFor(size_t bytes) {
+  bool TryReserve(size_t bytes) {
     if (wanted_ && bytes_.size() + bytes > kMaxReplyBytes) {
       wanted_ = false;
-      given_up_ = true;
+      is_too_large_ = true;
     }
     // Reallocation doubles the memory in use, whereas untouched reserved memory costs nothing.
     constexpr size_t kTrailingBytes = 256;  // the count and the heads, which are added later
@@ -89,7 +89,7 @@ class Body {
   /// Appends the first `count` records, which are decompressed one at a time. `size` is their KvFieldsSize.
   absl::Status AppendRecords(uint32_t field, mvcc::RangeResult& found, size_t count, bool keys_only,
                              size_t size) {
-    if (count == 0 || !HasRoomFor(size)) return absl::OkStatus();
+    if (count == 0 || !TryReserve(size)) return absl::OkStatus();
     if (size > kLargeBytes) Prefault({bytes_.data() + bytes_.size(), size});
     std::string buffer;
     for (size_t i = 0; i < count; ++i) {
@@ -151,7 +151,7 @@ class Body {
   };
 
   bool wanted_;
-  bool given_up_ = false;
+  bool is_too_large_ = false;
   std::string bytes_;  // without the heads
   std::vector<Head> heads_;
   size_t heads_bytes_ = 0;
@@ -160,16 +160,16 @@ class Body {
 // Effects of single requests, inside a transaction.
 
 absl::Status Put(mvcc::WriteTxn& txn, const PutRequestView& request, Body& body) {
-  const bool tells_previous = request.prev_kv && body.wanted();
-  if (!request.ignore_value && !request.ignore_lease && !tells_previous) {
+  const bool returns_previous = request.prev_kv && body.wanted();
+  if (!request.ignore_value && !request.ignore_lease && !returns_previous) {
     txn.Put(request.key, request.value, request.lease);
     return absl::OkStatus();
   }
   KVORUM_ASSIGN_OR_RETURN(const mvcc::RangeResult found,
-                          AsWriter(txn.Range({.range = RangeOf(request.key, {}), .limit = 1})));
+                          ErrorAsDataLoss(txn.Range({.range = RangeOf(request.key, {}), .limit = 1})));
   RecordView old;
   if (!found.records.empty()) old = ParseRecord(found.records[0]);
-  if (tells_previous && !found.records.empty() && body.HasRoomFor(found.records[0].size())) {
+  if (returns_previous && !found.records.empty() && body.TryReserve(found.records[0].size())) {
     AppendKvField(body.bytes(), kPutPrevKv, found.records[0], /*keys_only=*/false);
   }
   txn.Put(request.key, request.ignore_value ? old.value : request.value,
@@ -181,7 +181,7 @@ absl::Status DeleteRange(mvcc::WriteTxn& txn, const DeleteRangeRequestView& requ
   const mvcc::KeyRange range = RangeOf(request.key, request.range_end);
   mvcc::RangeResult found;
   if (request.prev_kv && body.wanted()) {
-    KVORUM_ASSIGN_OR_RETURN(found, AsWriter(txn.Range({.range = range, .check_later = true})));
+    KVORUM_ASSIGN_OR_RETURN(found, ErrorAsDataLoss(txn.Range({.range = range, .check_later = true})));
   }
   const int64_t deleted = txn.DeleteRange(range);
   if (!body.wanted()) return absl::OkStatus();
@@ -195,11 +195,11 @@ absl::Status DeleteRange(mvcc::WriteTxn& txn, const DeleteRangeRequestView& requ
 absl::StatusOr<KvReply> Finish(mvcc::WriteTxn& txn, const absl::Status& done, Body& body) {
   if (!done.ok()) {
     txn.Abandon();
-    return AsWriter(done).status();
+    return ErrorAsDataLoss(done).status();
   }
   const int64_t revision = txn.revision();
   txn.End();
-  if (body.given_up()) {
+  if (body.is_too_large()) {
     return absl::ResourceExhaustedError("etcdserver: the request was applied, but its response is too large");
   }
   return KvReply{.body = body.Take(), .revision = revision};
@@ -412,7 +412,7 @@ absl::StatusOr<KvReply> ReadTxnAt(mvcc::Store& store, const TxnRequestView& requ
   KVORUM_RETURN_IF_ERROR(run.Check(store, nullptr, request));
   Body body(Want::kReply);
   KVORUM_RETURN_IF_ERROR(run.Run(request, body));
-  if (body.given_up()) return ReadsTooMuchError();
+  if (body.is_too_large()) return ReadsTooMuchError();
   return KvReply{.body = body.Take(), .revision = revision};
 }
 
@@ -422,7 +422,8 @@ absl::StatusOr<KvReply> ApplyPut(mvcc::Store& store, const mvcc::LeaseBinder& le
                                  const PutRequestView& request, Want want) {
   KVORUM_RETURN_IF_ERROR(CheckLease(leases, request.lease));
   KVORUM_RETURN_IF_ERROR(CheckIgnored(
-      [&store](const mvcc::RangeOptions& options) { return AsWriter(store.Range(options)); }, request));
+      [&store](const mvcc::RangeOptions& options) { return ErrorAsDataLoss(store.Range(options)); },
+      request));
   Body body(want);
   const std::unique_ptr<mvcc::WriteTxn> txn = store.Begin();
   return Finish(*txn, Put(*txn, request, body), body);
@@ -438,9 +439,9 @@ absl::StatusOr<KvReply> ApplyDeleteRange(mvcc::Store& store, const DeleteRangeRe
 absl::StatusOr<KvReply> ApplyTxn(mvcc::Store& store, const mvcc::LeaseBinder& leases,
                                  const TxnRequestView& request, Want want) {
   const std::unique_ptr<mvcc::WriteTxn> txn = store.Begin();
-  auto read = [&txn](const mvcc::RangeOptions& options) { return AsWriter(txn->Range(options)); };
+  auto read = [&txn](const mvcc::RangeOptions& options) { return ErrorAsDataLoss(txn->Range(options)); };
   TxnRun run(read, txn.get(), store.current_revision());
-  if (const absl::Status chosen = run.Choose(request); !chosen.ok()) return AsWriter(chosen).status();
+  if (const absl::Status chosen = run.Choose(request); !chosen.ok()) return ErrorAsDataLoss(chosen).status();
   KVORUM_RETURN_IF_ERROR(run.Check(store, &leases, request));
   Body body(want);
   return Finish(*txn, run.Run(request, body), body);
@@ -463,7 +464,7 @@ absl::StatusOr<KvReply> ReadRange(mvcc::Store& store, const RangeRequestView& re
   KVORUM_ASSIGN_OR_RETURN(mvcc::RangeResult found, store.Range(OptionsFor(request)));
   Body body(Want::kReply);
   KVORUM_RETURN_IF_ERROR(body.AppendRange(request, found));
-  if (body.given_up()) return ReadsTooMuchError();
+  if (body.is_too_large()) return ReadsTooMuchError();
   return KvReply{.body = body.Take(), .revision = found.revision};
 }
 

@@ -31,8 +31,8 @@ std::optional<int64_t> StampOf(std::string_view data) {
   return static_cast<int64_t>(seconds);
 }
 
-bool LogClock::Advance(raft::Term of_term, raft::EntryType type, std::string_view data) {
-  const bool begins_term = std::exchange(term, of_term.value()) != of_term.value();
+bool LogClock::Advance(raft::Term entry_term, raft::EntryType type, std::string_view data) {
+  const bool begins_term = std::exchange(term, entry_term.value()) != entry_term.value();
   if (begins_term) unix_seconds = 0;
   const std::optional<int64_t> stamp = type == raft::EntryType::kNormal ? StampOf(data) : std::nullopt;
   if (stamp) unix_seconds = *stamp;

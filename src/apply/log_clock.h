@@ -27,7 +27,7 @@ struct LogClock {
   int64_t unix_seconds = 0;  ///< 0: not known
 
   /// Advances to the next entry. Returns whether the entry has a stamp or begins a term.
-  bool Advance(raft::Term of_term, raft::EntryType type, std::string_view data);
+  bool Advance(raft::Term entry_term, raft::EntryType type, std::string_view data);
 };
 
 }  // namespace kvorum::apply

@@ -20,8 +20,8 @@ kvorum::raft::EntryType TypeOf(uint8_t byte) {
 /// crash must produce the same state.
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   std::string_view rest(reinterpret_cast<const char*>(data), size);
-  Observer nobody;
-  Replica replica(&nobody);
+  Observer observer;
+  Replica replica(&observer);
   for (int count = 0; rest.size() > 2 && count < 50; ++count) {
     const auto type = TypeOf(static_cast<uint8_t>(rest[0]));
     const size_t length = std::min<size_t>(static_cast<uint8_t>(rest[1]), rest.size() - 2);

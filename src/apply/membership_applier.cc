@@ -22,7 +22,8 @@ MembershipApplier::Outcome Refused(RequestId id, absl::Status status) {
 }  // namespace
 
 MembershipApplier::Outcome MembershipApplier::Apply(const raft::Entry& entry) {
-  Outcome outcome = entry.type == raft::EntryType::kConfChange ? ApplyOne(entry) : ApplySeveral(entry);
+  Outcome outcome =
+      entry.type == raft::EntryType::kConfChange ? ApplyConfChange(entry) : ApplyConfChangeV2(entry);
   if (!outcome.status.ok()) {
     KVORUM_LOG(state_.logger(), kError, "Validation on configuration change failed",
                {"index", entry.index.value()}, {"error", std::string(outcome.status.message())});
@@ -30,7 +31,7 @@ MembershipApplier::Outcome MembershipApplier::Apply(const raft::Entry& entry) {
   return outcome;
 }
 
-MembershipApplier::Outcome MembershipApplier::ApplyOne(const raft::Entry& entry) {
+MembershipApplier::Outcome MembershipApplier::ApplyConfChange(const raft::Entry& entry) {
   const absl::StatusOr<raft::ConfChange> change = raft::DecodeConfChange(entry.data.view());
   if (!change.ok()) return Refused(RequestId(0), change.status());
   absl::Status status = state_.cluster().Validate(*change);
@@ -40,14 +41,14 @@ MembershipApplier::Outcome MembershipApplier::ApplyOne(const raft::Entry& entry)
   return {.id = RequestId(change->id), .status = absl::OkStatus(), .for_core = raft::ToV2(*change)};
 }
 
-MembershipApplier::Outcome MembershipApplier::ApplySeveral(const raft::Entry& entry) {
+MembershipApplier::Outcome MembershipApplier::ApplyConfChangeV2(const raft::Entry& entry) {
   absl::StatusOr<raft::ConfChangeV2> change = raft::DecodeConfChangeV2(entry.data.view());
   if (!change.ok()) return Refused(RequestId(0), change.status());
   const cluster::ChangeContext context = cluster::ContextOf(*change);
   absl::Status status = state_.cluster().Validate(*change);
   if (status.ok()) status = SwitchTo(*change);
   if (!status.ok()) return Refused(RequestId(context.request), std::move(status));
-  for (const raft::ConfChangeSingle& one : change->changes) ChangeOne(one, context.member);
+  for (const raft::ConfChangeSingle& single : change->changes) ChangeSingle(single, context.member);
   return {.id = RequestId(context.request), .status = absl::OkStatus(), .for_core = *std::move(change)};
 }
 
@@ -81,7 +82,7 @@ void MembershipApplier::Change(const raft::ConfChange& change) {
   state_.observer().OnCluster();
 }
 
-void MembershipApplier::ChangeOne(const raft::ConfChangeSingle& change, const cluster::Member& context) {
+void MembershipApplier::ChangeSingle(const raft::ConfChangeSingle& change, const cluster::Member& context) {
   Cluster& cluster = state_.cluster();
   const MemberId id(change.node_id.value());
   const Cluster::Effect effect = cluster.Change(change, context, Cluster::Persist::kYes);

@@ -21,11 +21,11 @@ class MembershipApplier {
   Outcome Apply(const raft::Entry& entry);
 
  private:
-  Outcome ApplyOne(const raft::Entry& entry);
-  Outcome ApplySeveral(const raft::Entry& entry);
+  Outcome ApplyConfChange(const raft::Entry& entry);
+  Outcome ApplyConfChangeV2(const raft::Entry& entry);
   absl::Status SwitchTo(const raft::ConfChangeV2& change);
   void Change(const raft::ConfChange& change);
-  void ChangeOne(const raft::ConfChangeSingle& change, const cluster::Member& context);
+  void ChangeSingle(const raft::ConfChangeSingle& change, const cluster::Member& context);
   void OnAdded(const cluster::Member& member);
   void OnRemoved(MemberId id);
 

@@ -11,10 +11,10 @@
 namespace kvorum::apply {
 namespace {
 
-constexpr size_t kMostBytes = size_t{16} << 10;
-constexpr size_t kMostOperations = 8;
+constexpr size_t kMaxQuickBytes = size_t{16} << 10;
+constexpr size_t kMaxQuickOperations = 8;
 /// A v2 write creates every directory on the path.
-constexpr size_t kMostPathBytes = 256;
+constexpr size_t kMaxQuickPathBytes = 256;
 
 bool IsQuickOperation(const RequestOpView& op) {
   switch (op.kind) {
@@ -30,21 +30,23 @@ bool IsQuickOperation(const RequestOpView& op) {
 }
 
 bool IsQuickTxn(const TxnRequestView& txn) {
-  return txn.compare.size() + txn.success.size() + txn.failure.size() <= kMostOperations &&
-         std::ranges::all_of(txn.compare, [](const CompareView& one) { return one.range_end.empty(); }) &&
+  return txn.compare.size() + txn.success.size() + txn.failure.size() <= kMaxQuickOperations &&
+         std::ranges::all_of(txn.compare,
+                             [](const CompareView& compare) { return compare.range_end.empty(); }) &&
          std::ranges::all_of(txn.success, IsQuickOperation) &&
          std::ranges::all_of(txn.failure, IsQuickOperation);
 }
 
 bool IsQuickV2(const v2store::RequestView& request) {
   const bool writes = request.method == "PUT" || request.method == "POST" || request.method == "DELETE";
-  return writes && !request.recursive && request.path.size() <= kMostPathBytes && !MembershipPutOf(request);
+  return writes && !request.recursive && request.path.size() <= kMaxQuickPathBytes &&
+         !MembershipPutOf(request);
 }
 
 }  // namespace
 
 bool IsQuick(const raft::Entry& entry) {
-  if (entry.type != raft::EntryType::kNormal || entry.data.size() > kMostBytes) return false;
+  if (entry.type != raft::EntryType::kNormal || entry.data.size() > kMaxQuickBytes) return false;
   const std::optional<EntryView> view = ParseEntry(entry.data.view());
   if (!view || view->kind == kV2Kind) {
     const std::optional<v2store::RequestView> request = V2RequestOf(entry.data.view(), view);

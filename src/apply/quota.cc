@@ -20,7 +20,7 @@ bool Quota::Fits(PlainBytes cost) {
   if (strict_limit < 0 || cost_bytes == 0) return true;
   const backend::Sizes sizes = backend_->sizes();
   if (sizes.total_bytes + cost_bytes < strict_limit) return true;
-  const int64_t limit = PresentLimit();
+  const int64_t limit = CurrentLimit();
   if (limit < 0 || sizes.total_bytes + cost_bytes < limit) return true;
   // Free pages are used before the file grows, unless they are too scattered for large values.
   const bool has_free_pages = sizes.in_use_bytes + cost_bytes < limit - limit / 10;

@@ -35,14 +35,14 @@ class Quota {
 
   /// The bytes that certainly still fit, at least 1; 0 without a limit. `may_stretch`: all members stretch.
   int64_t Room(bool may_stretch) const {
-    const int64_t limit = may_stretch ? PresentLimit() : limit_bytes();
+    const int64_t limit = may_stretch ? CurrentLimit() : limit_bytes();
     if (limit < 0) return 0;
     return std::max<int64_t>(limit - limit / 10 - backend_->sizes().most_in_use(), 1);
   }
 
   /// Whether more than four fifths of the current limit are in use.
   bool IsNearlyUsedUp() const {
-    const int64_t limit = PresentLimit();
+    const int64_t limit = CurrentLimit();
     return limit >= 0 && backend_->sizes().in_use_bytes > limit - limit / 5;
   }
 
@@ -51,7 +51,7 @@ class Quota {
   static int64_t Effective(int64_t limit_bytes) { return limit_bytes == 0 ? int64_t{2} << 30 : limit_bytes; }
 
  private:
-  int64_t PresentLimit() const {
+  int64_t CurrentLimit() const {
     const int64_t limit = limit_bytes();
     return limit >= 0 && stretches_.load(std::memory_order_relaxed) && !is_strict_() ? Stretched(limit)
                                                                                      : limit;

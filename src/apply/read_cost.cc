@@ -149,7 +149,7 @@ absl::Status ReadsTooMuchError() {
 bool ReadsFewKeys(const TxnRequestView& txn) {
   size_t reads = txn.compare.size();
   bool single =
-      std::ranges::all_of(txn.compare, [](const CompareView& one) { return one.range_end.empty(); });
+      std::ranges::all_of(txn.compare, [](const CompareView& compare) { return compare.range_end.empty(); });
   ForEachOp(txn, [&](const RequestOpView& op) {
     const std::optional<mvcc::RangeOptions> read = ReadOf(op);
     if (read) ++reads;
@@ -166,8 +166,8 @@ absl::StatusOr<bool> ReadsAtMost(mvcc::Store& store, const TxnRequestView& txn, 
   const auto add = [&](const mvcc::RangeOptions& read, Use use) {
     if (status.ok() && !meter.exceeded() && counts(read.range)) status = meter.Add(read, use);
   };
-  const auto add_compares = [&](const TxnRequestView& of) {
-    for (const CompareView& compare : of.compare)
+  const auto add_compares = [&](const TxnRequestView& request) {
+    for (const CompareView& compare : request.compare)
       add({.range = {compare.key, compare.range_end}},
           ComparesValues(compare) ? Use::kValues : Use::kMetadata);
   };

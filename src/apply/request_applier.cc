@@ -23,7 +23,7 @@ constexpr cluster::Version kFirstWithStorageVersion{.major = 3, .minor = 6};
 
 absl::Status Malformed(const EntryView& entry) { return MalformedError(KindName(entry.kind)); }
 
-absl::Status LaterReleaseError(std::string_view what) {
+absl::Status NewerReleaseError(std::string_view what) {
   return absl::InternalError(
       fmt::format("{}: start a newer release of Kvorum (the data is not corrupt)", what));
 }
@@ -42,7 +42,7 @@ absl::StatusOr<Message> Decode(const EntryView& entry) {
 
 absl::StatusOr<Result> RequestApplier::Apply(const EntryView& entry, Want want) {
   Result result;
-  result.status = Gate(entry);
+  result.status = CheckAllowed(entry);
   if (result.status.ok()) {
     absl::StatusOr<KvReply> reply = Dispatch(entry, want);
     if (absl::IsDataLoss(reply.status())) {
@@ -56,15 +56,15 @@ absl::StatusOr<Result> RequestApplier::Apply(const EntryView& entry, Want want) 
       return result;
     }
     result.status = reply.status();
-    if (IsMalformed(result.status)) LogPassedOver(result.status);
+    if (IsMalformed(result.status)) LogSkipped(result.status);
   }
   result.revision = state_.store().current_revision();
   return result;
 }
 
-absl::Status RequestApplier::Gate(const EntryView& entry) const {
-  const bool of_keys = entry.kind >= kRangeKind && entry.kind <= KindNumber(RequestKind::kLeaseRevoke);
-  if (of_keys && state_.alarms().Any(AlarmType::kCorrupt)) return CorruptError();
+absl::Status RequestApplier::CheckAllowed(const EntryView& entry) const {
+  const bool touches_keys = entry.kind >= kRangeKind && entry.kind <= KindNumber(RequestKind::kLeaseRevoke);
+  if (touches_keys && state_.alarms().Any(AlarmType::kCorrupt)) return CorruptError();
   return permissions_.CheckKind(entry);
 }
 
@@ -110,7 +110,7 @@ absl::StatusOr<KvReply> RequestApplier::Dispatch(const EntryView& entry, Want wa
 
 absl::StatusOr<KvReply> RequestApplier::ChangeAuth(const EntryView& entry) {
   if (!IsKnownKind(entry.kind)) {
-    return LaterReleaseError(
+    return NewerReleaseError(
         fmt::format("the log contains a request from a newer release (field {})", entry.kind));
   }
   KVORUM_ASSIGN_OR_RETURN(std::string body, ApplyAuthRequest(state_.auth(), state_.tokens(), entry, Index()));
@@ -120,7 +120,7 @@ absl::StatusOr<KvReply> RequestApplier::ChangeAuth(const EntryView& entry) {
 
 uint64_t RequestApplier::Index() const { return state_.backend().applied().index + 1; }
 
-void RequestApplier::LogPassedOver(const absl::Status& status) const {
+void RequestApplier::LogSkipped(const absl::Status& status) const {
   KVORUM_LOG(state_.logger(), kError, "skipped a log entry", {"index", Index()},
              {"error", std::string(status.message())});
 }
@@ -260,7 +260,7 @@ absl::StatusOr<KvReply> RequestApplier::ChangeAlarm(const EntryView& entry) {
       break;
   }
   std::string body;
-  for (const Alarm& one : reply) wire::AppendBytes(body, 2, EncodeAlarm(one));
+  for (const Alarm& listed : reply) wire::AppendBytes(body, 2, EncodeAlarm(listed));
   return Reply(std::move(body));
 }
 
@@ -271,7 +271,7 @@ absl::Status RequestApplier::SetVersion(std::string version) {
   const std::optional<cluster::Version> now = cluster::ParseVersion(version);
   if (!now) return MalformedError(fmt::format("version \"{}\"", version));
   if (now->Cluster() > cluster::ParseVersion(kApiVersion)->Cluster()) {
-    return LaterReleaseError(
+    return NewerReleaseError(
         fmt::format("invalid downgrade; server version is lower than determined cluster version: this is {}, "
                     "the cluster is {}",
                     kApiVersion, version));
@@ -301,9 +301,9 @@ absl::StatusOr<KvReply> RequestApplier::SetClusterVersion(const EntryView& entry
 }
 
 absl::StatusOr<KvReply> RequestApplier::SetAttributes(const EntryView& entry) {
-  std::optional<MemberAttributes> said = ParseMemberAttributes(entry.body);
-  if (!said) return Malformed(entry);
-  KVORUM_RETURN_IF_ERROR(UpdateAttributes(*std::move(said)));
+  std::optional<MemberAttributes> attributes = ParseMemberAttributes(entry.body);
+  if (!attributes) return Malformed(entry);
+  KVORUM_RETURN_IF_ERROR(UpdateAttributes(*std::move(attributes)));
   return Reply();
 }
 
@@ -325,45 +325,46 @@ absl::Status RequestApplier::ApplyMembershipPut(const v2store::RequestView& requ
   absl::Status status = put->attributes_of ? SetLegacyAttributes(*put->attributes_of, request.value)
                                            : SetVersion(std::string(request.value));
   if (!IsMalformed(status)) return status;
-  LogPassedOver(status);
+  LogSkipped(status);
   return absl::OkStatus();
 }
 
 absl::Status RequestApplier::SetLegacyAttributes(MemberId id, std::string_view json) {
-  absl::StatusOr<cluster::Member> said = cluster::AttributesFromJson(json);
-  if (!said.ok()) return MalformedError("attributes");
+  absl::StatusOr<cluster::Member> attributes = cluster::AttributesFromJson(json);
+  if (!attributes.ok()) return MalformedError("attributes");
   return UpdateAttributes({.id = id,
-                           .name = std::move(said->name),
-                           .client_urls = std::move(said->client_urls),
-                           .is_kvorum = said->is_kvorum,
-                           .abilities = std::move(said->abilities)});
+                           .name = std::move(attributes->name),
+                           .client_urls = std::move(attributes->client_urls),
+                           .is_kvorum = attributes->is_kvorum,
+                           .abilities = std::move(attributes->abilities)});
 }
 
-void RequestApplier::ChooseCompression(const MemberAttributes& said) {
+void RequestApplier::ChooseCompression(const MemberAttributes& attributes) {
   const auto has_started = [](const cluster::Member& member) { return !member.client_urls.empty(); };
-  if (state_.store().current_revision() > 1 || has_started(*state_.cluster().Find(said.id))) return;
+  if (state_.store().current_revision() > 1 || has_started(*state_.cluster().Find(attributes.id))) return;
   const settings::Settings now = state_.cluster().settings();
   const settings::Value* const value = now.Find(settings::kCompression);
-  if (value == nullptr && said.wants_compression &&
+  if (value == nullptr && attributes.wants_compression &&
       std::ranges::none_of(state_.cluster().members(), has_started))
     state_.ChangeSettings(settings::ChangeOf(settings::kCompression, {.number = 1}));
-  if (value != nullptr && !value->is_by_command && value->number != 0 && !said.wants_compression)
+  if (value != nullptr && !value->is_by_command && value->number != 0 && !attributes.wants_compression)
     state_.ChangeSettings(settings::ChangeOf(settings::kCompression, {}));
 }
 
-absl::Status RequestApplier::UpdateAttributes(MemberAttributes said) {
-  if (state_.cluster().IsRemoved(said.id)) return absl::OkStatus();
-  if (!state_.cluster().Find(said.id)) {
-    return MalformedError(fmt::format("attributes of the unknown member {:x}", said.id.value()));
+absl::Status RequestApplier::UpdateAttributes(MemberAttributes attributes) {
+  if (state_.cluster().IsRemoved(attributes.id)) return absl::OkStatus();
+  if (!state_.cluster().Find(attributes.id)) {
+    return MalformedError(fmt::format("attributes of the unknown member {:x}", attributes.id.value()));
   }
-  ChooseCompression(said);
-  state_.cluster().UpdateAttributes(said.id, std::move(said.name), std::move(said.client_urls),
-                                    Cluster::Persist::kYes, said.is_kvorum);
+  ChooseCompression(attributes);
+  state_.cluster().UpdateAttributes(attributes.id, std::move(attributes.name),
+                                    std::move(attributes.client_urls), Cluster::Persist::kYes,
+                                    attributes.is_kvorum);
   // This cannot wait for the leader, which may run an earlier release.
-  if (!said.abilities.contains(cluster::kPeerEncryption) &&
+  if (!attributes.abilities.contains(cluster::kPeerEncryption) &&
       state_.cluster().settings().Number(settings::kPeerEncryption) != 0)
     state_.ChangeSettings(settings::ChangeOf(settings::kPeerEncryption, {.number = 0, .flag = 0}));
-  state_.Announce(said.id, std::move(said.abilities));
+  state_.Announce(attributes.id, std::move(attributes.abilities));
   return absl::OkStatus();
 }
 

@@ -23,7 +23,7 @@ class RequestApplier {
   absl::Status ApplyMembershipPut(const v2store::RequestView& request);
 
  private:
-  absl::Status Gate(const EntryView& entry) const;
+  absl::Status CheckAllowed(const EntryView& entry) const;
   absl::StatusOr<KvReply> Dispatch(const EntryView& entry, Want want);
   absl::StatusOr<KvReply> Put(const EntryView& entry, Want want);
   absl::StatusOr<KvReply> DeleteRange(const EntryView& entry, Want want);
@@ -39,13 +39,13 @@ class RequestApplier {
   absl::StatusOr<KvReply> SetDowngrade(const EntryView& entry);
   absl::Status SetVersion(std::string version);
   absl::Status SetLegacyAttributes(MemberId id, std::string_view json);
-  absl::Status UpdateAttributes(MemberAttributes said);
+  absl::Status UpdateAttributes(MemberAttributes attributes);
   /// A new cluster compresses if all members that start before its first write want that.
-  void ChooseCompression(const MemberAttributes& said);
+  void ChooseCompression(const MemberAttributes& attributes);
   absl::StatusOr<KvReply> ChangeAuth(const EntryView& entry);
   /// The index of the entry being applied.
   uint64_t Index() const;
-  void LogPassedOver(const absl::Status& status) const;
+  void LogSkipped(const absl::Status& status) const;
   KvReply Reply(std::string body = {}) const;
 
   State& state_;

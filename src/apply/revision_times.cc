@@ -138,9 +138,8 @@ void RevisionTimes::Add(const Stamp& stamp) {
   {
     const absl::MutexLock lock(&mutex_);
     stamps_.push_back(stamp);
-    for (auto one = std::ranges::lower_bound(stamps_, stamp.from, {}, &Stamp::from); one != stamps_.end();
-         ++one)
-      times += Numbers({static_cast<uint64_t>(one->unix_seconds)}).view();
+    for (auto it = std::ranges::lower_bound(stamps_, stamp.from, {}, &Stamp::from); it != stamps_.end(); ++it)
+      times += Numbers({static_cast<uint64_t>(it->unix_seconds)}).view();
   }
   backend_.Put(Bucket::kCluster, KeyOf(stamp.from), Bytes::Copy(times));
 }

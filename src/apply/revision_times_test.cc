@@ -15,7 +15,8 @@ constexpr int64_t kNow = 1'000'000;
 /// The revision at `time`, or 0 on an error. `times` are the times of revisions 2, 3 and so on.
 int64_t At(const std::vector<int64_t>& times, int64_t time, int64_t now = kNow) {
   std::vector<Stamp> stamps;
-  for (const int64_t one : times) stamps.push_back({.from = std::ssize(stamps) + 2, .unix_seconds = one});
+  for (const int64_t second : times)
+    stamps.push_back({.from = std::ssize(stamps) + 2, .unix_seconds = second});
   return std::min(RevisionAt(stamps, time, now).value_or(0), std::ssize(times) + 1);
 }
 

@@ -195,11 +195,11 @@ absl::Status State::Reload(const raft::Snapshot& snapshot) {
   observer_.OnPermissions();
   observer_.OnAlarms();
   observer_.OnCluster();
-  TellPeers(before);
+  NotifyPeerChanges(before);
   return absl::OkStatus();
 }
 
-void State::TellPeers(const std::vector<cluster::Member>& before) {
+void State::NotifyPeerChanges(const std::vector<cluster::Member>& before) {
   for (const cluster::Member& member : before) {
     if (member.id != cluster_.local() && !cluster_.Find(member.id)) observer_.OnPeerRemoved(member.id);
   }

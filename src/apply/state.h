@@ -104,7 +104,7 @@ class State {
   absl::Status CheckLog(const raft::Storage& log) const;
   absl::Status LoadAbilities();
   void FollowAbilities(const cluster::Abilities& before);
-  void TellPeers(const std::vector<cluster::Member>& before);
+  void NotifyPeerChanges(const std::vector<cluster::Member>& before);
 
   const StateOptions options_;
   Observer& observer_;

@@ -31,14 +31,14 @@ const Profile& MemberHealth::profile() const {
 
 bool MemberHealth::IsApartFrom(const MemberHealth& other) const {
   if (IsPlanted(PlantedBug::kApartIgnored)) return false;
-  const auto misses = [](const MemberHealth& one, MemberId whom) {
-    return one.report && std::ranges::count(one.report->unreached, whom) > 0;
+  const auto misses = [](const MemberHealth& member, MemberId target) {
+    return member.report && std::ranges::count(member.report->unreached, target) > 0;
   };
-  const auto cannot_tell = [](const MemberHealth& one) {
-    return one.is_well() && !(one.report && one.profile().is_after_0_2);
+  const auto cannot_report = [](const MemberHealth& member) {
+    return member.is_well() && !(member.report && member.profile().is_after_0_2);
   };
-  if (misses(*this, other.id)) return misses(other, id) || cannot_tell(other);
-  return misses(other, id) && cannot_tell(*this);
+  if (misses(*this, other.id)) return misses(other, id) || cannot_report(other);
+  return misses(other, id) && cannot_report(*this);
 }
 
 std::string MemberHealth::label() const { return name.empty() ? fmt::format("{:x}", id.value()) : name; }
@@ -59,10 +59,10 @@ size_t ClusterHealth::voters() const {
 
 const MemberHealth* ClusterHealth::leader() const {
   const Report* newest = nullptr;
-  for (const MemberHealth& one : members) {
-    if (one.report && one.report->leader != MemberId(0) &&
-        (newest == nullptr || one.report->term > newest->term))
-      newest = &*one.report;
+  for (const MemberHealth& member : members) {
+    if (member.report && member.report->leader != MemberId(0) &&
+        (newest == nullptr || member.report->term > newest->term))
+      newest = &*member.report;
   }
   const MemberHealth* const named = newest == nullptr ? nullptr : Find(newest->leader);
   // A leader that has stepped down knows this before the other members do.
@@ -77,33 +77,34 @@ bool ClusterHealth::IsWell(const MemberHealth& member) const {
 }
 
 ClusterHealth::Service ClusterHealth::service() const {
-  const MemberHealth* const leads = leader();
-  const auto takes_entries = [this](const MemberHealth& one) {
-    return one.progress ? one.progress->confirms : IsWell(one);
+  const MemberHealth* const current_leader = leader();
+  const auto takes_entries = [this](const MemberHealth& member) {
+    return member.progress ? member.progress->confirms : IsWell(member);
   };
-  if (IsQuorum(takes_entries)) return leads != nullptr ? Service::kWorks : Service::kNoLeader;
-  const auto is_unseen = [](const MemberHealth& one) {
-    return !one.answers && !one.is_waiting && !(one.progress && one.progress->is_heard);
+  if (IsQuorum(takes_entries)) return current_leader != nullptr ? Service::kWorks : Service::kNoLeader;
+  const auto is_unseen = [](const MemberHealth& member) {
+    return !member.answers && !member.is_waiting && !(member.progress && member.progress->is_heard);
   };
-  const auto may_work_unseen = [&](const MemberHealth& one) {
-    return is_unseen(one) || (leads != nullptr && is_unseen(*leads) && IsWell(one));
+  const auto may_work_unseen = [&](const MemberHealth& member) {
+    return is_unseen(member) || (current_leader != nullptr && is_unseen(*current_leader) && IsWell(member));
   };
   return IsQuorum(may_work_unseen) ? Service::kUnknown : Service::kDown;
 }
 
 int ClusterHealth::FailureTolerance() const {
   const auto spare_of = [this](const MemberHealth* centre, const MemberHealth* without) {
-    const auto counts = [&](const MemberHealth& one) {
-      return IsWell(one) && &one != without && (centre == nullptr || !one.IsApartFrom(*centre));
+    const auto counts = [&](const MemberHealth& member) {
+      return IsWell(member) && &member != without && (centre == nullptr || !member.IsApartFrom(*centre));
     };
     return static_cast<int>(CountVoters(counts)) - static_cast<int>(quorum());
   };
   int spare = spare_of(nullptr, nullptr);
   // The leader may fail first, and its successor can count only on the voters that it can reach.
-  if (const MemberHealth* const leads = leader(); leads != nullptr && spare > 0) {
+  if (const MemberHealth* const current_leader = leader(); current_leader != nullptr && spare > 0) {
     int after = -1;
-    for (const MemberHealth& heir : members) {
-      if (&heir != leads && heir.votes() && IsWell(heir)) after = std::max(after, spare_of(&heir, leads));
+    for (const MemberHealth& successor : members) {
+      if (&successor != current_leader && successor.votes() && IsWell(successor))
+        after = std::max(after, spare_of(&successor, current_leader));
     }
     spare = std::min(spare, after + 1);
   }
@@ -116,10 +117,10 @@ bool ClusterHealth::CouldElectWithout(const MemberHealth& member, size_t votes) 
     const bool serves = !other.report || (!other.report->is_starting && other.report->leader != MemberId(0));
     return other.votes() && other.id != member.id && other.answers && other.is_well() && serves;
   };
-  const auto could_lead = [&](const MemberHealth& heir) {
-    return stays(heir) && CountVoters([&](const MemberHealth& one) {
-                            return stays(one) && !one.IsApartFrom(heir);
-                          }) >= votes;
+  const auto could_lead = [&](const MemberHealth& successor) {
+    return stays(successor) && CountVoters([&](const MemberHealth& peer) {
+                                 return stays(peer) && !peer.IsApartFrom(successor);
+                               }) >= votes;
   };
   return std::ranges::any_of(members, could_lead);
 }
@@ -131,12 +132,14 @@ size_t ClusterHealth::VotersFor(uint32_t wanted, size_t members) {
 
 std::vector<std::string> ClusterHealth::ZonesAtRisk() const {
   std::set<std::string> zones;
-  for (const MemberHealth& one : members) {
-    if (one.votes() && !one.profile().zone.empty()) zones.insert(one.profile().zone);
+  for (const MemberHealth& member : members) {
+    if (member.votes() && !member.profile().zone.empty()) zones.insert(member.profile().zone);
   }
   std::vector<std::string> at_risk;
   for (const std::string& zone : zones) {
-    const auto is_left = [&](const MemberHealth& one) { return one.profile().zone != zone && IsWell(one); };
+    const auto is_left = [&](const MemberHealth& member) {
+      return member.profile().zone != zone && IsWell(member);
+    };
     if (zones.size() > 1 && !IsQuorum(is_left)) at_risk.push_back(zone);
   }
   return at_risk;

@@ -103,14 +103,14 @@ struct Profile {
   std::vector<std::string> absent_flags{};  ///< the settings whose value here is only the default
 
   /// Whether --voters was set. Release 0.2 does not report that, so any non-default value counts as set.
-  bool insists_on_voters() const { return are_voters_given || voters != kDefaultVoters; }
+  bool has_explicit_voters() const { return are_voters_given || voters != kDefaultVoters; }
 };
 
 /// A member's replication progress, as the leader sees it.
 struct Progress {
-  std::chrono::nanoseconds silent_for{0};
+  std::chrono::nanoseconds since_contact{0};
   std::chrono::nanoseconds behind_for{0};  ///< since the member last had the leader's whole log
-  // Whether `silent_for` and `behind_for`, respectively, are below the leader's limit.
+  // Whether `since_contact` and `behind_for`, respectively, are below the leader's limit.
   bool is_heard = false;
   bool confirms = false;
 };
@@ -153,7 +153,7 @@ struct Report {
   settings::Settings settings{};
   WallTime clock{};  ///< when the report was made, to the second; 0 from releases up to 0.3
   std::optional<Vitals> vitals{};
-  bool makes_room = false;  ///< only from the leader: compactions can keep the database within the quota
+  bool makes_room = false;       ///< only from the leader: compactions can keep the database within the quota
   RevisionAges revision_ages{};  ///< only with a retention by age
 
   bool IsOfHistory(const identity::HistoryId& id) const { return !history || identity::Match(*history, id); }

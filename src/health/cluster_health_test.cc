@@ -34,8 +34,8 @@ TEST(ClusterHealth, CallsAMajorityLostOnlyIfTheSilentCannotBeOne) {
   using Service = ClusterHealth::Service;
   const auto without_leader = [](std::string_view letters) {
     ClusterHealth health = Picture(letters);
-    for (MemberHealth& one : health.members) {
-      if (one.report) one.report->leader = {};
+    for (MemberHealth& member : health.members) {
+      if (member.report) member.report->leader = {};
     }
     return health;
   };
@@ -46,7 +46,7 @@ TEST(ClusterHealth, CallsAMajorityLostOnlyIfTheSilentCannotBeOne) {
   EXPECT_EQ(alone.service(), Service::kUnknown);
   EXPECT_TRUE(IsBetterView(Picture("VVd"), alone));
   alone.members[1].is_waiting = true;
-  EXPECT_EQ(Trouble(alone), "has lost quorum: m2 is waiting, m3 is unreachable");
+  EXPECT_EQ(DescribeOutage(alone), "has lost quorum: m2 is waiting, m3 is unreachable");
 }
 
 TEST(ClusterHealth, BelievesRaftOverAnswers) {
@@ -59,11 +59,11 @@ TEST(ClusterHealth, BelievesRaftOverAnswers) {
   EXPECT_FALSE(health.MayStop(health.members[2]));
 
   etcdserverpb::MemberListResponse list;
-  for (const MemberHealth& one : health.members) list.add_members()->set_id(one.id.value());
+  for (const MemberHealth& member : health.members) list.add_members()->set_id(member.id.value());
   health.members[2].error = "refused";
-  const ClusterHealth told = DecodeView(EncodeView(health), list);
+  const ClusterHealth decoded = DecodeView(EncodeView(health), list);
   for (size_t i = 0; i < 3; ++i)
-    EXPECT_EQ(StateOf(told, told.members[i]), StateOf(health, health.members[i]));
+    EXPECT_EQ(StateOf(decoded, decoded.members[i]), StateOf(health, health.members[i]));
 }
 
 TEST(ClusterHealth, SummarizesTheFailureTolerance) {

@@ -30,12 +30,12 @@ std::optional<int64_t> AgreedEncryption(const ClusterHealth& health) {
   // could bring the old value back.
   const bool is_recorded = health.settings.Find(settings::kPeerEncryption) != nullptr;
   bool is_known = !health.members.empty();
-  for (const MemberHealth& one : health.members) {
-    const std::optional<int64_t> flag = FlagOf(health, one, settings::kPeerEncryption);
+  for (const MemberHealth& member : health.members) {
+    const std::optional<int64_t> flag = FlagOf(health, member, settings::kPeerEncryption);
     if (flag == 0) return 0;
     // A missing capability proves nothing: the observer may have run etcd when it was published.
-    const cluster::Abilities& last_known = one.versions ? one.versions->abilities : one.abilities;
-    if (!flag && HasRun(one) && (is_recorded || !last_known.contains(cluster::kPeerEncryption)))
+    const cluster::Abilities& last_known = member.versions ? member.versions->abilities : member.abilities;
+    if (!flag && HasRun(member) && (is_recorded || !last_known.contains(cluster::kPeerEncryption)))
       is_known = false;
   }
   return is_known ? std::optional<int64_t>(1) : std::nullopt;
@@ -44,8 +44,8 @@ std::optional<int64_t> AgreedEncryption(const ClusterHealth& health) {
 /// Members that ran etcd or an earlier release have skipped entries, and a new member has not replayed them.
 const Settings& Newest(const ClusterHealth& health) {
   const Settings* newest = &health.settings;
-  for (const MemberHealth& one : health.members) {
-    if (one.report && one.report->settings.version > newest->version) newest = &one.report->settings;
+  for (const MemberHealth& member : health.members) {
+    if (member.report && member.report->settings.version > newest->version) newest = &member.report->settings;
   }
   return *newest;
 }
@@ -59,9 +59,9 @@ std::optional<settings::Value> Reconcile(const ClusterHealth& health, std::strin
   const bool has_lapsed = recorded != nullptr && !recorded->is_by_command && OwnFlag(health, name) &&
                           !RemainingFlag(health, name, recorded);
   if (recorded != nullptr && !has_lapsed && (!flag || flag == recorded->flag)) return *recorded;
-  const auto has_only_the_default = [&](const MemberHealth& one) {
-    return MayVote(health, one) && FlagOf(health, one, name) == flag &&
-           std::ranges::count(one.profile().absent_flags, name) > 0;
+  const auto has_only_the_default = [&](const MemberHealth& member) {
+    return MayVote(health, member) && FlagOf(health, member, name) == flag &&
+           std::ranges::count(member.profile().absent_flags, name) > 0;
   };
   if (recorded != nullptr && recorded->is_by_command &&
       std::ranges::any_of(health.members, has_only_the_default))
@@ -90,12 +90,12 @@ std::optional<int64_t> FlagOf(const ClusterHealth& health, const MemberHealth& m
   if (!member.report && !is_etcd) return std::nullopt;
   const Profile& profile = member.profile();
   if (name == settings::kAutoMaintenance) return profile.maintains_space;
-  if (name == settings::kVoters) return profile.insists_on_voters() ? profile.voters : 0;
+  if (name == settings::kVoters) return profile.has_explicit_voters() ? profile.voters : 0;
   const std::optional<int64_t> own = OwnFlag(health, name);
   if (name == settings::kRetention) {
-    const bool is_untold =
+    const bool is_unreported =
         !profile.is_after_0_2 || (profile.retention == settings::kUnknownRetention && own != 0);
-    return is_untold ? own : profile.retention;
+    return is_unreported ? own : profile.retention;
   }
   if (profile.quota_bytes != 0) return profile.quota_bytes;
   return member.report && member.report->quota_bytes != 0
@@ -107,12 +107,12 @@ std::optional<int64_t> AgreedFlag(const ClusterHealth& health, std::string_view 
   if (name == settings::kPeerEncryption) return AgreedEncryption(health);
   const auto count = [&health](ClusterHealth::Predicate which) {
     return static_cast<size_t>(std::ranges::count_if(
-        health.members, [&](const MemberHealth& one) { return MayVote(health, one) && which(one); }));
+        health.members, [&](const MemberHealth& other) { return MayVote(health, other) && which(other); }));
   };
   const size_t majority = ClusterHealth::Majority(count([](const MemberHealth&) { return true; }));
   for (const MemberHealth& member : health.members) {
     const std::optional<int64_t> flag = FlagOf(health, member, name);
-    const auto agrees = [&](const MemberHealth& one) { return FlagOf(health, one, name) == flag; };
+    const auto agrees = [&](const MemberHealth& other) { return FlagOf(health, other, name) == flag; };
     if (!flag || count(agrees) < majority) continue;
     // New machines can grow a cluster without a restart of its only voter.
     const bool adds_voters = name == settings::kVoters &&
@@ -125,12 +125,12 @@ std::optional<int64_t> AgreedFlag(const ClusterHealth& health, std::string_view 
 std::optional<int64_t> RemainingFlag(const ClusterHealth& health, std::string_view name,
                                      const settings::Value* value) {
   if (value == nullptr) return std::nullopt;
-  const auto may_have_it = [&](const MemberHealth& one) {
-    const std::optional<int64_t> flag = FlagOf(health, one, name);
-    return MayVote(health, one) && (flag ? flag == value->flag : HasRun(one) || one.votes());
+  const auto may_have_flag = [&](const MemberHealth& member) {
+    const std::optional<int64_t> flag = FlagOf(health, member, name);
+    return MayVote(health, member) && (flag ? flag == value->flag : HasRun(member) || member.votes());
   };
-  return health.members.empty() || std::ranges::any_of(health.members, may_have_it) ? value->flag
-                                                                                    : std::nullopt;
+  return health.members.empty() || std::ranges::any_of(health.members, may_have_flag) ? value->flag
+                                                                                      : std::nullopt;
 }
 
 Settings Reconcile(const ClusterHealth& health) {
@@ -149,16 +149,16 @@ std::optional<int64_t> SettingInForce(const ClusterHealth& health, std::string_v
                               !AgreedFlag(health, name) && FindMemberWithoutSettings(health) != nullptr;
     return may_be_stale ? std::nullopt : std::optional(value->number);
   }
-  const auto is_unknown = [&](const MemberHealth& one) { return !FlagOf(health, one, name); };
+  const auto is_unknown = [&](const MemberHealth& member) { return !FlagOf(health, member, name); };
   return health.CountVoters(is_unknown) > 0 ? std::nullopt : OwnFlag(health, name);
 }
 
 const MemberHealth* FindMemberWithoutSettings(const ClusterHealth& health) {
   // The leader records more than the voters only after every member has reported.
-  const bool all_did = Newest(health).Find(settings::kPeerEncryption) != nullptr;
-  const auto found = std::ranges::find_if(health.members, [all_did](const MemberHealth& one) {
-    if (one.report || one.last_profile) return one.profile().quota_bytes == 0;
-    return (one.versions && one.versions->kvorum.empty()) || (HasRun(one) && !all_did);
+  const bool all_have_reported = Newest(health).Find(settings::kPeerEncryption) != nullptr;
+  const auto found = std::ranges::find_if(health.members, [all_have_reported](const MemberHealth& member) {
+    if (member.report || member.last_profile) return member.profile().quota_bytes == 0;
+    return (member.versions && member.versions->kvorum.empty()) || (HasRun(member) && !all_have_reported);
   });
   return found == health.members.end() ? nullptr : &*found;
 }
@@ -176,9 +176,9 @@ std::optional<Settings> DecideSettings(const ClusterHealth& health) {
     if (voters == nullptr || voters->number == health.wanted_voters()) return std::nullopt;
     return settings::ChangeOf(settings::kVoters, *voters);
   }
-  const auto has_skipped = [&](const MemberHealth& one) {
-    return IsFresh(one) && one.report && !one.report->is_starting &&
-           one.report->applied_index >= one.asked_at_index && one.report->settings != wanted;
+  const auto has_skipped = [&](const MemberHealth& member) {
+    return IsFresh(member) && member.report && !member.report->is_starting &&
+           member.report->applied_index >= member.asked_at_index && member.report->settings != wanted;
   };
   if (wanted == health.settings && std::ranges::none_of(health.members, has_skipped)) return std::nullopt;
   ++wanted.version;

@@ -16,13 +16,13 @@ ClusterHealth WithFlags(std::string_view letters, std::string_view digits) {
   ClusterHealth health = testing::Picture(letters);
   health.abilities_in_use.emplace(cluster::kAutopilot);
   for (size_t i = 0; i < digits.size(); ++i) {
-    MemberHealth& one = health.members[i];
-    one.client_urls = {"http://" + one.name};
+    MemberHealth& member = health.members[i];
+    member.client_urls = {"http://" + member.name};
     const auto flag = static_cast<uint32_t>(digits[i] - '0');
-    if (one.report) one.report->profile = {.voters = flag, .quota_bytes = flag, .is_after_0_2 = true};
+    if (member.report) member.report->profile = {.voters = flag, .quota_bytes = flag, .is_after_0_2 = true};
     if (flag != 0) continue;
-    one.report.reset();
-    one.versions->kvorum.clear();
+    member.report.reset();
+    member.versions->kvorum.clear();
   }
   health.local.report = *health.members[0].report;
   return health;
@@ -32,8 +32,8 @@ ClusterHealth WithFlags(std::string_view letters, std::string_view digits) {
 bool Decide(ClusterHealth& health) {
   const std::optional<settings::Settings> change = DecideSettings(health);
   if (change) health.settings = settings::Apply(health.settings, *change);
-  for (MemberHealth& one : health.members) {
-    if (one.report) one.report->settings = health.settings;
+  for (MemberHealth& member : health.members) {
+    if (member.report) member.report->settings = health.settings;
   }
   return change.has_value();
 }
@@ -91,8 +91,9 @@ TEST(ClusterSettings, CommandsAndRollingRestartsNeverSurprise) {
       const settings::Settings recorded = health.settings;
       health = WithFlags("VVV", flags);
       health.settings = recorded;
-      for (MemberHealth& one : health.members) {
-        if (one.report->profile.quota_bytes == 2) one.report->profile.absent_flags = {std::string(kQuota)};
+      for (MemberHealth& member : health.members) {
+        if (member.report->profile.quota_bytes == 2)
+          member.report->profile.absent_flags = {std::string(kQuota)};
       }
       Decide(health);
       ASSERT_FALSE(Decide(health));
@@ -119,7 +120,7 @@ TEST(ClusterSettings, AClusterKeepsItsVotersWithoutTheFlag) {
   const ClusterHealth five = After({}, "VVVVV", "33333");
   EXPECT_EQ(five.wanted_voters(), 5U);
   ClusterHealth asked = five;
-  for (MemberHealth& one : asked.members) one.report->profile.are_voters_given = true;
+  for (MemberHealth& member : asked.members) member.report->profile.are_voters_given = true;
   Decide(asked);
   EXPECT_EQ(asked.wanted_voters(), 3U);
   EXPECT_EQ(After(After({}, "VLL", "111"), "VLL", "333").wanted_voters(), 3U);
@@ -174,9 +175,9 @@ TEST(ClusterSettings, EncryptionNeedsEveryMemberAndSurvivesTheirSilence) {
 
 TEST(ClusterSettings, AStaleMemberRecordDoesNotTurnEncryptionOnAgain) {
   ClusterHealth health = WithFlags("VVV", "222");
-  for (MemberHealth& one : health.members) {
-    one.abilities.emplace(cluster::kPeerEncryption);
-    if (one.name != "m3") one.versions->abilities = one.abilities;
+  for (MemberHealth& member : health.members) {
+    member.abilities.emplace(cluster::kPeerEncryption);
+    if (member.name != "m3") member.versions->abilities = member.abilities;
   }
   ASSERT_TRUE(Decide(health));
   health.members[2].is_outdated = true;

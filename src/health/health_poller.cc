@@ -9,7 +9,7 @@
 namespace kvorum::health {
 namespace {
 
-constexpr std::chrono::seconds kUsualInterval(4);
+constexpr std::chrono::seconds kDefaultInterval(4);
 constexpr std::chrono::seconds kPeriodicTimeout(3);
 constexpr std::chrono::milliseconds kInteractiveTimeout(1500);
 /// Responses that arrive within this delay cause a single call of the listener.
@@ -23,10 +23,10 @@ std::chrono::nanoseconds IntervalOf(const ClusterHealth& health) {
   if (!std::ranges::all_of(health.members, is_known) || health.local.report.awaits_vote)
     return std::chrono::milliseconds(500);
   // The leader counts the restarts of members, and learns of a restart only from a report.
-  const auto is_settled = [](const MemberHealth& member) { return member.connected_for >= kUsualInterval; };
+  const auto is_settled = [](const MemberHealth& member) { return member.connected_for >= kDefaultInterval; };
   if (health.local.leading_for && !std::ranges::all_of(health.members, is_settled))
     return std::chrono::seconds(1);
-  return kUsualInterval;
+  return kDefaultInterval;
 }
 
 }  // namespace
@@ -46,8 +46,8 @@ ClusterHealth HealthPoller::Current() const {
   own.vitals = vitals_;
   own.makes_room = health.local.leading_for && makes_room_.load();
   own.profile.is_after_0_2 = true;
-  for (const MemberHealth& one : health.members) {
-    if (!one.answers && !one.is_outdated && !one.connected_for) own.unreached.push_back(one.id);
+  for (const MemberHealth& other : health.members) {
+    if (!other.answers && !other.is_outdated && !other.connected_for) own.unreached.push_back(other.id);
   }
   // A standby stays ready when a voter fails later.
   own.awaits_vote = !has_been_ready_ && MayBeNeededAsVoter(health);
@@ -64,25 +64,25 @@ void HealthPoller::AddAnswers(ClusterHealth& health) const {
       member.asked_at = ports_.executor->clock().Now();
       continue;
     }
-    const auto found = notes_.find(member.id);
-    if (found == notes_.end()) {
+    const auto found = peers_.find(member.id);
+    if (found == peers_.end()) {
       member.error = "not polled yet";
       member.is_outdated = true;
       continue;
     }
-    const Note& note = found->second;
-    member.answers = note.error.ok();
-    member.asked_at_index = note.last.applied_index;
-    member.asked_at = note.last.time;
-    member.is_outdated = member.answers && note.last.number <= changed_at_;
-    member.is_waiting = absl::IsAborted(note.error);
-    if (note.was_kvorum == member.is_kvorum) member.versions = note.versions;
-    if (note.report.ok()) {
-      member.report = *note.report;
+    const PeerState& peer = found->second;
+    member.answers = peer.error.ok();
+    member.asked_at_index = peer.last.applied_index;
+    member.asked_at = peer.last.time;
+    member.is_outdated = member.answers && peer.last.number <= changed_at_;
+    member.is_waiting = absl::IsAborted(peer.error);
+    if (peer.was_kvorum == member.is_kvorum) member.versions = peer.versions;
+    if (peer.report.ok()) {
+      member.report = *peer.report;
     } else {
-      member.last_profile = note.profile;
+      member.last_profile = peer.profile;
     }
-    member.error = std::string((note.error.ok() ? note.report.status() : note.error).message());
+    member.error = std::string((peer.error.ok() ? peer.report.status() : peer.error).message());
   }
 }
 
@@ -95,49 +95,49 @@ void HealthPoller::AddProgress(ClusterHealth& health) const {
     Progress& progress = member.progress.emplace(found->second);
     // A failed poll reveals a failure sooner than Raft's timeout, unless Raft has heard from the member
     // since.
-    const auto note = notes_.find(member.id);
-    if (note == notes_.end() || note->second.error.ok()) continue;
-    for (const MonotonicTime asked_at : {note->second.failing_since, note->second.last.time}) {
+    const auto peer = peers_.find(member.id);
+    if (peer == peers_.end() || peer->second.error.ok()) continue;
+    for (const MonotonicTime asked_at : {peer->second.failing_since, peer->second.last.time}) {
       const std::chrono::nanoseconds since_asked = leader->asked_at - asked_at;
-      if (since_asked >= grace() && progress.silent_for >= since_asked)
+      if (since_asked >= grace() && progress.since_contact >= since_asked)
         progress.is_heard = progress.confirms = false;
     }
   }
 }
 
-void HealthPoller::Ask(const cluster::Member& member, uint64_t applied_index,
-                       std::chrono::nanoseconds patience, absl::AnyInvocable<void()> done) {
-  Question question{.time = ports_.executor->clock().Now(), .applied_index = applied_index};
+void HealthPoller::PollMember(const cluster::Member& member, uint64_t applied_index,
+                              std::chrono::nanoseconds timeout, absl::AnyInvocable<void()> done) {
+  PollInfo poll{.time = ports_.executor->clock().Now(), .applied_index = applied_index};
   {
     absl::MutexLock lock(&mutex_);
-    question.number = ++questions_;
+    poll.number = ++polls_;
   }
-  ports_.ask(member, question.time + patience,
-             [this, member, question, done = std::move(done)](Answer answer) mutable {
-               Record(member, question, std::move(answer));
+  ports_.ask(member, poll.time + timeout,
+             [this, member, poll, done = std::move(done)](Answer answer) mutable {
+               Record(member, poll, std::move(answer));
                done();
              });
 }
 
-void HealthPoller::Record(const cluster::Member& member, const Question& question, Answer answer) {
+void HealthPoller::Record(const cluster::Member& member, const PollInfo& poll, Answer answer) {
   absl::MutexLock lock(&mutex_);
-  Note& note = notes_[member.id];
-  if (question.number < (answer.versions.ok() ? note.last_answered : note.last.number)) return;
-  note.last = question;
-  if (note.error.ok()) note.failing_since = question.time;
-  note.error = answer.versions.status();
-  note.report = std::move(answer.report);
-  if (note.report.ok()) note.profile = note.report->profile;
+  PeerState& peer = peers_[member.id];
+  if (poll.number < (answer.versions.ok() ? peer.last_answered : peer.last.number)) return;
+  peer.last = poll;
+  if (peer.error.ok()) peer.failing_since = poll.time;
+  peer.error = answer.versions.status();
+  peer.report = std::move(answer.report);
+  if (peer.report.ok()) peer.profile = peer.report->profile;
   if (answer.versions.ok()) {
-    note.last_answered = question.number;
-    note.versions = *std::move(answer.versions);
-    note.was_kvorum = member.is_kvorum;
-    if (note.versions->kvorum.empty()) note.profile.reset();
+    peer.last_answered = poll.number;
+    peer.versions = *std::move(answer.versions);
+    peer.was_kvorum = member.is_kvorum;
+    if (peer.versions->kvorum.empty()) peer.profile.reset();
   }
   answer_count_.fetch_add(1, std::memory_order_release);
 }
 
-void HealthPoller::Poll(std::chrono::nanoseconds patience, std::optional<MemberId> only,
+void HealthPoller::Poll(std::chrono::nanoseconds timeout, std::optional<MemberId> only,
                         absl::AnyInvocable<void()> done) {
   const ClusterHealth health = ports_.observe();
   std::vector<cluster::Member> others;
@@ -147,8 +147,8 @@ void HealthPoller::Poll(std::chrono::nanoseconds patience, std::optional<MemberI
   AskOthers<bool>(
       others, ports_.executor,
       [&](const cluster::Member& member, auto answered) {
-        Ask(member, health.local.report.applied_index, patience,
-            [answered = std::move(answered)] { answered(true); });
+        PollMember(member, health.local.report.applied_index, timeout,
+                   [answered = std::move(answered)] { answered(true); });
       },
       [done = std::move(done)](const Answers<bool>&) mutable { done(); });
 }
@@ -156,7 +156,7 @@ void HealthPoller::Poll(std::chrono::nanoseconds patience, std::optional<MemberI
 void HealthPoller::Look(absl::AnyInvocable<void(ClusterHealth)> done) {
   Poll(kInteractiveTimeout, std::nullopt, [this, done = std::move(done)]() mutable {
     ClusterHealth health = Current();
-    const auto is_in_doubt = [](const MemberHealth& one) { return !one.answers && one.is_well(); };
+    const auto is_in_doubt = [](const MemberHealth& member) { return !member.answers && member.is_well(); };
     if (std::ranges::none_of(health.members, is_in_doubt)) return done(std::move(health));
     ports_.executor->PostAfter(
         grace(), [this, leader = health.leader()->id, done = std::move(done)]() mutable {
@@ -198,53 +198,53 @@ void HealthPoller::Start() {
 void HealthPoller::OnChange() {
   {
     absl::MutexLock lock(&mutex_);
-    changed_at_ = questions_;
+    changed_at_ = polls_;
   }
   PollSoon();
 }
 
 void HealthPoller::PollSoon() {
-  if (running_.load() && !wanted_soon_.exchange(true)) ports_.executor->Post([this] { PollRegularly(); });
+  if (running_.load() && !wanted_soon_.exchange(true)) ports_.executor->Post([this] { PollPeriodically(); });
 }
 
-void HealthPoller::PollRegularly() {
+void HealthPoller::PollPeriodically() {
   if (!running_.load()) return;
   wanted_soon_.store(false);
   const ClusterHealth health = Current();
   {
     absl::MutexLock lock(&mutex_);
-    std::erase_if(notes_, [&health](const auto& note) { return health.Find(note.first) == nullptr; });
+    std::erase_if(peers_, [&health](const auto& peer) { return health.Find(peer.first) == nullptr; });
   }
   ports_.executor->CancelTimer(timer_);
-  timer_ = ports_.executor->PostAfter(IntervalOf(health), [this] { PollRegularly(); });
+  timer_ = ports_.executor->PostAfter(IntervalOf(health), [this] { PollPeriodically(); });
   for (const MemberHealth& member : health.members) {
-    if (member.id != health.local.id) AskRegularly(member, health.local.report.applied_index);
+    if (member.id != health.local.id) PollMemberPeriodically(member, health.local.report.applied_index);
   }
   if (listener_) listener_();
 }
 
-void HealthPoller::AskRegularly(const cluster::Member& member, uint64_t applied_index) {
-  if (!asked_.insert(member.id).second) return;
-  Ask(member, applied_index, kPeriodicTimeout, [this, id = member.id] {
+void HealthPoller::PollMemberPeriodically(const cluster::Member& member, uint64_t applied_index) {
+  if (!in_flight_.insert(member.id).second) return;
+  PollMember(member, applied_index, kPeriodicTimeout, [this, id = member.id] {
     ports_.executor->Post([this, id] {
-      asked_.erase(id);
+      in_flight_.erase(id);
       if (!running_.load()) return;
-      TellListener();
+      NotifyListener();
       absl::ReleasableMutexLock lock(&mutex_);
-      const auto note = notes_.find(id);
-      if (note == notes_.end() || note->second.last.number > changed_at_) return;
+      const auto peer = peers_.find(id);
+      if (peer == peers_.end() || peer->second.last.number > changed_at_) return;
       lock.Release();
       const ClusterHealth health = ports_.observe();
       if (const MemberHealth* const still = health.Find(id))
-        AskRegularly(*still, health.local.report.applied_index);
+        PollMemberPeriodically(*still, health.local.report.applied_index);
     });
   });
 }
 
-void HealthPoller::TellListener() {
-  if (!listener_ || std::exchange(tells_soon_, true)) return;
+void HealthPoller::NotifyListener() {
+  if (!listener_ || std::exchange(is_notification_pending_, true)) return;
   ports_.executor->PostAfter(kListenerDelay, [this] {
-    tells_soon_ = false;
+    is_notification_pending_ = false;
     if (running_.load()) listener_();
   });
 }

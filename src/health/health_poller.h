@@ -47,8 +47,8 @@ class HealthPoller {
   /// Increases with each response. Takes no lock.
   uint64_t answer_count() const { return answer_count_.load(std::memory_order_acquire); }
 
-  /// Polls all other members, or `only` one. `done` runs on the executor, after `patience` at the latest.
-  void Poll(std::chrono::nanoseconds patience, std::optional<MemberId> only, absl::AnyInvocable<void()> done);
+  /// Polls all other members, or `only` one. `done` runs on the executor, after `timeout` at the latest.
+  void Poll(std::chrono::nanoseconds timeout, std::optional<MemberId> only, absl::AnyInvocable<void()> done);
   /// Polls for a fresh view to show to a person, in which a member that has just failed is already unhealthy.
   /// `done` runs on the executor.
   void Look(absl::AnyInvocable<void(ClusterHealth)> done);
@@ -67,13 +67,13 @@ class HealthPoller {
   void SetMakesRoom(bool makes_room) { makes_room_.store(makes_room); }
 
  private:
-  struct Question {
+  struct PollInfo {
     uint64_t number = 0;  ///< orders the polls, because responses may arrive out of order
     MonotonicTime time{};
     uint64_t applied_index = 0;
   };
-  struct Note {
-    Question last{};  ///< the poll whose result is recorded here
+  struct PeerState {
+    PollInfo last{};  ///< the poll whose result is recorded here
     uint64_t last_answered = 0;
     MonotonicTime failing_since{};  ///< when the first of the consecutive failed polls was sent
     absl::Status error;             ///< the result of the request for versions
@@ -84,17 +84,17 @@ class HealthPoller {
   };
 
   /// `done` runs on any thread.
-  void Ask(const cluster::Member& member, uint64_t applied_index, std::chrono::nanoseconds patience,
-           absl::AnyInvocable<void()> done);
-  void Record(const cluster::Member& member, const Question& question, Answer answer);
+  void PollMember(const cluster::Member& member, uint64_t applied_index, std::chrono::nanoseconds timeout,
+                  absl::AnyInvocable<void()> done);
+  void Record(const cluster::Member& member, const PollInfo& poll, Answer answer);
   void AddAnswers(ClusterHealth& health) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void AddProgress(ClusterHealth& health) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   /// Within this time, the leader's Raft hears from every running member.
   std::chrono::nanoseconds grace() const { return 3 * ports_.heartbeat_interval; }
   // On the executor.
-  void PollRegularly();
-  void AskRegularly(const cluster::Member& member, uint64_t applied_index);
-  void TellListener();
+  void PollPeriodically();
+  void PollMemberPeriodically(const cluster::Member& member, uint64_t applied_index);
+  void NotifyListener();
 
   const Ports ports_;
   std::function<void()> listener_;
@@ -104,9 +104,9 @@ class HealthPoller {
   std::atomic<uint64_t> answer_count_{0};
 
   mutable absl::Mutex mutex_;
-  uint64_t questions_ ABSL_GUARDED_BY(mutex_) = 0;
+  uint64_t polls_ ABSL_GUARDED_BY(mutex_) = 0;
   uint64_t changed_at_ ABSL_GUARDED_BY(mutex_) = 0;  // the last poll before the last OnChange
-  std::map<MemberId, Note> notes_ ABSL_GUARDED_BY(mutex_);
+  std::map<MemberId, PeerState> peers_ ABSL_GUARDED_BY(mutex_);
   std::map<Topic, std::string> activities_ ABSL_GUARDED_BY(mutex_);
   RevisionAges revision_ages_ ABSL_GUARDED_BY(mutex_);
   std::vector<std::string> conflicts_ ABSL_GUARDED_BY(mutex_);
@@ -115,9 +115,9 @@ class HealthPoller {
   mutable bool has_been_ready_ ABSL_GUARDED_BY(mutex_) = false;
 
   // Owned by the executor.
-  std::set<MemberId> asked_;  // members with a periodic poll in flight
+  std::set<MemberId> in_flight_;  // members with a periodic poll in flight
   Executor::TimerId timer_ = 0;
-  bool tells_soon_ = false;
+  bool is_notification_pending_ = false;
 };
 
 }  // namespace kvorum::health

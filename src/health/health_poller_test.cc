@@ -17,8 +17,8 @@ class HealthPollerTest : public ::testing::Test {
     poller_.OnPolled([this] { ++polled_; });
   }
   void Pass(seconds time = seconds(0)) { executor_.RunFor(&clock_, time); }
-  void Reply(size_t question, const std::string& release) {
-    questions_.at(question)({.versions = Versions{.server = release}, .report = Report{}});
+  void Reply(size_t poll, const std::string& release) {
+    polls_.at(poll)({.versions = Versions{.server = release}, .report = Report{}});
     Pass();
   }
   MemberHealth Other() { return poller_.Current().members[1]; }
@@ -26,12 +26,12 @@ class HealthPollerTest : public ::testing::Test {
   ClusterHealth observed_ = testing::Picture("Vd");
   kvorum::testing::ManualClock clock_;
   kvorum::testing::ManualExecutor executor_{&clock_};
-  std::deque<absl::AnyInvocable<void(HealthPoller::Answer)>> questions_;
+  std::deque<absl::AnyInvocable<void(HealthPoller::Answer)>> polls_;
   int polled_ = 0;
   HealthPoller poller_{{.executor = &executor_,
                         .observe = [this] { return observed_; },
                         .ask = [this](const cluster::Member&, MonotonicTime,
-                                      auto done) { questions_.push_back(std::move(done)); }}};
+                                      auto done) { polls_.push_back(std::move(done)); }}};
 };
 
 TEST_F(HealthPollerTest, RemembersTheReleaseOfAMemberThatStopsAnswering) {
@@ -40,7 +40,7 @@ TEST_F(HealthPollerTest, RemembersTheReleaseOfAMemberThatStopsAnswering) {
   Reply(0, "3.5.1");
   EXPECT_TRUE(Other().answers);
   Pass(seconds(4));
-  questions_.at(1)(HealthPoller::Answer{.versions = absl::UnavailableError("refused")});
+  polls_.at(1)(HealthPoller::Answer{.versions = absl::UnavailableError("refused")});
   EXPECT_FALSE(Other().answers);
   EXPECT_EQ(Other().error, "refused");
   EXPECT_FALSE(Other().report);
@@ -62,12 +62,12 @@ TEST_F(HealthPollerTest, AnAnswerFromBeforeAChangeIsOutdatedAndAskedForAgain) {
   EXPECT_TRUE(Other().is_outdated);
   Reply(1, "3.7.1");
   EXPECT_FALSE(Other().is_outdated);
-  EXPECT_EQ(questions_.size(), 2u);
+  EXPECT_EQ(polls_.size(), 2u);
 }
 
 TEST_F(HealthPollerTest, ASlowAnswerCountsAlthoughALaterPollGaveUp) {
   for (int i = 0; i < 2; ++i) poller_.Poll(seconds(1), std::nullopt, [] {});
-  questions_.at(1)(HealthPoller::Answer{.versions = absl::DeadlineExceededError("late")});
+  polls_.at(1)(HealthPoller::Answer{.versions = absl::DeadlineExceededError("late")});
   Reply(0, "3.6.1");
   EXPECT_TRUE(Other().answers);
 }
@@ -77,28 +77,28 @@ TEST_F(HealthPollerTest, AMemberThatHangsHoldsUpNoDecision) {
   poller_.Start();
   Pass(seconds(9));
   EXPECT_EQ(polled_, 10);
-  EXPECT_EQ(questions_.size(), 1u);
+  EXPECT_EQ(polls_.size(), 1u);
 }
 
 TEST_F(HealthPollerTest, RaftIsBelievedOverAQuestionThatFailedBefore) {
-  const auto well_if_silent_for = [this](seconds time) {
+  const auto is_healthy_after = [this](seconds time) {
     observed_.members[0].report->followers[MemberId(2)] = {
-        .silent_for = time, .is_heard = true, .confirms = true};
+        .since_contact = time, .is_heard = true, .confirms = true};
     return Other().is_well();
   };
   poller_.Poll(seconds(1), std::nullopt, [] {});
-  questions_.at(0)(HealthPoller::Answer{.versions = absl::UnavailableError("refused")});
+  polls_.at(0)(HealthPoller::Answer{.versions = absl::UnavailableError("refused")});
   Pass(seconds(1));
-  EXPECT_TRUE(well_if_silent_for(seconds(0)));
-  EXPECT_FALSE(well_if_silent_for(seconds(1)));
+  EXPECT_TRUE(is_healthy_after(seconds(0)));
+  EXPECT_FALSE(is_healthy_after(seconds(1)));
 }
 
 TEST_F(HealthPollerTest, AQuestionThatHasJustFailedDoesNotHideAnEarlierOne) {
   observed_.members[0].report->followers[MemberId(2)] = {
-      .silent_for = seconds(1), .is_heard = true, .confirms = true};
+      .since_contact = seconds(1), .is_heard = true, .confirms = true};
   const auto fail = [this] {
     poller_.Poll(seconds(1), std::nullopt, [] {});
-    questions_.back()(HealthPoller::Answer{.versions = absl::UnavailableError("refused")});
+    polls_.back()(HealthPoller::Answer{.versions = absl::UnavailableError("refused")});
   };
   fail();
   Pass(seconds(1));
@@ -117,7 +117,7 @@ TEST_F(HealthPollerTest, AsksNobodyAfterTheStop) {
   Reply(0, "3.7.1");
   poller_.Stop();
   Pass(seconds(60));
-  EXPECT_EQ(questions_.size(), 1u);
+  EXPECT_EQ(polls_.size(), 1u);
 }
 
 }  // namespace

@@ -58,13 +58,13 @@ class MemberProblems {
         fmt::format("{}{} is {}{}{}", member_.votes() ? "" : fmt::format("the {} ", RoleOf(health_, member_)),
                     name_, Describe(state), detail.empty() ? "" : ": ", detail);
     // Only a voter's failure endangers the quorum.
-    const Severity of_failure = member_.votes() ? Severity::kCritical : Severity::kWarning;
+    const Severity failure_severity = member_.votes() ? Severity::kCritical : Severity::kWarning;
     switch (state) {
       case MemberState::kUnreachable:
-        return Add(Code::kMemberUnreachable, of_failure, what, RemedyForUnreachable());
+        return Add(Code::kMemberUnreachable, failure_severity, what, RemedyForUnreachable());
       case MemberState::kPartitioned:
       case MemberState::kLagging:
-        return Add(Code::kMemberLagging, of_failure, what,
+        return Add(Code::kMemberLagging, failure_severity, what,
                    "Check the network between the member and the leader, including large packets (MTU), and "
                    "the member's disk.");
       case MemberState::kCatchingUp:
@@ -155,7 +155,7 @@ class MemberProblems {
         static_cast<double>(in_use) > kFullShare * static_cast<double>(report.quota_bytes)) {
       Add(Code::kDatabaseFull, Severity::kWarning,
           fmt::format("{} uses {} of its quota of {}", name_, Size(in_use), Size(report.quota_bytes)),
-          HowToMakeRoom(health_), {kCompactCommand, kDefragCommand});
+          RemedyForFullDatabase(health_), {kCompactCommand, kDefragCommand});
     }
     if (report.database_bytes > kFragmentedBytes && in_use > 0 && in_use < report.database_bytes / 2 &&
         !MaintainsSpace(health_, member_)) {
@@ -262,7 +262,7 @@ void AddMemberProblems(const ClusterHealth& health, const MemberHealth& member,
   MemberProblems(health, member, &problems).Find();
 }
 
-std::string HowToMakeRoom(const ClusterHealth& health) {
+std::string RemedyForFullDatabase(const ClusterHealth& health) {
   return fmt::format(
       "To keep all keys and old revisions, {}, and disarm any alarm. Otherwise, delete the keys that you do "
       "not need, "
@@ -304,7 +304,7 @@ std::vector<Problem> FindServingProblems(const Report& report, std::string_view 
 }
 
 std::optional<Problem> JudgeCertificate(std::string_view kind, const Vitals::Certificate& certificate,
-                                        std::string_view whose) {
+                                        std::string_view owner_name) {
   const int64_t seconds_left = certificate.seconds_left;
   // Automatic renewals are due when a third of the lifetime is left.
   const int64_t lifetime = certificate.lifetime_seconds > 0 ? certificate.lifetime_seconds : INT64_MAX;
@@ -319,7 +319,7 @@ std::optional<Problem> JudgeCertificate(std::string_view kind, const Vitals::Cer
                                                  : fmt::format("expires in {} days", seconds_left / kDay);
   return Problem{Code::kCertificateExpires,
                  seconds_left < std::min(7 * kDay, lifetime / 10) ? Severity::kCritical : Severity::kWarning,
-                 MemberId(0), fmt::format("{} of {} {}", what, whose, when),
+                 MemberId(0), fmt::format("{} of {} {}", what, owner_name, when),
                  "Replace the certificate file. Kvorum members reload certificates without a restart."};
 }
 

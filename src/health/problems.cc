@@ -42,7 +42,7 @@ class ClusterProblems {
     const ClusterHealth::Service service = health_.service();
     if (service != ClusterHealth::Service::kWorks) {
       Add(service == ClusterHealth::Service::kNoLeader ? Code::kNoLeader : Code::kQuorumLost,
-          Severity::kCritical, "the cluster " + Trouble(health_), AdviceOn(service));
+          Severity::kCritical, "the cluster " + DescribeOutage(health_), AdviceOn(service));
       return;
     }
     if (const int tolerance = health_.FailureTolerance(); tolerance < ToleranceOf(health_.voters())) {
@@ -59,8 +59,9 @@ class ClusterProblems {
 
   void Voters() {
     const size_t voters = health_.voters();
-    const size_t machines = std::ranges::count_if(health_.members, [this](const MemberHealth& one) {
-      return one.votes() || (health_.runs_itself() && !one.profile().is_replica && health_.IsWell(one));
+    const size_t machines = std::ranges::count_if(health_.members, [this](const MemberHealth& member) {
+      return member.votes() ||
+             (health_.runs_itself() && !member.profile().is_replica && health_.IsWell(member));
     });
     const size_t possible = ClusterHealth::VotersFor(Profile::kAsManyAsFit, machines);
     const size_t wanted = ClusterHealth::VotersFor(health_.wanted_voters(), machines);
@@ -106,7 +107,7 @@ class ClusterProblems {
       }
       Add(Code::kNoSpaceAlarm, Severity::kCritical,
           fmt::format("{} has exceeded its database quota, so writes are refused", name),
-          HowToMakeRoom(health_), alarm.member)
+          RemedyForFullDatabase(health_), alarm.member)
           .commands = {kCompactCommand, kDefragCommand, "kvorumctl alarm disarm"};
     }
   }
@@ -122,25 +123,25 @@ class ClusterProblems {
     }
     std::optional<int64_t> usual = RemainingFlag(health_, name, in_force);
     const bool is_agreed = usual.has_value();
-    for (const MemberHealth& one : health_.members) {
-      const std::optional<int64_t> flag = FlagOf(health_, one, name);
+    for (const MemberHealth& member : health_.members) {
+      const std::optional<int64_t> flag = FlagOf(health_, member, name);
       // Members without --voters accept any number.
       if (!flag || (name == settings::kVoters && (flag == 0 || !health_.runs_itself()))) continue;
       if (!usual) usual = flag;
       if (flag == usual || (in_force != nullptr && flag == in_force->number)) continue;
       Add(Code::kFlagDiffers, Severity::kWarning,
           fmt::format("--{} is {} on {}, but {} on {}", name, settings::Format(name, *flag),
-                      LabelIn(health_, one), settings::Format(name, *usual),
+                      LabelIn(health_, member), settings::Format(name, *usual),
                       is_agreed ? "most members" : "another member"),
           "Give all members the same flag. A flag takes effect once most members have it; `kvorumctl "
           "settings` shows the value in force.",
-          one.id);
+          member.id);
     }
   }
 
   void Encryption(const settings::Value* in_force) {
-    const auto has_secret = [this](const MemberHealth& one) {
-      return FlagOf(health_, one, settings::kPeerEncryption) == 1;
+    const auto has_secret = [this](const MemberHealth& member) {
+      return FlagOf(health_, member, settings::kPeerEncryption) == 1;
     };
     if (in_force == nullptr || in_force->number != 0 || std::ranges::none_of(health_.members, has_secret))
       return;
@@ -154,17 +155,17 @@ class ClusterProblems {
   }
 
   void Compression() {
-    const auto compresses = [](const MemberHealth& one) {
-      return one.report && one.report->vitals && one.report->vitals->compresses;
+    const auto compresses = [](const MemberHealth& member) {
+      return member.report && member.report->vitals && member.report->vitals->compresses;
     };
     if (std::ranges::none_of(health_.members, compresses)) return;
-    for (const MemberHealth& one : health_.members) {
-      if (!one.report || !one.report->vitals || compresses(one)) continue;
+    for (const MemberHealth& member : health_.members) {
+      if (!member.report || !member.report->vitals || compresses(member)) continue;
       Add(Code::kFlagDiffers, Severity::kWarning,
-          fmt::format("compression is on for some members, but off for {}", LabelIn(health_, one)),
+          fmt::format("compression is on for some members, but off for {}", LabelIn(health_, member)),
           "Members without compression reach their quota sooner. Set --compression on all members. "
           "etcd cannot compress, so with etcd members the uncompressed data must fit into the quota.",
-          one.id);
+          member.id);
     }
   }
 
@@ -176,8 +177,8 @@ class ClusterProblems {
     }
     if (names.size() < 2) return;
     std::vector<std::string> parts;
-    for (const auto& [release, of] : names)
-      parts.push_back(fmt::format("{} ({})", release, fmt::join(of, ", ")));
+    for (const auto& [release, labels] : names)
+      parts.push_back(fmt::format("{} ({})", release, fmt::join(labels, ", ")));
     Add(Code::kMixedVersions, Severity::kNote,
         fmt::format("the members run different versions: {}", fmt::join(parts, ", ")), "Finish the upgrade.");
   }

@@ -19,14 +19,14 @@ using ::testing::IsEmpty;
 constexpr int64_t kQuotaBytes = 1'000'000'000;
 
 /// A Picture of members with every feature on, and with nothing wrong.
-ClusterHealth Sound(std::string_view letters) {
+ClusterHealth HealthyCluster(std::string_view letters) {
   ClusterHealth health = testing::Picture(letters);
   health.abilities_in_use.emplace(cluster::kAutopilot);
-  for (MemberHealth& one : health.members) {
-    if (!one.report) continue;
-    one.versions->abilities.emplace(cluster::kPeerEncryption);
-    Report& report = *one.report;
-    report.id = one.id;
+  for (MemberHealth& member : health.members) {
+    if (!member.report) continue;
+    member.versions->abilities.emplace(cluster::kPeerEncryption);
+    Report& report = *member.report;
+    report.id = member.id;
     report.log.emplace();
     report.quota_bytes = kQuotaBytes;
     report.profile = {.voters = 3, .maintains_space = true, .quota_bytes = kQuotaBytes, .is_after_0_2 = true};
@@ -45,21 +45,22 @@ ClusterHealth Sound(std::string_view letters) {
 /// "critical member-unreachable 3".
 std::vector<std::string> Listed(const ClusterHealth& health) {
   std::vector<std::string> list;
-  for (const Problem& one : FindProblems(health)) {
-    EXPECT_FALSE(one.what.empty() || one.Advice().empty());
-    list.push_back(fmt::format("{} {} {}", NameOf(one.severity), NameOf(one.code), one.member.value()));
+  for (const Problem& problem : FindProblems(health)) {
+    EXPECT_FALSE(problem.what.empty() || problem.Advice().empty());
+    list.push_back(
+        fmt::format("{} {} {}", NameOf(problem.severity), NameOf(problem.code), problem.member.value()));
   }
   return list;
 }
 
 TEST(Problems, AHealthyBusyClusterHasNone) {
-  ClusterHealth health = Sound("VVVL");
-  for (MemberHealth& one : health.members) {
+  ClusterHealth health = HealthyCluster("VVVL");
+  for (MemberHealth& member : health.members) {
     // The reports have different ages, and autopilot is about to compact and to defragment.
-    one.report->applied_index = 100'000 * one.id.value();
-    one.report->committed_index = one.report->applied_index + 5000;
-    one.report->database_bytes = kQuotaBytes;
-    one.report->database_bytes_in_use = one.id == MemberId(2) ? kQuotaBytes / 10 : kQuotaBytes;
+    member.report->applied_index = 100'000 * member.id.value();
+    member.report->committed_index = member.report->applied_index + 5000;
+    member.report->database_bytes = kQuotaBytes;
+    member.report->database_bytes_in_use = member.id == MemberId(2) ? kQuotaBytes / 10 : kQuotaBytes;
   }
   health.members[0].report->makes_room = true;
   EXPECT_THAT(Listed(health), IsEmpty());
@@ -84,12 +85,12 @@ std::vector<Row> RowsOfCluster() {
       {"VVVLL", nothing, {"note few-voters 0"}},
       {"VVV",
        [](auto& all, auto&) {
-         for (auto& one : all.members) one.report->leader = MemberId(0);
+         for (auto& member : all.members) member.report->leader = MemberId(0);
        },
        {"critical no-leader 0"}},
       {"VVV",
        [](auto& all, auto&) {
-         for (auto& one : all.members) one.report->profile.zone = one.name == "m1" ? "a" : "b";
+         for (auto& member : all.members) member.report->profile.zone = member.name == "m1" ? "a" : "b";
        },
        {"note zone-at-risk 0"}},
       {"VVV",
@@ -146,7 +147,7 @@ std::vector<Row> RowsOfMember() {
       {"VVV", [](auto&, auto& m2) { m2.database_bytes_in_use = kQuotaBytes; }, {"warning database-full 2"}},
       {"VVV",
        [](auto& all, auto& m2) {
-         for (auto& one : all.members) one.report->profile.maintains_space = false;
+         for (auto& member : all.members) member.report->profile.maintains_space = false;
          m2.database_bytes = kQuotaBytes;
          m2.database_bytes_in_use = 1000;
        },
@@ -171,12 +172,12 @@ TEST(Problems, EachAppearsWhenItIsProvokedAndSurvivesTheWire) {
   std::set<Code> seen;
   for (const std::vector<Row>& rows : {RowsOfCluster(), RowsOfMember()}) {
     for (const Row& row : rows) {
-      ClusterHealth health = Sound(row.letters);
+      ClusterHealth health = HealthyCluster(row.letters);
       row.provoke(health, *health.members[1].report);
       EXPECT_EQ(Listed(health), row.expected);
-      for (const Problem& one : FindProblems(health)) seen.insert(one.code);
-      for (MemberHealth& one : health.members) {
-        if (one.report) one.report = DecodeReport(EncodeReport(one));
+      for (const Problem& problem : FindProblems(health)) seen.insert(problem.code);
+      for (MemberHealth& member : health.members) {
+        if (member.report) member.report = DecodeReport(EncodeReport(member));
       }
       EXPECT_EQ(Listed(health), row.expected);
     }
@@ -185,7 +186,7 @@ TEST(Problems, EachAppearsWhenItIsProvokedAndSurvivesTheWire) {
 }
 
 TEST(Problems, NameTheRoleAndTellEqualNamesApart) {
-  ClusterHealth health = Sound("VVVL");
+  ClusterHealth health = HealthyCluster("VVVL");
   MemberHealth& gone = health.members[3];
   gone.name = "m2";
   gone.answers = false;

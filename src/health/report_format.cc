@@ -96,8 +96,8 @@ Vitals Decode(const kvorumpb::Vitals& encoded) {
                 .compresses = encoded.compresses(),
                 .is_archive_failing = encoded.is_archive_failing(),
                 .archive_lag = encoded.archive_lag()};
-  for (const auto& one : encoded.certificates())
-    vitals.certificates[one.kind()] = {one.seconds_left(), one.lifetime_seconds()};
+  for (const auto& certificate : encoded.certificates())
+    vitals.certificates[certificate.kind()] = {certificate.seconds_left(), certificate.lifetime_seconds()};
   return vitals;
 }
 
@@ -120,7 +120,7 @@ Disks DisksOf(const kvorumpb::MemberReport& encoded) {
 kvorumpb::Progress Encode(MemberId id, const Progress& progress) {
   kvorumpb::Progress encoded;
   encoded.set_id(id.value());
-  encoded.set_silent_milliseconds(Milliseconds(progress.silent_for));
+  encoded.set_silent_milliseconds(Milliseconds(progress.since_contact));
   encoded.set_behind_milliseconds(Milliseconds(progress.behind_for));
   encoded.set_is_heard(progress.is_heard);
   encoded.set_confirms(progress.confirms);
@@ -128,7 +128,7 @@ kvorumpb::Progress Encode(MemberId id, const Progress& progress) {
 }
 
 Progress Decode(const kvorumpb::Progress& encoded) {
-  return {.silent_for = milliseconds(encoded.silent_milliseconds()),
+  return {.since_contact = milliseconds(encoded.silent_milliseconds()),
           .behind_for = milliseconds(encoded.behind_milliseconds()),
           .is_heard = encoded.is_heard(),
           .confirms = encoded.confirms()};
@@ -234,10 +234,10 @@ kvorumpb::MemberReport EncodeReport(const MemberHealth& member) {
   if (report.vitals) Encode(*report.vitals, *encoded.mutable_vitals());
   encoded.set_clock_unix_seconds(UnixSeconds(report.clock));
   encoded.set_makes_room(report.makes_room);
-  for (const RevisionAge& one : report.revision_ages) {
+  for (const RevisionAge& age : report.revision_ages) {
     kvorumpb::RevisionAge& added = *encoded.add_revision_ages();
-    added.set_revision(one.revision);
-    added.set_nanoseconds(one.age.count());
+    added.set_revision(age.revision);
+    added.set_nanoseconds(age.age.count());
   }
   if (report.repair.count == 0) return encoded;
   kvorumpb::Repair& repair = *encoded.mutable_repair();
@@ -255,14 +255,15 @@ Report DecodeReport(const kvorumpb::MemberReport& encoded) {
                        .is_waiting = log.is_waiting(),
                        .is_refilling = log.is_refilling()};
   std::map<MemberId, Progress> followers;
-  for (const kvorumpb::Progress& one : encoded.followers()) followers[MemberId(one.id())] = Decode(one);
+  for (const kvorumpb::Progress& progress : encoded.followers())
+    followers[MemberId(progress.id())] = Decode(progress);
   std::vector<MemberId> unreached;
   for (const uint64_t id : encoded.unreached()) unreached.emplace_back(id);
   std::vector<Digest> digests;
-  for (const kvorumpb::Digest& one : encoded.digests()) digests.push_back({one.index(), one.hash()});
+  for (const kvorumpb::Digest& digest : encoded.digests()) digests.push_back({digest.index(), digest.hash()});
   RevisionAges revision_ages;
-  for (const kvorumpb::RevisionAge& one : encoded.revision_ages())
-    revision_ages.push_back({one.revision(), std::chrono::nanoseconds(one.nanoseconds())});
+  for (const kvorumpb::RevisionAge& age : encoded.revision_ages())
+    revision_ages.push_back({age.revision(), std::chrono::nanoseconds(age.nanoseconds())});
   const int64_t history_from = encoded.history_from_unix_seconds();
   return {.leader = MemberId(encoded.leader()),
           .term = encoded.term(),

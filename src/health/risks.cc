@@ -56,12 +56,14 @@ Risk RiskOfPromoting(const ClusterHealth& health, MemberId id) {
 }
 
 bool KeepsQuorumWithout(const ClusterHealth& health, MemberId voter, std::chrono::nanoseconds time) {
-  const auto stays = [&](const MemberHealth& one) { return one.id != voter && HasConfirmed(one, time); };
+  const auto stays = [&](const MemberHealth& member) {
+    return member.id != voter && HasConfirmed(member, time);
+  };
   return health.CountVoters(stays) >= ClusterHealth::Majority(health.voters() - 1);
 }
 
 bool KeepsQuorumWithOneMore(const ClusterHealth& health, std::chrono::nanoseconds time) {
-  const auto counts = [time](const MemberHealth& one) { return HasConfirmed(one, time); };
+  const auto counts = [time](const MemberHealth& member) { return HasConfirmed(member, time); };
   return health.voters() == 1 || health.CountVoters(counts) >= ClusterHealth::Majority(health.voters() + 1);
 }
 
@@ -75,11 +77,11 @@ std::optional<MemberId> StandInFor(const ClusterHealth& health, MemberId voter) 
       !KeepsQuorumWithOneMore(health, kOfLate))
     return std::nullopt;
   std::optional<MemberId> best;
-  for (const MemberHealth& one : health.members) {
-    if (one.votes() || !one.report || one.report->is_starting || one.profile().is_replica ||
-        !health.IsWell(one))
+  for (const MemberHealth& member : health.members) {
+    if (member.votes() || !member.report || member.report->is_starting || member.profile().is_replica ||
+        !health.IsWell(member))
       continue;
-    if (!best || one.profile().zone == leaver->profile().zone) best = one.id;
+    if (!best || member.profile().zone == leaver->profile().zone) best = member.id;
   }
   return best;
 }

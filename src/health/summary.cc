@@ -14,32 +14,34 @@ namespace {
 using Service = ClusterHealth::Service;
 
 std::vector<std::string> Activities(const ClusterHealth& health) {
-  std::vector<std::string> doing;
+  std::vector<std::string> activities;
   std::set<std::string> alarms;
   for (const Alarm& alarm : health.alarms) {
-    if (alarms.insert(alarm.name).second) doing.push_back(fmt::format("the {} alarm is active", alarm.name));
+    if (alarms.insert(alarm.name).second)
+      activities.push_back(fmt::format("the {} alarm is active", alarm.name));
   }
-  if (health.is_paused()) doing.emplace_back("autopilot is paused");
+  if (health.is_paused()) activities.emplace_back("autopilot is paused");
   if (const MemberHealth* const leader = health.leader(); leader->report)
-    doing.insert(doing.end(), leader->report->activities.begin(), leader->report->activities.end());
-  if (!doing.empty() || !health.runs_itself()) return doing;
+    activities.insert(activities.end(), leader->report->activities.begin(), leader->report->activities.end());
+  if (!activities.empty() || !health.runs_itself()) return activities;
   // A new leader may not have examined the members yet, so no activity does not prove that it is idle.
-  const auto is_settled = [&health](const MemberHealth& one) {
-    return StateOf(health, one) == MemberState::kHealthy && !(one.report && one.report->awaits_vote);
+  const auto is_settled = [&health](const MemberHealth& member) {
+    return StateOf(health, member) == MemberState::kHealthy && !(member.report && member.report->awaits_vote);
   };
-  doing.emplace_back(std::ranges::all_of(health.members, is_settled) ? "autopilot is on and has nothing to do"
-                                                                     : "autopilot is on");
-  return doing;
+  activities.emplace_back(std::ranges::all_of(health.members, is_settled)
+                              ? "autopilot is on and has nothing to do"
+                              : "autopilot is on");
+  return activities;
 }
 
 std::string DescribeService(const ClusterHealth& health) {
   const Service service = health.service();
   if (service == Service::kNoLeader) return "The cluster has no leader.";
   if (service != Service::kWorks)
-    return fmt::format("The cluster {}. {}", Trouble(health), AdviceOn(service));
-  const std::vector<std::string> doing = Activities(health);
+    return fmt::format("The cluster {}. {}", DescribeOutage(health), AdviceOn(service));
+  const std::vector<std::string> activities = Activities(health);
   return fmt::format("The cluster {}{}{}.", DescribeTolerance(health.FailureTolerance()),
-                     doing.empty() ? "" : "; ", fmt::join(doing, "; "));
+                     activities.empty() ? "" : "; ", fmt::join(activities, "; "));
 }
 
 }  // namespace
@@ -151,13 +153,13 @@ std::string_view NameOf(Service service) {
   return kNames[static_cast<size_t>(service)];
 }
 
-std::string Trouble(const ClusterHealth& health) {
+std::string DescribeOutage(const ClusterHealth& health) {
   const Service service = health.service();
   if (service == Service::kNoLeader) return "has no leader";
   std::vector<std::string> missing;
-  for (const MemberHealth& one : health.members) {
-    if (one.votes() && !health.IsWell(one))
-      missing.push_back(fmt::format("{} is {}", one.label(), Describe(StateOf(health, one))));
+  for (const MemberHealth& member : health.members) {
+    if (member.votes() && !health.IsWell(member))
+      missing.push_back(fmt::format("{} is {}", member.label(), Describe(StateOf(health, member))));
   }
   const std::string list = fmt::format("{}", fmt::join(missing, ", "));
   if (service == Service::kDown) return "has lost quorum: " + list;
@@ -185,8 +187,9 @@ std::string DescribeTolerance(int failures) {
 }
 
 std::string Summary(const ClusterHealth& health) {
-  const auto reporter = std::ranges::find_if(
-      health.members, [](const MemberHealth& one) { return one.report && !one.report->conflicts.empty(); });
+  const auto reporter = std::ranges::find_if(health.members, [](const MemberHealth& member) {
+    return member.report && !member.report->conflicts.empty();
+  });
   if (reporter == health.members.end()) return DescribeService(health);
   return fmt::format("{} {} reports a {}. {}", DescribeService(health), reporter->label(),
                      reporter->report->conflicts.front(), kAdviceOnConflict);
@@ -195,9 +198,10 @@ std::string Summary(const ClusterHealth& health) {
 bool IsBetterView(const ClusterHealth& a, const ClusterHealth& b) {
   const auto rank = [](const ClusterHealth& view) {
     const MemberHealth* const leader = view.leader();
-    const bool has_word = leader != nullptr && leader->report;
+    const bool has_leader_report = leader != nullptr && leader->report;
     return std::tuple(view.service() == Service::kWorks, view.service() != Service::kUnknown,
-                      has_word ? leader->report->term : 0, has_word && leader->id == view.local.id,
+                      has_leader_report ? leader->report->term : 0,
+                      has_leader_report && leader->id == view.local.id,
                       std::ranges::count(view.members, true, &MemberHealth::answers));
   };
   return rank(a) > rank(b);

@@ -11,9 +11,9 @@ constexpr std::string_view kAwaitsVote =
     "the cluster needs another voter, and this member has not been promoted yet";
 
 /// The local member's serving problems. The functions below only choose among them, and word them.
-class Own {
+class LocalProblems {
  public:
-  explicit Own(const ClusterHealth& health)
+  explicit LocalProblems(const ClusterHealth& health)
       : stall_(health.local.report.stall), problems_(FindServingProblems(health.local.report, "")) {}
   bool Has(Code code) const { return Contains(problems_, code); }
   std::string_view WhyHung() const { return Has(Code::kMemberHung) ? stall_.Why() : ""; }
@@ -31,7 +31,7 @@ std::string WhyUnhealthy(const ClusterHealth& health, const std::set<std::string
   for (const Alarm& alarm : health.alarms) {
     if (!excluded_alarms.contains(alarm.name)) return "ALARM " + alarm.name;
   }
-  const Own own(health);
+  const LocalProblems own(health);
   const std::string_view stuck = serializable ? own.WhyHung() : own.WhyStalled();
   if (!stuck.empty()) return "STALLED: " + std::string(stuck);
   // Liveness probes use a serializable read. They must pass, because a corrupt member could not start again.
@@ -41,26 +41,26 @@ std::string WhyUnhealthy(const ClusterHealth& health, const std::set<std::string
   return own.Has(Code::kNoLeader) ? "RAFT NO LEADER" : "";
 }
 
-std::string_view WhyNotAlive(const ClusterHealth& health) { return Own(health).WhyHung(); }
+std::string_view WhyNotAlive(const ClusterHealth& health) { return LocalProblems(health).WhyHung(); }
 
 std::string_view WhyCorrupt(const ClusterHealth& health) {
-  if (Own(health).Has(Code::kMemberCorrupt)) return kDoomed;
+  if (LocalProblems(health).Has(Code::kMemberCorrupt)) return kDoomed;
   const bool corrupt = std::ranges::count(health.alarms, "CORRUPT", &Alarm::name) > 0;
   return corrupt ? "alarm activated: CORRUPT" : "";
 }
 
 std::string_view WhyNoVoter(const ClusterHealth& health) {
-  if (Own(health).Has(Code::kMemberNotVoting)) return kAwaitsVote;
+  if (LocalProblems(health).Has(Code::kMemberNotVoting)) return kAwaitsVote;
   return health.local.serves ? "" : "not supported for learner";
 }
 
 std::string_view WhyNoLinearizableRead(const ClusterHealth& health) {
-  const Own own(health);
+  const LocalProblems own(health);
   return own.Has(Code::kNoLeader) ? "etcdserver: no leader" : own.WhyStalled();
 }
 
 std::string WhyNoHealthyEndpoint(const ClusterHealth& health) {
-  const Own own(health);
+  const LocalProblems own(health);
   // kvorumctl 0.3 looks for the first words of these texts.
   if (own.Has(Code::kMemberCorrupt)) return "kvorum: the member is damaged: " + std::string(kDoomed);
   if (own.Has(Code::kHashMismatch)) return "kvorum: the member is disputed: hash mismatch with another voter";
@@ -76,31 +76,32 @@ bool MayBeNeededAsVoter(const ClusterHealth& health) {
   if (own.voters == 0 || own.is_replica || !health.runs_itself() || (self != nullptr && self->votes()))
     return false;
   // The leader may not yet have noticed the loss of the voter that ran at this machine's peer URLs.
-  const auto is_missing = [&](const MemberHealth& one) {
-    const bool is_in_doubt = one.is_outdated || (!one.answers && one.peer_urls == own.peer_urls);
-    return one.votes() && (is_in_doubt || !health.IsWell(one));
+  const auto is_missing = [&](const MemberHealth& member) {
+    const bool is_in_doubt = member.is_outdated || (!member.answers && member.peer_urls == own.peer_urls);
+    return member.votes() && (is_in_doubt || !health.IsWell(member));
   };
-  const auto is_there = [&health](const MemberHealth& one) {
-    return health.IsWell(one) || one.id == health.local.id;
+  const auto is_available = [&health](const MemberHealth& member) {
+    return health.IsWell(member) || member.id == health.local.id;
   };
-  const auto is_standby = [&](const MemberHealth& one) {
-    return !one.votes() && !one.profile().is_replica && is_there(one);
+  const auto is_standby = [&](const MemberHealth& member) {
+    return !member.votes() && !member.profile().is_replica && is_available(member);
   };
   const size_t wanted =
       ClusterHealth::VotersFor(health.wanted_voters() == 0 ? own.voters : health.wanted_voters(),
-                               std::ranges::count_if(health.members, is_there));
+                               std::ranges::count_if(health.members, is_available));
   return std::ranges::any_of(health.members, is_missing) ||
          health.MayGrow(wanted, std::ranges::count_if(health.members, is_standby));
 }
 
 std::string WhyNoPause(const ClusterHealth& health) {
-  for (const MemberHealth& one : health.members) {
+  for (const MemberHealth& member : health.members) {
     // Capabilities were introduced in the same release as the pause.
-    const bool knows_it = one.answers && one.versions
-                              ? !one.versions->kvorum.empty() && !one.versions->kvorum.starts_with("0.1.")
-                              : !one.abilities.empty();
-    if (!knows_it)
-      return one.label() +
+    const bool supports_pause =
+        member.answers && member.versions
+            ? !member.versions->kvorum.empty() && !member.versions->kvorum.starts_with("0.1.")
+            : !member.abilities.empty();
+    if (!supports_pause)
+      return member.label() +
              " would ignore a pause: the member runs etcd or Kvorum 0.1, or has not started. Upgrade all "
              "members first, then pause autopilot, and only then add --join";
   }
@@ -108,7 +109,7 @@ std::string WhyNoPause(const ClusterHealth& health) {
 }
 
 std::string_view WhyNotServing(const ClusterHealth& health) {
-  const Own own(health);
+  const LocalProblems own(health);
   return own.Has(Code::kNoLeader) && !health.local.is_electing && own.WhyStalled().empty() ? "no leader"
                                                                                            : own.WhyStalled();
 }

@@ -32,9 +32,9 @@ class KeyCalls {
   virtual void Withdraw(const etcdserverpb::TxnRequest& request, absl::AnyInvocable<void()> done) {
     TryTxn(request, kWithdrawTries, std::move(done));
   }
-  /// `told` runs for each response, including "created". An error ends the watch.
+  /// `on_response` runs for each response, including "created". An error ends the watch.
   virtual void Watch(const etcdserverpb::WatchCreateRequest& request,
-                     Done<etcdserverpb::WatchResponse> told) = 0;
+                     Done<etcdserverpb::WatchResponse> on_response) = 0;
   virtual void Cancel() = 0;
 
  private:

@@ -131,23 +131,23 @@ void QueuePlace::OnClaimed(const TxnResponse& response) {
 
 void QueuePlace::OnWritten(const RangeResponse& oldest) {
   if (!done_) return Withdraw();
-  oldest.kvs(0).create_revision() == revision_ ? Tell() : FindElder();
+  oldest.kvs(0).create_revision() == revision_ ? Complete() : FindPredecessor();
 }
 
-void QueuePlace::FindElder() {
+void QueuePlace::FindPredecessor() {
   // Waits only for the immediate predecessor, so that each deletion wakes one waiter.
   RangeRequest range = OldestUnder(wanted_.name + "/");
   range.set_sort_order(RangeRequest::DESCEND);
   range.set_max_create_revision(revision_ - 1);
-  calls_->Range(range, Then(&QueuePlace::OnElder));
+  calls_->Range(range, Then(&QueuePlace::OnPredecessor));
 }
 
-void QueuePlace::OnElder(const RangeResponse& response) {
+void QueuePlace::OnPredecessor(const RangeResponse& response) {
   if (response.kvs().empty()) return CheckPlace();
-  WaitForEndOf(response.kvs(0).key(), response.header().revision());
+  WaitForDeletion(response.kvs(0).key(), response.header().revision());
 }
 
-void QueuePlace::WaitForEndOf(const std::string& key, int64_t revision) {
+void QueuePlace::WaitForDeletion(const std::string& key, int64_t revision) {
   etcdserverpb::WatchCreateRequest request;
   request.set_key(key);
   request.set_start_revision(revision);
@@ -164,7 +164,7 @@ void QueuePlace::OnEvents(const WatchResponse& response) {
   if (!response.canceled() && response.events().empty()) return;
   calls_->Cancel();
   // Keys older than the deleted one may still exist.
-  IsPlanted(PlantedBug::kLockTakenInTurn) ? CheckPlace() : FindElder();
+  IsPlanted(PlantedBug::kLockTakenInTurn) ? CheckPlace() : FindPredecessor();
 }
 
 void QueuePlace::CheckPlace() {
@@ -179,7 +179,7 @@ void QueuePlace::OnOwnKey(const RangeResponse& response) {
     removable_ = false;
     return Fail(absl::UnknownError(wanted_.lost_error));
   }
-  response.kvs(0).mod_revision() == written_ ? Tell() : Claim();
+  response.kvs(0).mod_revision() == written_ ? Complete() : Claim();
 }
 
 void QueuePlace::Leave() {
@@ -198,25 +198,25 @@ void QueuePlace::Release() {
 }
 
 void QueuePlace::Withdraw() {
-  if (!removable_) return Tell();
+  if (!removable_) return Complete();
   TxnRequest txn = IfMadeAt(key_, revision_);
   if (!IsPlanted(PlantedBug::kLeaverTakesKey)) {
     txn.mutable_compare(0)->set_target(Compare::MOD);
     txn.mutable_compare(0)->set_mod_revision(written_);
   }
   txn.add_success()->mutable_request_delete_range()->set_key(key_);
-  calls_->Withdraw(txn, [self = shared_from_this()] { self->Tell(); });
+  calls_->Withdraw(txn, [self = shared_from_this()] { self->Complete(); });
 }
 
 void QueuePlace::Fail(const absl::Status& status) {
   const std::shared_ptr<QueuePlace> self = shared_from_this();
   outcome_ = PlainError(status);
   // The caller gets the error after the key is deleted, or at once if the cluster is unavailable.
-  if (absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status)) Tell();
+  if (absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status)) Complete();
   Withdraw();
 }
 
-void QueuePlace::Tell() {
+void QueuePlace::Complete() {
   if (done_) std::exchange(done_, nullptr)(outcome_);
 }
 

@@ -58,15 +58,15 @@ class QueuePlace : public std::enable_shared_from_this<QueuePlace> {
   void Claim();
   void OnClaimed(const etcdserverpb::TxnResponse& response);
   void OnWritten(const etcdserverpb::RangeResponse& oldest);
-  void FindElder();
-  void OnElder(const etcdserverpb::RangeResponse& response);
-  void WaitForEndOf(const std::string& key, int64_t revision);
+  void FindPredecessor();
+  void OnPredecessor(const etcdserverpb::RangeResponse& response);
+  void WaitForDeletion(const std::string& key, int64_t revision);
   void OnEvents(const etcdserverpb::WatchResponse& response);
   void CheckPlace();
   void OnOwnKey(const etcdserverpb::RangeResponse& response);
   void Withdraw();
   void Fail(const absl::Status& status);
-  void Tell();
+  void Complete();
 
   const std::unique_ptr<KeyCalls> calls_;
   Wanted wanted_;

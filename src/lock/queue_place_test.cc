@@ -20,7 +20,7 @@ class PendingTxn final : public KeyCalls {
   void Range(const etcdserverpb::RangeRequest& /*request*/,
              Done<etcdserverpb::RangeResponse> /*done*/) override {}
   void Watch(const etcdserverpb::WatchCreateRequest& /*request*/,
-             Done<etcdserverpb::WatchResponse> /*told*/) override {}
+             Done<etcdserverpb::WatchResponse> /*on_response*/) override {}
   void Txn(const TxnRequest& request, Done<TxnResponse> done) override {
     request_ = request;
     done_ = std::move(done);

@@ -17,21 +17,21 @@ class AddressBook {
 
   Urls Of(const cluster::Member& member) const {
     const absl::MutexLock lock(&mutex_);
-    const auto found = heard_.find(member.id);
-    return found == heard_.end() ? member.peer_urls : found->second;
+    const auto found = announced_.find(member.id);
+    return found == announced_.end() ? member.peer_urls : found->second;
   }
   void Set(MemberId id, Urls urls) {
     const absl::MutexLock lock(&mutex_);
-    heard_[id] = std::move(urls);
+    announced_[id] = std::move(urls);
   }
   void Erase(MemberId id) {
     const absl::MutexLock lock(&mutex_);
-    heard_.erase(id);
+    announced_.erase(id);
   }
 
  private:
   mutable absl::Mutex mutex_;
-  std::map<MemberId, Urls> heard_ ABSL_GUARDED_BY(mutex_);
+  std::map<MemberId, Urls> announced_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace kvorum::member

@@ -17,10 +17,10 @@ namespace {
 /// The most results that are delivered together, with one wake-up.
 constexpr size_t kMaxAnswers = 64;
 /// Applying this many entries takes about as long as waking the apply thread.
-constexpr size_t kMostQuickEntries = 16;
+constexpr size_t kMaxQuickEntries = 16;
 /// The in-memory log is compacted after this many entries or bytes.
-constexpr uint64_t kCutIntervalEntries = 1000;
-constexpr uint64_t kMaxCutIntervalBytes = uint64_t{4} << 20;
+constexpr uint64_t kCompactIntervalEntries = 1000;
+constexpr uint64_t kMaxCompactIntervalBytes = uint64_t{4} << 20;
 /// An upper bound per entry, for the header, the frame, a hard state and a checksum record.
 constexpr uint64_t kWalOverheadBytes = 128;
 /// The capacity of Bytes.
@@ -32,11 +32,12 @@ ApplyLoop::ApplyLoop(const Parts& parts, const MemberOptions& options, const Por
     : parts_(parts),
       options_(options),
       ports_(ports),
-      cut_interval_bytes_(std::min(options.memory.replication_bytes() / 16, kMaxCutIntervalBytes)),
+      compact_interval_bytes_(std::min(options.memory.replication_bytes() / 16, kMaxCompactIntervalBytes)),
       entries_(parts.state) {
-  last_snapshot_ = last_cut_ = parts.snapshot_index.value();
+  last_snapshot_ = last_compaction_ = parts.snapshot_index.value();
   bytes_since_snapshot_ = parts.bytes_since_snapshot;
-  bytes_since_cut_ = cut_interval_bytes_;  // the snapshot's data is in memory until the first compaction
+  bytes_since_compaction_ =
+      compact_interval_bytes_;  // the snapshot's data is in memory until the first compaction
   if (ports_.history != nullptr) ports_.history->Connect(&parts_.state->times());
 }
 
@@ -66,7 +67,7 @@ void ApplyLoop::Apply(std::vector<raft::Entry> entries, bool idle, absl::AnyInvo
 }
 
 bool ApplyLoop::TryApply(const std::vector<raft::Entry>& entries, absl::AnyInvocable<void()>& applied) {
-  if (entries.size() > kMostQuickEntries) return false;
+  if (entries.size() > kMaxQuickEntries) return false;
   bool done = false;
   const auto apply = [&] {
     // The Raft thread must not block on the database, which may be waiting for OnLogDurable.
@@ -89,7 +90,7 @@ void ApplyLoop::ApplyBatch(const std::vector<raft::Entry>& entries, absl::AnyInv
   }
   CommitIfDue();
   // After a restart the database may be ahead of what the core knows to be committed.
-  if (entries.back().index.value() == parts_.shared->applied.load()) CutIfDue(entries.back().term);
+  if (entries.back().index.value() == parts_.shared->applied.load()) CompactLogIfDue(entries.back().term);
 }
 
 absl::Status ApplyLoop::Validate(const raft::Entry& entry) const { return apply::CheckProposal(entry); }
@@ -100,7 +101,7 @@ bool ApplyLoop::ApplyNow(const std::vector<raft::Entry>& entries) {
   entry_start_ = ports_.clock->Now();
   const uint64_t done = ports_.backend->applied().index;
   for (const raft::Entry& entry : entries) {
-    bytes_since_cut_ += entry.data.size();
+    bytes_since_compaction_ += entry.data.size();
     // Skips the entries that were applied before a restart.
     if (entry.index.value() > done) {
       bytes_since_snapshot_ += entry.data.size() + kWalOverheadBytes;
@@ -120,7 +121,7 @@ bool ApplyLoop::ApplyNow(const std::vector<raft::Entry>& entries) {
   return true;
 }
 
-void ApplyLoop::Remember(const raft::Entry& entry, const apply::EntryApplier::Outcome& outcome) {
+void ApplyLoop::RecordRevision(const raft::Entry& entry, const apply::EntryApplier::Outcome& outcome) {
   const bool has_users = parts_.state->auth().enabled();
   if (ports_.history == nullptr || (!has_users && !outcome.is_stamped)) return;
   const std::optional<apply::EntryView> view =
@@ -141,7 +142,7 @@ absl::Status ApplyLoop::ApplyEntry(const raft::Entry& entry) {
     return applied.status();
   }
   apply::EntryApplier::Outcome& outcome = *applied;
-  if (outcome.revision != 0) Remember(entry, outcome);
+  if (outcome.revision != 0) RecordRevision(entry, outcome);
   if (entry.type == raft::EntryType::kNormal && entry.data.empty()) {
     OnFirstOfTerm(entry.term);
     return absl::OkStatus();
@@ -195,7 +196,7 @@ void ApplyLoop::OnFirstOfTerm(raft::Term term) {
 
 // ---- Snapshots.
 
-replication::SnapshotPoint ApplyLoop::PointHere(raft::Term term) {
+replication::SnapshotPoint ApplyLoop::AppliedPoint(raft::Term term) {
   return {.index = raft::Index(parts_.shared->applied.load()),
           .term = term,
           .conf_state = parts_.state->conf_state(),
@@ -229,10 +230,10 @@ void ApplyLoop::SendSnapshot(raft::Message message) {
                                      [this, node = message.to] { loop_->ReportSnapshot(node, false); });
     return;
   }
-  parts_.v2_gate->MayHaveKeys(to, [this, message = std::move(message)](bool may) mutable {
-    ports_.apply_executor->Post([this, may, message = std::move(message)]() mutable {
+  parts_.v2_gate->MayHaveKeys(to, [this, message = std::move(message)](bool with_v2_keys) mutable {
+    ports_.apply_executor->Post([this, with_v2_keys, message = std::move(message)]() mutable {
       if (stopped_ || parts_.shared->failed.load() || ports_.transport == nullptr) return;
-      CopyHere(may, [this, message = std::move(message)](StateCopy copy) mutable {
+      CopyApplied(with_v2_keys, [this, message = std::move(message)](StateCopy copy) mutable {
         message.snapshot = std::move(copy.snapshot);
         ports_.transport->SendSnapshot({.message = std::move(message), .database = std::move(copy.database)});
       });
@@ -244,16 +245,16 @@ void ApplyLoop::Copy(absl::AnyInvocable<void(StateCopy)> done) {
   ports_.apply_executor->Post([this, done = std::move(done)]() mutable {
     if (stopped_ || parts_.shared->failed.load()) return;
     // Later v2 requests depend on the tree's index, even if the tree has no keys now.
-    CopyHere(/*with_v2_keys=*/true, std::move(done));
+    CopyApplied(/*with_v2_keys=*/true, std::move(done));
   });
 }
 
-void ApplyLoop::CopyHere(bool with_v2_keys, absl::AnyInvocable<void(StateCopy)> done) {
-  SnapshotPoint here = PointHere(raft::Term(ports_.backend->applied().term));
+void ApplyLoop::CopyApplied(bool with_v2_keys, absl::AnyInvocable<void(StateCopy)> done) {
+  SnapshotPoint here = AppliedPoint(raft::Term(ports_.backend->applied().term));
   KVORUM_CHECK(here.index == raft::Index(ports_.backend->applied().index));
-  auto give = [done = std::move(done), revision = parts_.state->store().current_revision(),
-               unix_seconds = parts_.state->times().clock().unix_seconds,
-               database = ports_.backend->NewReadView()](SnapshotPoint point) mutable {
+  auto deliver = [done = std::move(done), revision = parts_.state->store().current_revision(),
+                  unix_seconds = parts_.state->times().clock().unix_seconds,
+                  database = ports_.backend->NewReadView()](SnapshotPoint point) mutable {
     done({.snapshot = {.data = std::move(point.data),
                        .metadata = {.conf_state = std::move(point.conf_state),
                                     .index = point.index,
@@ -262,9 +263,9 @@ void ApplyLoop::CopyHere(bool with_v2_keys, absl::AnyInvocable<void(StateCopy)> 
           .unix_seconds = unix_seconds,
           .database = std::move(database)});
   };
-  if (with_v2_keys) return WithData(std::move(here), std::move(give));
+  if (with_v2_keys) return WithData(std::move(here), std::move(deliver));
   here.data = Bytes::Copy(cluster::V2StoreJson(parts_.state->cluster()));
-  give(std::move(here));
+  deliver(std::move(here));
 }
 
 /// A restart loads the entries that the database lacks. Large entries that change little, such as failed
@@ -275,7 +276,7 @@ void ApplyLoop::CommitIfDue() {
   ports_.backend->Commit([](const absl::Status&) {});  // the backend reports a failure itself
 }
 
-void ApplyLoop::CutIfDue(raft::Term term) {
+void ApplyLoop::CompactLogIfDue(raft::Term term) {
   const uint64_t applied = parts_.shared->applied.load();
   // If the member's files are lost, the data directory may no longer belong to this member.
   const bool snapshot_due = !snapshot_running_ &&
@@ -283,11 +284,12 @@ void ApplyLoop::CutIfDue(raft::Term term) {
                             (applied > last_snapshot_ + options_.snapshot_count ||
                              bytes_since_snapshot_ >= options_.snapshot_bytes ||
                              parts_.shared->wants_snapshot.load(std::memory_order_relaxed));
-  const bool cut_due = applied >= last_cut_ + kCutIntervalEntries || bytes_since_cut_ >= cut_interval_bytes_;
-  if (!snapshot_due && !cut_due) return;
-  last_cut_ = applied;
-  bytes_since_cut_ = 0;
-  SnapshotPoint point = PointHere(term);
+  const bool compaction_due = applied >= last_compaction_ + kCompactIntervalEntries ||
+                              bytes_since_compaction_ >= compact_interval_bytes_;
+  if (!snapshot_due && !compaction_due) return;
+  last_compaction_ = applied;
+  bytes_since_compaction_ = 0;
+  SnapshotPoint point = AppliedPoint(term);
   loop_->CompactMemory(point);
   if (!snapshot_due) return;
 
@@ -347,8 +349,8 @@ void ApplyLoop::InstallNext() {
               {.term = raft::Term(ports_.backend->applied().term), .index = raft::Index(index)},
               parts_.state->store().current_revision());
         }
-        last_snapshot_ = last_cut_ = index;
-        bytes_since_cut_ = cut_interval_bytes_;
+        last_snapshot_ = last_compaction_ = index;
+        bytes_since_compaction_ = compact_interval_bytes_;
         bytes_since_snapshot_ = 0;
         installations_.front().installed();
         installations_.pop_front();

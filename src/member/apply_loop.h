@@ -66,16 +66,16 @@ class ApplyLoop final : public replication::StateMachine {
   /// Returns false if the member has failed.
   bool ApplyNow(const std::vector<raft::Entry>& entries);
   absl::Status ApplyEntry(const raft::Entry& entry);
-  void Remember(const raft::Entry& entry, const apply::EntryApplier::Outcome& outcome);
+  void RecordRevision(const raft::Entry& entry, const apply::EntryApplier::Outcome& outcome);
   void OnFirstOfTerm(raft::Term term);
   void Observe(const apply::EntryApplier::Outcome& outcome, apply::RequestId id);
   void DeliverConfChanges();
   void CommitIfDue();
-  void CutIfDue(raft::Term term);
+  void CompactLogIfDue(raft::Term term);
   void InstallNext();
-  SnapshotPoint PointHere(raft::Term term);
+  SnapshotPoint AppliedPoint(raft::Term term);
   void Save(SnapshotPoint point);
-  void CopyHere(bool with_v2_keys, absl::AnyInvocable<void(StateCopy)> done);
+  void CopyApplied(bool with_v2_keys, absl::AnyInvocable<void(StateCopy)> done);
   /// Adds the current v2 store to `point`. Serializes in the background, because there may be many keys.
   void WithData(SnapshotPoint point, absl::AnyInvocable<void(SnapshotPoint)> done);
 
@@ -83,7 +83,7 @@ class ApplyLoop final : public replication::StateMachine {
   const Parts parts_;
   const MemberOptions options_;
   const Ports ports_;
-  const uint64_t cut_interval_bytes_;
+  const uint64_t compact_interval_bytes_;
   replication::RaftLoop* loop_ = nullptr;
 
   // Owned by the apply executor.
@@ -93,8 +93,8 @@ class ApplyLoop final : public replication::StateMachine {
   MonotonicTime entry_start_;                          // of the entry being applied
   bool stopped_ = false;
   uint64_t last_snapshot_ = 0;
-  uint64_t last_cut_ = 0;
-  uint64_t bytes_since_cut_ = 0;
+  uint64_t last_compaction_ = 0;
+  uint64_t bytes_since_compaction_ = 0;
   uint64_t bytes_since_snapshot_ = 0;
   uint64_t bytes_since_commit_ = 0;
   bool snapshot_running_ = false;

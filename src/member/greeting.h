@@ -82,12 +82,12 @@ struct Greeting {
   }
   /// Whether `other` is a different process with the same member ID, and takes precedence.
   bool IsDisplacedBy(const Greeting& other) const {
-    const auto right = [](const Greeting& one) {
-      return std::tuple(one.stage == Stage::kRunning, one.leader != MemberId(0), !one.has_moved,
-                        one.profile.peer_urls, one.incarnation);
+    const auto precedence = [](const Greeting& process) {
+      return std::tuple(process.stage == Stage::kRunning, process.leader != MemberId(0), !process.has_moved,
+                        process.profile.peer_urls, process.incarnation);
     };
     return id != MemberId(0) && other.id == id && other.incarnation != incarnation &&
-           (stage == Stage::kEmpty || Heeds(other)) && right(other) > right(*this);
+           (stage == Stage::kEmpty || Heeds(other)) && precedence(other) > precedence(*this);
   }
   cluster::Member AsMember(cluster::Role role) const {
     return {.id = id,

@@ -81,8 +81,8 @@ TEST_F(KeyTreeTest, EndsAPageEarlyWhereNamesAreLong) {
 }
 
 TEST_F(KeyTreeTest, TellsWhatChangedLast) {
-  const auto describe = [&](int64_t after, size_t most) {
-    const KeyTree::Changes recent = *Tree().Recent(after, most);
+  const auto describe = [&](int64_t after, size_t limit) {
+    const KeyTree::Changes recent = *Tree().Recent(after, limit);
     std::string text;
     for (const KeyTree::Change& change : recent.changes) {
       text += fmt::format("{}@{}{} ", change.key, change.revision, change.created ? "+" : "");

@@ -17,11 +17,11 @@ std::map<MemberId, health::Progress> ObserveFollowers(const Member& member, uint
   std::map<MemberId, health::Progress> followers;
   for (const auto& [id, times] : member.confirmations(term)) {
     if (!times.confirmed_at && now - times.known_since < limit) continue;
-    const std::chrono::nanoseconds silent_for = now - times.heard_at.value_or(times.known_since);
+    const std::chrono::nanoseconds since_contact = now - times.heard_at.value_or(times.known_since);
     const std::chrono::nanoseconds behind_for = now - times.confirmed_at.value_or(times.known_since);
-    followers[MemberId(id.value())] = {.silent_for = silent_for,
+    followers[MemberId(id.value())] = {.since_contact = since_contact,
                                        .behind_for = behind_for,
-                                       .is_heard = silent_for < limit,
+                                       .is_heard = since_contact < limit,
                                        .confirms = behind_for < limit};
   }
   return followers;
@@ -92,16 +92,16 @@ health::ClusterHealth Observe(Member& member, const PeerTransport* transport, co
                              .is_of_removed = cluster.IsRemoved(alarm.member)});
   }
   for (cluster::Member& entry : cluster.members()) {
-    health::MemberHealth& one = health.members.emplace_back(health::MemberHealth{std::move(entry)});
-    if (one.id == member.id()) {
-      one.connected_for = std::chrono::nanoseconds::max();
-      one.answers = true;
-      one.versions = VersionsOf(member);
-      one.asked_at_index = health.local.report.applied_index;
-      one.report = health.local.report;
+    health::MemberHealth& other = health.members.emplace_back(health::MemberHealth{std::move(entry)});
+    if (other.id == member.id()) {
+      other.connected_for = std::chrono::nanoseconds::max();
+      other.answers = true;
+      other.versions = VersionsOf(member);
+      other.asked_at_index = health.local.report.applied_index;
+      other.report = health.local.report;
     } else if (transport != nullptr) {
-      if (const auto since = transport->ActiveSince(raft::NodeId(one.id.value())))
-        one.connected_for = now - *since;
+      if (const auto since = transport->ActiveSince(raft::NodeId(other.id.value())))
+        other.connected_for = now - *since;
     }
   }
   return health;
@@ -118,8 +118,8 @@ PeerVersions VersionsOf(const Member& member) {
 
 std::string DescribeData(Member& member) {
   std::vector<std::string> names;
-  for (cluster::Member& one : member.cluster().members())
-    names.push_back(health::MemberHealth{std::move(one)}.label());
+  for (cluster::Member& other : member.cluster().members())
+    names.push_back(health::MemberHealth{std::move(other)}.label());
   const int64_t revision = member.current_revision();
   const WallTime written =
       member.history() == nullptr ? WallTime() : member.history()->MomentOf(revision).value_or(Moment()).time;

@@ -14,7 +14,7 @@ void PeerGate::Receive(raft::Message message) {
   if (IsFromRemoved(message)) return;
   if (message.type == raft::MessageType::kProp && shared_.integrity.load(std::memory_order_relaxed).is_doomed)
     return;
-  if (!heeds_acked_indexes_) replication::AckedIndexes::Erase(message);
+  if (!checks_acked_indexes_) replication::AckedIndexes::Erase(message);
   if (message.type == raft::MessageType::kHeartbeat) state_.lessor().OnLeaderHeard(election_timeout_ / 2);
   loop_.Receive(std::move(message));
 }
@@ -63,7 +63,7 @@ void PeerGate::OnConflict(Conflict conflict) {
 }
 
 void PeerGate::OnRemoved() {
-  if (ending_.exchange(true)) return;
+  if (stopping_.exchange(true)) return;
   proposer_.OnRemoved();
   const absl::Status status = apply::RemovedError();
   KVORUM_LOG(*ports_.logger, kWarn, "server error", {"error", std::string(status.message())});

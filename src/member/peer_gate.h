@@ -17,18 +17,18 @@ class PeerGate final : public PeerReceiver {
  public:
   /// Borrows everything.
   PeerGate(apply::State* state, replication::RaftLoop* loop, Proposer* proposer, const SharedState* shared,
-           std::chrono::nanoseconds election_timeout, bool heeds_acked_indexes, const Ports* ports)
+           std::chrono::nanoseconds election_timeout, bool checks_acked_indexes, const Ports* ports)
       : state_(*state),
         loop_(*loop),
         proposer_(*proposer),
         shared_(*shared),
         election_timeout_(election_timeout),
-        heeds_acked_indexes_(heeds_acked_indexes),
+        checks_acked_indexes_(checks_acked_indexes),
         ports_(*ports) {}
 
   /// Calls Ports::on_removed, once, unless the member is stopping anyway.
   void OnRemoved();
-  void Stop() { ending_.store(true); }
+  void Stop() { stopping_.store(true); }
 
   void Receive(raft::Message message) override;
   void ReceiveSnapshot(raft::Message message, absl::AnyInvocable<void(absl::Status)> done) override;
@@ -46,9 +46,9 @@ class PeerGate final : public PeerReceiver {
   Proposer& proposer_;
   const SharedState& shared_;
   const std::chrono::nanoseconds election_timeout_;
-  const bool heeds_acked_indexes_;
+  const bool checks_acked_indexes_;
   const Ports& ports_;
-  std::atomic<bool> ending_{false};
+  std::atomic<bool> stopping_{false};
 };
 
 }  // namespace kvorum::member

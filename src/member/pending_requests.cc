@@ -10,7 +10,7 @@
 namespace kvorum::member {
 namespace {
 
-constexpr std::chrono::milliseconds kWatchInterval(50);
+constexpr std::chrono::milliseconds kScanInterval(50);
 constexpr uint64_t kNumberMask = (uint64_t{1} << 48) - 1;
 
 }  // namespace
@@ -31,13 +31,13 @@ uint64_t PendingRequests::NextNumber() {
 void PendingRequests::Count(Shard& shard, int64_t count, int64_t bytes) {
   std::atomic<int64_t>& counted = state_.pending_requests[static_cast<size_t>(&shard - shards_.data())].value;
   counted.store(counted.load(std::memory_order_relaxed) + count, std::memory_order_relaxed);
-  shard.untold_bytes += bytes;
-  if (std::abs(shard.untold_bytes) < tell_bytes_) return;
-  state_.pending_bytes.fetch_add(std::exchange(shard.untold_bytes, 0), std::memory_order_relaxed);
+  shard.unpublished_bytes += bytes;
+  if (std::abs(shard.unpublished_bytes) < publish_threshold_bytes_) return;
+  state_.pending_bytes.fetch_add(std::exchange(shard.unpublished_bytes, 0), std::memory_order_relaxed);
 }
 
 void PendingRequests::Add(PendingRequest request) {
-  if (AddTo(ShardOf(request.id), request)) return Watch();
+  if (AddTo(ShardOf(request.id), request)) return ScheduleScan();
   ports_.apply_executor->Post([this, request = std::move(request)]() mutable {
     std::vector<Answer> answers;
     answers.push_back({std::move(request), {.status = StoppedError()}});
@@ -109,32 +109,32 @@ std::vector<PendingRequests::Waiting> PendingRequests::All() {
   return all;
 }
 
-void PendingRequests::Watch() {
-  if (watched_.load() || watched_.exchange(true)) return;
-  ports_.apply_executor->PostAfter(kWatchInterval, [this] { AnswerOverdue(); });
+void PendingRequests::ScheduleScan() {
+  if (is_scan_scheduled_.load() || is_scan_scheduled_.exchange(true)) return;
+  ports_.apply_executor->PostAfter(kScanInterval, [this] { AnswerOverdue(); });
 }
 
 void PendingRequests::AnswerOverdue() {
   // Cleared before the scan, so that a later Add schedules another scan.
-  watched_.store(false);
+  is_scan_scheduled_.store(false);
   if (stopped_) return;
   bool left = false;
-  TellOverdue(TakeOverdue(ports_.clock->Now(), &left));
-  if (left) Watch();
+  FailOverdue(TakeOverdue(ports_.clock->Now(), &left));
+  if (left) ScheduleScan();
 }
 
 void PendingRequests::AnswerOverdueClients() {
   bool left = false;
-  TellOverdue(TakeOverdue(ports_.clock->Now(), &left, /*with_own=*/false));
+  FailOverdue(TakeOverdue(ports_.clock->Now(), &left, /*with_own=*/false));
 }
 
-void PendingRequests::TellOverdue(std::vector<PendingRequest> overdue) {
+void PendingRequests::FailOverdue(std::vector<PendingRequest> overdue) {
   std::vector<Answer> answers;
   std::optional<health::ClusterHealth> health;
   for (PendingRequest& request : overdue) {
     if (!health) health = health_.Current();
     metrics_.proposals_failed.Add();
-    absl::Status why = WhyOverdue(request, *health);
+    absl::Status why = TimeoutErrorFor(request, *health);
     const apply::RequestId id = request.id;
     answers.push_back({std::move(request), {.status = std::move(why), .overdue = id}});
   }
@@ -160,15 +160,16 @@ void PendingRequests::Stop() {
   Deliver(answers);
 }
 
-absl::Status PendingRequests::WhyOverdue(const PendingRequest& request,
-                                         const health::ClusterHealth& health) const {
+absl::Status PendingRequests::TimeoutErrorFor(const PendingRequest& request,
+                                              const health::ClusterHealth& health) const {
   const MonotonicTime elected = state_.elected_at.load();
   const MonotonicTime previous_lost = elected - 2 * options_.election_timeout;
   if (request.start > previous_lost && request.start < elected) return LeaderFailTimeoutError();
   const MemberId leader = health.local.report.leader;
   if (leader == MemberId(0) || ports_.transport == nullptr) return TimeoutError();
-  const auto was_connected = [waited = ports_.clock->Now() - request.start](const health::MemberHealth& one) {
-    return one.connected_for > waited;
+  const auto was_connected = [waited =
+                                  ports_.clock->Now() - request.start](const health::MemberHealth& member) {
+    return member.connected_for > waited;
   };
   const health::MemberHealth* const known = health.Find(leader);
   const bool reachable =

@@ -69,7 +69,7 @@ class PendingRequests final : public replication::Waiters {
   struct alignas(64) Shard {
     absl::Mutex mutex;
     std::atomic<uint64_t> next{0};
-    int64_t untold_bytes ABSL_GUARDED_BY(mutex) = 0;
+    int64_t unpublished_bytes ABSL_GUARDED_BY(mutex) = 0;
     bool stopped ABSL_GUARDED_BY(mutex) = false;
     absl::flat_hash_map<uint64_t, PendingRequest> requests ABSL_GUARDED_BY(mutex);
   };
@@ -81,11 +81,11 @@ class PendingRequests final : public replication::Waiters {
   void Count(Shard& shard, int64_t count, int64_t bytes) ABSL_EXCLUSIVE_LOCKS_REQUIRED(shard.mutex);
   /// Removes the overdue requests, and returns them sorted by ID. Sets `left` if other requests remain.
   std::vector<PendingRequest> TakeOverdue(MonotonicTime now, bool* left, bool with_own = true);
-  void TellOverdue(std::vector<PendingRequest> overdue);
+  void FailOverdue(std::vector<PendingRequest> overdue);
   /// Schedules AnswerOverdue, unless already scheduled.
-  void Watch();
+  void ScheduleScan();
   void AnswerOverdue();
-  absl::Status WhyOverdue(const PendingRequest& request, const health::ClusterHealth& health) const;
+  absl::Status TimeoutErrorFor(const PendingRequest& request, const health::ClusterHealth& health) const;
 
   const MemberOptions options_;
   const Ports ports_;
@@ -94,11 +94,11 @@ class PendingRequests final : public replication::Waiters {
   Metrics& metrics_;
 
   /// A shard publishes changes of at least this size, so the total is off by at most 1/64 of the limit.
-  const int64_t tell_bytes_ =
+  const int64_t publish_threshold_bytes_ =
       std::min<int64_t>(64 << 10, static_cast<int64_t>(options_.max_pending_bytes / (64 * kShards)));
 
   std::array<Shard, kShards> shards_;
-  std::atomic<bool> watched_{false};  // AnswerOverdue is scheduled
+  std::atomic<bool> is_scan_scheduled_{false};  // AnswerOverdue is scheduled
   // Owned by the apply executor.
   bool stopped_ = false;
 };

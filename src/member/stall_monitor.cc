@@ -8,9 +8,9 @@ namespace {
 
 using Degree = health::Stall::Degree;
 
-constexpr int kLooksPerElectionTimeout = 4;
+constexpr int kChecksPerElectionTimeout = 4;
 /// A stall is remembered for one to two such periods.
-constexpr uint64_t kLooksPerPeriod = uint64_t{30} * kLooksPerElectionTimeout;
+constexpr uint64_t kChecksPerPeriod = uint64_t{30} * kChecksPerElectionTimeout;
 
 }  // namespace
 
@@ -19,7 +19,7 @@ StallMonitor::StallMonitor(const replication::Options& options, Ports ports)
       ports_(std::move(ports)),
       stalled_(ports_.metrics->NewGauge(
           "kvorum_server_stalled", "Whether the WAL, the database or a thread of this member is stalled.")),
-      timer_(ports_.executor, options.election_timeout / kLooksPerElectionTimeout, [this] { Look(); }) {}
+      timer_(ports_.executor, options.election_timeout / kChecksPerElectionTimeout, [this] { Check(); }) {}
 
 void StallMonitor::Start() {
   ports_.executor->Post([this] { timer_.Start(); });
@@ -43,7 +43,7 @@ Degree StallMonitor::DegreeOf(const Watched& watched) const {
   return stalled ? Degree::kStalled : Degree::kSlow;
 }
 
-void StallMonitor::Look() {
+void StallMonitor::Check() {
   if (stopped_.load()) return timer_.Stop();
   if (apply_pinged_.load() || raft_pinged_.load()) ports_.on_late_thread();
   const Work apply = Ping(*ports_.apply, apply_pinged_, ports_.apply_progress());
@@ -55,14 +55,14 @@ void StallMonitor::Look() {
     Watched& watched = watched_[i];
     const bool same = works[i] && works[i] == watched.work;
     watched.work = works[i];
-    watched.time = same ? watched.time + options_.election_timeout / kLooksPerElectionTimeout
+    watched.time = same ? watched.time + options_.election_timeout / kChecksPerElectionTimeout
                         : std::chrono::nanoseconds(0);
     // On a tie the first part wins, because the later parts may be waiting for that one.
     if (std::pair(DegreeOf(watched), watched.time) > std::pair(worst.degree, worst.time)) {
       worst = {.part = watched.part, .degree = DegreeOf(watched), .time = watched.time};
     }
   }
-  if (++looks_ % kLooksPerPeriod == 0) longest_ = {{{}, longest_[0]}};
+  if (++checks_ % kChecksPerPeriod == 0) longest_ = {{{}, longest_[0]}};
   longest_[0] = std::max(longest_[0], worst.time);
   worst.longest_of_late = std::max(longest_[0], longest_[1]);
   Publish(worst);

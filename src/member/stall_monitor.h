@@ -51,7 +51,7 @@ class StallMonitor {
     std::chrono::nanoseconds time{0};
   };
 
-  void Look();
+  void Check();
   /// Returns null if `thread` has run the last ping, and `progress` otherwise.
   static Work Ping(Executor& thread, std::atomic<bool>& is_waiting, Work progress);
   health::Stall::Degree DegreeOf(const Watched& watched) const;
@@ -68,7 +68,7 @@ class StallMonitor {
   Periodic timer_;
   std::array<Watched, 4> watched_{{{Part::kLog}, {Part::kDatabase}, {Part::kApply}, {Part::kRaft}}};
   std::array<std::chrono::nanoseconds, 2> longest_{};  // in this period, and the one before
-  uint64_t looks_ = 0;
+  uint64_t checks_ = 0;
 
   mutable absl::Mutex mutex_;
   health::Stall current_ ABSL_GUARDED_BY(mutex_);

@@ -31,10 +31,10 @@ class V2Clock final : public Clock {
   void Hold() {
     if (ahead_.load(std::memory_order_relaxed) == kAsWallClock) Set(clock_.WallNow());
   }
-  /// Moves towards the wall clock by up to `most`.
-  void Approach(std::chrono::nanoseconds most) {
+  /// Moves towards the wall clock by up to `max_step`.
+  void Approach(std::chrono::nanoseconds max_step) {
     const std::chrono::nanoseconds off = clock_.WallNow() - WallNow();
-    Set(WallNow() + std::clamp(off, -most, most));
+    Set(WallNow() + std::clamp(off, -max_step, max_step));
   }
   /// Returns to the wall clock, because no key has a TTL.
   void Release() {
@@ -52,7 +52,7 @@ class V2Clock final : public Clock {
     const MonotonicTime now = clock_.Now();
     if (followed_at_) {
       time = std::max(time, WallNow() - (now - *followed_at_) / 10);
-    } else if (const auto ahead = clock_.WallNow() - time; ahead > ahead.zero() && ahead < kLongestWait) {
+    } else if (const auto ahead = clock_.WallNow() - time; ahead > ahead.zero() && ahead < kMaxEntryDelay) {
       time += ahead;
     }
     followed_at_ = now;
@@ -62,7 +62,7 @@ class V2Clock final : public Clock {
  private:
   static constexpr int64_t kAsWallClock = INT64_MIN;
   /// The longest plausible delay of an entry. A wall clock that is further ahead counts as wrong.
-  static constexpr std::chrono::minutes kLongestWait{1};
+  static constexpr std::chrono::minutes kMaxEntryDelay{1};
 
   void Set(WallTime now) {
     ahead_.store((now.time_since_epoch() - clock_.Now().time_since_epoch()).count(),

@@ -52,9 +52,9 @@ class Writes {
   /// "etcdserver: request timed out" and its variants (docs/reference/v3-errors.md, "Time-outs"),
   /// "etcdserver: server stopped".
   virtual void ProposeAll(std::span<Proposal> proposals) = 0;
-  /// Waits another `patience` for a request that timed out, without proposing the request again.
+  /// Waits another `timeout` for a request that timed out, without proposing the request again.
   /// REQUIRES: called inside the request's `done`, so that no entry is applied in between
-  virtual void AwaitOverdue(apply::RequestId id, std::chrono::nanoseconds patience, apply::Done done) = 0;
+  virtual void AwaitOverdue(apply::RequestId id, std::chrono::nanoseconds timeout, apply::Done done) = 0;
   /// Returns "etcdserver: no space", and raises the alarm, if a write of `cost_bytes` would cross the quota.
   virtual absl::Status CheckQuota(int64_t cost_bytes) = 0;
 

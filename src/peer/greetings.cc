@@ -22,10 +22,10 @@ namespace {
 using member::Greeting;
 
 constexpr size_t kMaxGreetingBytes = 64 << 10;
-constexpr size_t kLeastSecretBytes = 16;
+constexpr size_t kMinSecretBytes = 16;
 // Values of the field `claim`.
 constexpr uint32_t kMoved = 1;
-constexpr uint32_t kAtHome = 2;
+constexpr uint32_t kNotMoved = 2;
 
 /// The field `epoch` of an encoded handshake, as a message that can be appended to another one.
 std::string EpochIn(const std::string& encoded) {
@@ -84,7 +84,7 @@ std::string EncodeGreeting(const Greeting& greeting) {
   encoded.set_cluster(greeting.cluster.value());
   encoded.set_incarnation(greeting.incarnation);
   encoded.set_stage(static_cast<uint32_t>(greeting.stage));
-  encoded.set_claim(greeting.has_moved ? kMoved : kAtHome);
+  encoded.set_claim(greeting.has_moved ? kMoved : kNotMoved);
   encoded.set_name(ToUtf8(greeting.name));
   *encoded.mutable_profile() = health::EncodeProfile(greeting.profile);
   for (const std::string& ability : greeting.abilities) encoded.add_abilities(ability);
@@ -113,7 +113,7 @@ absl::StatusOr<Greeting> DecodeGreeting(const std::string& encoded) {
   const bool is_parsed = read.ParseFromString(encoded);
   absl::StatusOr<std::vector<cluster::Member>> members = cluster::MembersFromJson(read.members());
   if (!is_parsed || !members.ok() || read.profile().peer_urls().empty() ||
-      read.stage() > static_cast<uint32_t>(Greeting::Stage::kRunning) || read.claim() > kAtHome ||
+      read.stage() > static_cast<uint32_t>(Greeting::Stage::kRunning) || read.claim() > kNotMoved ||
       read.standing() > static_cast<uint32_t>(Greeting::Standing::kRemoved)) {
     return absl::InvalidArgumentError("malformed join handshake");
   }
@@ -122,7 +122,7 @@ absl::StatusOr<Greeting> DecodeGreeting(const std::string& encoded) {
                     .history = identity::ParseHistoryId(read.history()).value_or(identity::HistoryId()),
                     .incarnation = read.incarnation(),
                     .stage = static_cast<Greeting::Stage>(read.stage()),
-                    .has_moved = read.claim() != kAtHome,
+                    .has_moved = read.claim() != kNotMoved,
                     .name = read.name(),
                     .profile = health::DecodeProfile(read.profile()),
                     .abilities = {read.abilities().begin(), read.abilities().end()},
@@ -156,9 +156,9 @@ absl::StatusOr<JoinSecrets> JoinSecrets::Parse(std::string_view content) {
     line = absl::StripAsciiWhitespace(line);
     if (line.empty() || line[0] == '#') continue;
     ++number;
-    if (line.size() < kLeastSecretBytes)
+    if (line.size() < kMinSecretBytes)
       return absl::InvalidArgumentError(
-          fmt::format("secret {} has fewer than {} characters", number, kLeastSecretBytes));
+          fmt::format("secret {} has fewer than {} characters", number, kMinSecretBytes));
     parsed.secrets_.emplace_back(line);
   }
   if (parsed.secrets_.empty()) return absl::InvalidArgumentError("the file contains no secret");
@@ -171,9 +171,9 @@ std::string JoinSecrets::Prove(std::string_view request, std::string_view respon
 
 bool JoinSecrets::Accepts(std::string_view proof, std::string_view request, std::string_view response) const {
   return secrets_.empty() || std::ranges::any_of(secrets_, [&](const std::string& secret) {
-           const std::string right = ProofBy(secret, request, response);
-           return right.size() == proof.size() &&
-                  CRYPTO_memcmp(right.data(), proof.data(), proof.size()) == 0;
+           const std::string expected = ProofBy(secret, request, response);
+           return expected.size() == proof.size() &&
+                  CRYPTO_memcmp(expected.data(), proof.data(), proof.size()) == 0;
          });
 }
 

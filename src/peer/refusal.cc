@@ -12,7 +12,7 @@ constexpr int kForbidden = 403;
 constexpr int kGone = 410;
 constexpr int kServerError = 500;
 
-bool Says(const http::ClientResponse& response, std::string_view text) {
+bool BodyContains(const http::ClientResponse& response, std::string_view text) {
   return response.body.find(text) != std::string::npos;
 }
 
@@ -24,8 +24,8 @@ ClusterId ClusterOf(const http::ClientResponse& response) {
 }  // namespace
 
 member::Refusal RefusalOf(const http::ClientResponse& response, raft::NodeId sender) {
-  const bool removed = (response.status == kForbidden && Says(response, kFromRemovedMember)) ||
-                       (response.status == kGone && Says(response, kRemovedMember));
+  const bool removed = (response.status == kForbidden && BodyContains(response, kFromRemovedMember)) ||
+                       (response.status == kGone && BodyContains(response, kRemovedMember));
   return {.reason = removed ? member::Refusal::Reason::kSenderRemoved : member::Refusal::Reason::kOther,
           .cluster = ClusterOf(response),
           .sender = sender};
@@ -38,7 +38,7 @@ std::string_view StrangerBehind(const http::ClientResponse& response, ClusterId 
   if (theirs == ClusterId(0))
     return response.status < kServerError ? "a server that is not a cluster member" : "";
   if (theirs != cluster) return "a member of another cluster";
-  const bool other = Says(response, kToMismatchedMember) || Says(response, kToFieldMismatch);
+  const bool other = BodyContains(response, kToMismatchedMember) || BodyContains(response, kToFieldMismatch);
   return other ? "another member of this cluster" : "";
 }
 

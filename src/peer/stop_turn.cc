@@ -15,9 +15,9 @@ constexpr size_t kMinVotersWithSpare = 3;
 
 /// A voter whose claim is unknown may be stopping.
 bool LeavesQuorum(health::ClusterHealth health, const health::Answers<bool>& claims) {
-  for (health::MemberHealth& one : health.members) {
-    const auto claim = claims.find(one.id);
-    if (claim == claims.end() || claim->second.value_or(true)) one.answers = false;
+  for (health::MemberHealth& member : health.members) {
+    const auto claim = claims.find(member.id);
+    if (claim == claims.end() || claim->second.value_or(true)) member.answers = false;
   }
   const health::MemberHealth* const self = health.Find(health.local.id);
   return self == nullptr || health.voters() < kMinVotersWithSpare || health.MayStop(*self);
@@ -31,12 +31,12 @@ void StopTurn::Request(absl::AnyInvocable<void(bool is_granted)> done) {
     ++open_requests_;
   }
   std::vector<cluster::Member> others = member_.cluster().members();
-  std::erase_if(others, [this](const cluster::Member& one) {
-    return one.id == member_.id() || !one.votes() || one.peer_urls.empty();
+  std::erase_if(others, [this](const cluster::Member& member) {
+    return member.id == member_.id() || !member.votes() || member.peer_urls.empty();
   });
   health::AskOthers<bool>(
       others, &executor_,
-      [this](const cluster::Member& other, auto answered) { AskForClaim(other, std::move(answered)); },
+      [this](const cluster::Member& other, auto answered) { FetchClaim(other, std::move(answered)); },
       [this, done = std::move(done)](health::Answers<bool> claims) mutable {
         // The view must be newer than the claims: a member that has restarted has no claim any more.
         member_.health().Look(
@@ -53,8 +53,8 @@ bool StopTurn::IsClaimed() const {
   return open_requests_ > 0 || executor_.clock().Now() < granted_until_;
 }
 
-void StopTurn::AskForClaim(const cluster::Member& other,
-                           absl::AnyInvocable<void(absl::StatusOr<bool>)> answered) {
+void StopTurn::FetchClaim(const cluster::Member& other,
+                          absl::AnyInvocable<void(absl::StatusOr<bool>)> answered) {
   client_.Call(
       {.url = other.peer_urls.front(), .headers = {}, .body = {}, .below = std::string(kStoppingPath)},
       client_.clock().Now() + kClaimTimeout,

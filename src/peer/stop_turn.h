@@ -32,7 +32,7 @@ class StopTurn {
   bool IsClaimed() const;
 
  private:
-  void AskForClaim(const cluster::Member& other, absl::AnyInvocable<void(absl::StatusOr<bool>)> answered);
+  void FetchClaim(const cluster::Member& other, absl::AnyInvocable<void(absl::StatusOr<bool>)> answered);
   void Finish(bool is_granted);
 
   member::Member& member_;

@@ -23,11 +23,11 @@ TEST(UnstableBacklog, IsNotMovedForEachWriteThatEnds) {
 }
 
 TEST(UnstableBacklog, BehavesAsAQueue) {
-  Random dice(2379);
+  Random random(2379);
   UnstableLog log(Index(1), NullLogger());
   std::deque<Entry> model;
   for (uint64_t step = 1; step < 5000; ++step) {
-    const auto choice = dice.Next() % 20;
+    const auto choice = random.Next() % 20;
     if (choice == 0) {
       log.Restore({.metadata = {.index = log.offset() + 100, .term = Term(step)}});
       model.clear();
@@ -35,7 +35,7 @@ TEST(UnstableBacklog, BehavesAsAQueue) {
       log.StableTo(model.front().index, model.front().term);
       model.pop_front();
     } else {
-      if (choice < 13) model.resize(dice.Next() % (model.size() + 1));
+      if (choice < 13) model.resize(random.Next() % (model.size() + 1));
       for (int i = 0; i < 3; ++i) {
         model.push_back({.term = Term(step), .index = log.offset() + model.size(), .data = Bytes::Copy("v")});
       }

@@ -17,7 +17,7 @@ using backend::ColdValues;
 /// The first and the longest interval for polling the page cache. Under memory pressure the kernel may never
 /// start the read, so a blocking read follows.
 constexpr std::chrono::microseconds kFirstDiskWait(100);
-constexpr std::chrono::microseconds kLongestDiskWait(6'400);
+constexpr std::chrono::microseconds kMaxDiskWait(6'400);
 
 /// Blocks on the disk. Falls back to the page cache if a direct read fails.
 void Load(RecordPiece* piece) {
@@ -42,7 +42,7 @@ struct Waiting {
   void Finish() { then(std::move(piece)); }
 };
 
-void LoadElsewhere(Waiting waiting) {
+void LoadOnBulkThread(Waiting waiting) {
   Executor& bulk = *waiting.threads.bulk;
   bulk.Post([waiting = std::move(waiting)]() mutable {
     Load(&waiting.piece);
@@ -53,7 +53,7 @@ void LoadElsewhere(Waiting waiting) {
 
 /// Polls, because the kernel does not signal when a page has entered the page cache.
 void AwaitCache(Waiting waiting, std::chrono::microseconds wait = kFirstDiskWait) {
-  if (wait > kLongestDiskWait) return LoadElsewhere(std::move(waiting));
+  if (wait > kMaxDiskWait) return LoadOnBulkThread(std::move(waiting));
   IoExecutor& home = *waiting.threads.home;
   home.PostAfter(wait, [waiting = std::move(waiting), wait]() mutable {
     if (std::ranges::all_of(waiting.piece.cold.awaited(), BringIntoMemory)) return waiting.Finish();
@@ -61,7 +61,7 @@ void AwaitCache(Waiting waiting, std::chrono::microseconds wait = kFirstDiskWait
   });
 }
 
-void ReadAtHome(Waiting waiting) {
+void ReadOnHomeThread(Waiting waiting) {
   IoExecutor& home = *waiting.threads.home;
   DirectRead* const read = waiting.piece.cold.reads().data();
   absl::AnyInvocable<void()> done = [waiting = std::move(waiting)]() mutable {
@@ -86,9 +86,9 @@ void WhenInMemory(const Threads& threads, RecordPiece piece, absl::AnyInvocable<
   const size_t awaited = piece.cold.awaited().size();
   const size_t reads = piece.cold.reads().size();
   Waiting waiting{.threads = threads, .piece = std::move(piece), .then = std::move(then)};
-  if (awaited + reads > 1) return LoadElsewhere(std::move(waiting));
+  if (awaited + reads > 1) return LoadOnBulkThread(std::move(waiting));
   // A get does not queue up behind long reads.
-  if (reads == 1) return ReadAtHome(std::move(waiting));
+  if (reads == 1) return ReadOnHomeThread(std::move(waiting));
   AwaitCache(std::move(waiting));
 }
 

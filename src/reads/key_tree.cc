@@ -11,8 +11,8 @@ namespace kvorum::reads {
 namespace {
 
 /// The keys that a search examines per acquisition of the index's lock, and per page.
-constexpr size_t kKeysPerHold = 1024;
-constexpr int64_t kKeysPerSearch = 256 * kKeysPerHold;
+constexpr size_t kKeysPerLock = 1024;
+constexpr int64_t kKeysPerSearch = 256 * kKeysPerLock;
 /// A page also ends after this many bytes of key names.
 constexpr size_t kNameBytesPerPage = size_t{32} << 20;
 
@@ -22,7 +22,7 @@ constexpr size_t kChangesPerCall = 20'000;
 /// A record counts as one more change per this many bytes.
 constexpr size_t kBytesPerChange = 4096;
 
-constexpr int64_t kKeysPerUsage = 32 * kKeysPerHold;
+constexpr int64_t kKeysPerUsage = 32 * kKeysPerLock;
 constexpr size_t kLargestPrefixes = 100;
 
 constexpr std::string_view kOpenEnd("\0", 1);
@@ -100,7 +100,7 @@ absl::StatusOr<KeyTree::Usage> KeyTree::Measure(std::string_view prefix, std::st
       }
       const std::string at = *std::move(next);
       std::vector<std::string> names;
-      next = store_->VisitKeys({at, end}, kKeysPerHold,
+      next = store_->VisitKeys({at, end}, kKeysPerLock,
                                [&names](std::string_view key, mvcc::Revision) { names.emplace_back(key); });
       if (names.empty()) break;
       // The names come from the index, because using a record's key requires verifying the whole record.
@@ -141,8 +141,8 @@ std::optional<KeyTree::Entry> KeyTree::First(std::string_view from, std::string_
   return first;
 }
 
-KeyTree::Entry KeyTree::Together(std::string prefix, std::string_view first_key,
-                                 std::string_view separator) const {
+KeyTree::Entry KeyTree::GroupUnder(std::string prefix, std::string_view first_key,
+                                   std::string_view separator) const {
   const int64_t keys = Count(prefix, EndOf(prefix));
   std::vector<std::string_view> longer;
   for (size_t at = prefix.size(); (at = first_key.find(separator, at)) != std::string_view::npos;) {
@@ -156,13 +156,13 @@ KeyTree::Entry KeyTree::Together(std::string prefix, std::string_view first_key,
 }
 
 absl::StatusOr<KeyTree::Page> KeyTree::Level(std::string_view prefix, std::string_view separator,
-                                             std::string_view from, size_t most) const {
+                                             std::string_view from, size_t limit) const {
   const std::string end = EndOf(prefix);
   Page page{.keys = Count(prefix, end)};
   std::string cursor(std::max(prefix, from));
   size_t bytes = 0;
   while (std::optional<Entry> first = First(cursor, end)) {
-    if (page.entries.size() == most || bytes >= kNameBytesPerPage) {
+    if (page.entries.size() == limit || bytes >= kNameBytesPerPage) {
       page.next = std::move(cursor);
       break;
     }
@@ -174,7 +174,7 @@ absl::StatusOr<KeyTree::Page> KeyTree::Level(std::string_view prefix, std::strin
       continue;
     }
     const std::string group = first->name.substr(0, part + separator.size());
-    page.entries.push_back(Together(group, first->name, separator));
+    page.entries.push_back(GroupUnder(group, first->name, separator));
     cursor = EndOf(group);
     if (cursor.empty()) break;
   }
@@ -182,7 +182,7 @@ absl::StatusOr<KeyTree::Page> KeyTree::Level(std::string_view prefix, std::strin
   return page;
 }
 
-absl::StatusOr<KeyTree::Changes> KeyTree::Recent(int64_t after, size_t most, std::string_view prefix) const {
+absl::StatusOr<KeyTree::Changes> KeyTree::Recent(int64_t after, size_t limit, std::string_view prefix) const {
   const int64_t current = store_->current_revision();
   const int64_t begin = std::max<int64_t>({std::min(after, current), store_->compact_revision() - 1, 0}) + 1;
   Changes recent;
@@ -202,7 +202,7 @@ absl::StatusOr<KeyTree::Changes> KeyTree::Recent(int64_t after, size_t most, std
                        .created = change.created,
                        .deleted = change.deleted,
                        .value_bytes = change.value_bytes});
-      if (piece.size() + recent.changes.size() > most) {
+      if (piece.size() + recent.changes.size() > limit) {
         recent.more = true;
         piece.pop_front();
       }
@@ -225,7 +225,7 @@ absl::StatusOr<KeyTree::Changes> KeyTree::Recent(int64_t after, size_t most, std
 }
 
 absl::StatusOr<KeyTree::Page> KeyTree::Search(std::string_view text, std::string_view from,
-                                              size_t most) const {
+                                              size_t limit) const {
   std::string lower(text);
   std::transform(lower.begin(), lower.end(), lower.begin(), &ToLower);
   Page page;
@@ -235,13 +235,13 @@ absl::StatusOr<KeyTree::Page> KeyTree::Search(std::string_view text, std::string
   ForEachPart(reach_.keys, from, "", [&](std::string_view begin, std::string_view end) {
     std::optional<std::string> next(begin);
     while (next) {
-      if (page.entries.size() >= most || page.keys >= kKeysPerSearch || bytes >= kNameBytesPerPage) {
+      if (page.entries.size() >= limit || page.keys >= kKeysPerSearch || bytes >= kNameBytesPerPage) {
         page.next = *std::move(next);
         return false;
       }
       const std::string at = *std::move(next);
       copied.clear();
-      next = store_->VisitKeys({at, end}, kKeysPerHold, [&](std::string_view key, mvcc::Revision revision) {
+      next = store_->VisitKeys({at, end}, kKeysPerLock, [&](std::string_view key, mvcc::Revision revision) {
         copied.push_back({.name = std::string(key), .mod_revision = revision.main});
       });
       for (Entry& entry : copied) {
@@ -252,9 +252,9 @@ absl::StatusOr<KeyTree::Page> KeyTree::Search(std::string_view text, std::string
     }
     return true;
   });
-  if (page.entries.size() > most) {
-    page.next = page.entries[most].name;
-    page.entries.resize(most);
+  if (page.entries.size() > limit) {
+    page.next = page.entries[limit].name;
+    page.entries.resize(limit);
   }
   KVORUM_RETURN_IF_ERROR(reach_.permit.Check());
   return page;

@@ -32,9 +32,9 @@ class KeyTree {
 
   /// Lists the names under `prefix` up to the next `separator`, starting at `from`. Each listed prefix
   /// includes further segments that all of its keys share. Errors, also of Search: those of
-  /// auth::ReadPermit::Check. REQUIRES, also for Search: `most` > 0
+  /// auth::ReadPermit::Check. REQUIRES, also for Search: `limit` > 0
   absl::StatusOr<Page> Level(std::string_view prefix, std::string_view separator, std::string_view from,
-                             size_t most) const;
+                             size_t limit) const;
   struct Change {
     std::string key;
     int64_t revision = 0;
@@ -46,8 +46,8 @@ class KeyTree {
     std::vector<Change> changes;  ///< the newest first
     bool more = false;            ///< older changes exist
   };
-  /// The last `most` changes after a revision. Errors: as Level, and DataLoss.
-  absl::StatusOr<Changes> Recent(int64_t after, size_t most, std::string_view prefix = "") const;
+  /// The last `limit` changes after a revision. Errors: as Level, and DataLoss.
+  absl::StatusOr<Changes> Recent(int64_t after, size_t limit, std::string_view prefix = "") const;
 
   struct Size {
     std::string name;
@@ -64,7 +64,7 @@ class KeyTree {
   absl::StatusOr<Usage> Measure(std::string_view prefix, std::string_view from) const;
 
   /// Finds the keys that contain `text`, ignoring ASCII case, starting at `from`.
-  absl::StatusOr<Page> Search(std::string_view text, std::string_view from, size_t most) const;
+  absl::StatusOr<Page> Search(std::string_view text, std::string_view from, size_t limit) const;
 
  private:
   friend class ReadView;
@@ -74,7 +74,7 @@ class KeyTree {
   /// The first readable key in [from, to).
   std::optional<Entry> First(std::string_view from, std::string_view to) const;
   /// One entry for all keys under `prefix`, named by their longest common prefix that ends in `separator`.
-  Entry Together(std::string prefix, std::string_view first_key, std::string_view separator) const;
+  Entry GroupUnder(std::string prefix, std::string_view first_key, std::string_view separator) const;
 
   mvcc::Store* const store_;
   const auth::Store::Reach reach_;

@@ -22,7 +22,7 @@ RangeBody::RangeBody(Records records, RangeOrigin origin)
 
 absl::Status RangeBody::Read(char* out, size_t bytes) {
   while (bytes > 0) {
-    if (records_.left() == 0) KVORUM_RETURN_IF_ERROR(Refill(bytes));
+    if (records_.left() == 0) KVORUM_RETURN_IF_ERROR(ReadNextPiece(bytes));
     const size_t part = std::min(bytes, records_.left());
     KVORUM_RETURN_IF_ERROR(records_.Read(out, part));
     out += part;
@@ -43,7 +43,7 @@ absl::Status RangeBody::Pause() {
   return absl::OkStatus();
 }
 
-absl::Status RangeBody::Refill(size_t bytes) {
+absl::Status RangeBody::ReadNextPiece(size_t bytes) {
   constexpr size_t kMaxRecords = 1000;
   const size_t records = std::min(bytes / std::max<size_t>(mean_record_bytes_, 1) + 1, kMaxRecords);
   mvcc::RangeOptions options{

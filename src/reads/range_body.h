@@ -26,7 +26,7 @@ class RangeBody {
 
  private:
   /// Reads about `bytes` of records, from the cursor on.
-  absl::Status Refill(size_t bytes);
+  absl::Status ReadNextPiece(size_t bytes);
 
   const std::string range_end_;
   RangeOrigin origin_;  // `range` is cleared

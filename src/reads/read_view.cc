@@ -20,9 +20,9 @@ absl::StatusOr<std::unique_ptr<RangeChunks>> ReadView::Chunks(
                                        limits_);
 }
 
-absl::StatusOr<mvcc::KeyChanges> ReadView::Changes(std::string_view key, int64_t before, size_t most) const {
+absl::StatusOr<mvcc::KeyChanges> ReadView::Changes(std::string_view key, int64_t before, size_t limit) const {
   KVORUM_ASSIGN_OR_RETURN(const auth::ReadPermit permit, users_.PermitRead(caller_, key, {}));
-  KVORUM_ASSIGN_OR_RETURN(mvcc::KeyChanges changes, store_->Changes(key, before, most));
+  KVORUM_ASSIGN_OR_RETURN(mvcc::KeyChanges changes, store_->Changes(key, before, limit));
   KVORUM_RETURN_IF_ERROR(permit.Check());
   return changes;
 }

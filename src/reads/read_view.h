@@ -35,7 +35,7 @@ class ReadView {
   absl::StatusOr<std::unique_ptr<RangeChunks>> Chunks(const apply::RangeRequestView& request,
                                                       std::shared_ptr<const void> request_bytes) const;
   /// As mvcc::Store::Changes.
-  absl::StatusOr<mvcc::KeyChanges> Changes(std::string_view key, int64_t before, size_t most) const;
+  absl::StatusOr<mvcc::KeyChanges> Changes(std::string_view key, int64_t before, size_t limit) const;
   /// The keys that the caller may read. Errors: those of auth::Store::ReachOf.
   absl::StatusOr<KeyTree> Tree() const;
   /// As apply::ReadTxn. REQUIRES: IsReadOnly(txn)

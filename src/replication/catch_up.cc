@@ -80,7 +80,7 @@ std::chrono::nanoseconds CatchUp::OnSnapshotSent(raft::NodeId id, bool arrived) 
   return election_timeout_ * (1 << std::min(follower.outrun_snapshots++, kMaxPauseDoublings));
 }
 
-void CatchUp::GoOn() {
+void CatchUp::Advance() {
   holds_writers_ = false;
   if (followers_.empty()) return;
   const raft::ProgressMap& progress = core_.node().raft().membership().progress;
@@ -94,7 +94,7 @@ void CatchUp::GoOn() {
   if (is_new_period) period_began_ = now;
   for (auto& [id, follower] : followers_) {
     if (progress.at(id).state != raft::ProgressState::kSnapshot) follower.feed = nullptr;
-    if (follower.feed != nullptr) follower.feed->GoOn();
+    if (follower.feed != nullptr) follower.feed->Advance();
     if (follower.feed != nullptr && !follower.feed->status().ok()) {
       KVORUM_LOG(logger_, kInfo, "a follower cannot catch up from the WAL, and will get a snapshot",
                  LogField::Id("remote-peer-id", id.value()),

@@ -30,7 +30,7 @@ class CatchUp {
   std::chrono::nanoseconds OnSnapshotSent(raft::NodeId id, bool arrived);
 
   /// Call after the input of each turn.
-  void GoOn();
+  void Advance();
   void OnTick();
   void OnLeadershipLost() {
     followers_.clear();

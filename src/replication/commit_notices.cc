@@ -8,10 +8,10 @@
 namespace kvorum::replication {
 namespace {
 
-constexpr size_t kMostFollowers = 64;
+constexpr size_t kMaxFollowers = 64;
 
 /// Other empty appends probe the follower's log, and need a response.
-bool OnlyTellsCommit(const raft::Message& message, const raft::Membership& membership) {
+bool IsCommitNotice(const raft::Message& message, const raft::Membership& membership) {
   if (message.type != raft::MessageType::kApp || !message.entries.empty()) return false;
   const auto found = membership.progress.find(message.to);
   return found != membership.progress.end() && found->second.state == raft::ProgressState::kReplicate &&
@@ -24,16 +24,16 @@ void CommitNotices::OnRequest(raft::NodeId follower) {
   const MonotonicTime now = executor_.clock().Now();
   absl::MutexLock lock(&mutex_);
   // Bounds the map, because the IDs come from the network.
-  if (asked_.size() >= kMostFollowers) asked_.clear();
-  asked_[follower] = now;
+  if (last_request_at_.size() >= kMaxFollowers) last_request_at_.clear();
+  last_request_at_[follower] = now;
 }
 
 bool CommitNotices::HasClients(raft::NodeId follower, MonotonicTime now) {
   absl::MutexLock lock(&mutex_);
-  const auto found = asked_.find(follower);
-  if (found == asked_.end()) return false;
-  if (now - found->second < kAttention) return true;
-  asked_.erase(found);
+  const auto found = last_request_at_.find(follower);
+  if (found == last_request_at_.end()) return false;
+  if (now - found->second < kClientIdleTime) return true;
+  last_request_at_.erase(found);
   return false;
 }
 
@@ -48,7 +48,7 @@ void CommitNotices::HoldBack(std::vector<raft::Message>& messages, const raft::M
     if (message.type != raft::MessageType::kApp) return false;
     // This append supersedes any delayed notice.
     Forget(message.to);
-    if (!OnlyTellsCommit(message, membership)) return false;
+    if (!IsCommitNotice(message, membership)) return false;
     any = true;
     if (pause_ > 0 || HasClients(message.to, now)) return false;
     held_.push_back(std::move(message));
@@ -62,7 +62,7 @@ void CommitNotices::HoldBack(std::vector<raft::Message>& messages, const raft::M
   if (timer_ != 0) return;
   timer_ = executor_.PostAt(now + kDelay, [this] {
     timer_ = 0;
-    pause_ = std::exchange(next_pause_, std::clamp(2 * next_pause_, 1, kLongestPause));
+    pause_ = std::exchange(next_pause_, std::clamp(2 * next_pause_, 1, kMaxPauseTurns));
     send_(std::exchange(held_, {}));
   });
 }

@@ -22,9 +22,9 @@ class CommitNotices {
   /// Much shorter than a WAL write, but longer than a client needs to send the next request.
   static constexpr std::chrono::microseconds kDelay{250};
   /// How long after a forwarded request a follower counts as having clients.
-  static constexpr std::chrono::seconds kAttention{1};
+  static constexpr std::chrono::seconds kClientIdleTime{1};
   /// After useless delays, notices go undelayed for exponentially more turns, up to this number.
-  static constexpr int kLongestPause = 32;
+  static constexpr int kMaxPauseTurns = 32;
 
   /// Borrows the executor; `send` may be called until End.
   CommitNotices(Executor* executor, std::function<void(std::vector<raft::Message>)> send)
@@ -51,7 +51,7 @@ class CommitNotices {
   int next_pause_ = 0;
 
   absl::Mutex mutex_;
-  absl::flat_hash_map<raft::NodeId, MonotonicTime> asked_ ABSL_GUARDED_BY(mutex_);
+  absl::flat_hash_map<raft::NodeId, MonotonicTime> last_request_at_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace kvorum::replication

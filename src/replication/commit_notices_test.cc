@@ -107,7 +107,7 @@ TEST_F(CommitNoticesTest, AFollowerWithClientsIsToldAtOnceAsLongAsTheyAsk) {
   const std::vector<raft::Message> now = Send({Notice(kSecond, 5), Notice(kThird, 5)});
   ASSERT_EQ(now.size(), 1u);
   EXPECT_EQ(now[0].to, kSecond);
-  clock_.Set(clock_.Now() + CommitNotices::kAttention);
+  clock_.Set(clock_.Now() + CommitNotices::kClientIdleTime);
   EXPECT_TRUE(Send({Notice(kSecond, 6)}).empty());
 }
 

@@ -92,7 +92,7 @@ absl::StatusOr<std::unique_ptr<Core>> Core::Create(const Setup& setup, const Opt
   KVORUM_ASSIGN_OR_RETURN(core->node_, raft::RawNode::Create(config));
   if (setup.founders.empty()) return core;
 
-  for (const raft::RawNode::Peer& founder : setup.founders) core->conf_state_.voters.push_back(founder.id);
+  for (const raft::RawNode::Peer& peer : setup.founders) core->conf_state_.voters.push_back(peer.id);
   KVORUM_RETURN_IF_ERROR(core->node_->Bootstrap(setup.founders));
   return core;
 }

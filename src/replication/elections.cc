@@ -45,7 +45,7 @@ void Elections::CampaignIfAlone() {
 /// A starting member need not wait a whole election timeout for a leader that no longer exists. Once a quorum
 /// is connected, an existing leader has two ticks to send a message.
 void Elections::OnTick() {
-  if (options_.serves_as_learner) ForgetSilentLeader();
+  if (options_.serves_as_learner) ForgetUnreachableLeader();
   if (!advance_until_) return;
   if (*advance_until_ <= parts_.executor->clock().Now() || core_.soft_state().lead != raft::kNoNode) {
     return advance_until_.reset();
@@ -56,12 +56,12 @@ void Elections::OnTick() {
   for (int64_t i = 0; i + 2 < ticks; ++i) core_.node().Tick();
 }
 
-void Elections::ForgetSilentLeader() {
+void Elections::ForgetUnreachableLeader() {
   // A voter would have campaigned by now.
-  const int64_t patience = 2 * (options_.election_timeout / options_.heartbeat_interval);
+  const int64_t timeout_ticks = 2 * (options_.election_timeout / options_.heartbeat_interval);
   const raft::SoftState now = core_.node().soft_state();
   if (now.role == raft::Role::kFollower && now.lead != raft::kNoNode &&
-      core_.node().raft().ticks_since_leader() > patience)
+      core_.node().raft().ticks_since_leader() > timeout_ticks)
     core_.node().ForgetLeader().IgnoreError();
 }
 
@@ -77,8 +77,8 @@ bool Elections::ReachesQuorum() const {
 
 void Elections::OnConfChange(const raft::ConfChangeV2& change) {
   const raft::NodeId leader = core_.node().soft_state().lead;
-  const auto removes_leader = [leader](const raft::ConfChangeSingle& one) {
-    return one.type == raft::ConfChangeType::kRemoveNode && one.node_id == leader;
+  const auto removes_leader = [leader](const raft::ConfChangeSingle& single) {
+    return single.type == raft::ConfChangeType::kRemoveNode && single.node_id == leader;
   };
   if (leader != raft::kNoNode && leader != core_.id() && core_.conf_state().voters_outgoing.empty() &&
       std::ranges::any_of(change.changes, removes_leader)) {

@@ -47,7 +47,7 @@ class Elections {
  private:
   void ReplaceLeader(raft::NodeId gone, std::string_view why);
   void CampaignForLostLeader();
-  void ForgetSilentLeader();
+  void ForgetUnreachableLeader();
   bool ReachesQuorum() const;
 
   const Parts parts_;

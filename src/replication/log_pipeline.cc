@@ -142,7 +142,7 @@ bool LogPipeline::IgnoresAppends() {
   return ignores_appends_;
 }
 
-bool LogPipeline::IsClogged() const { return unwritten_count_ > kMaxWaitingWrites; }
+bool LogPipeline::IsWriteQueueFull() const { return unwritten_count_ > kMaxWaitingWrites; }
 
 // ---- Back from the disk.
 

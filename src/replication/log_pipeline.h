@@ -63,7 +63,7 @@ class LogPipeline {
   /// Whether a leader must delay proposals, because the backlog is full or a lagging voter throttles writes.
   bool IsBehind() const;
   /// Whether so many writes are queued that a follower must drop messages that could cause another write.
-  bool IsClogged() const;
+  bool IsWriteQueueFull() const;
   /// Whether a follower has to ignore an append, because its disk or state machine is too far behind. The
   /// leader sends the entries again once the follower answers.
   bool IgnoresAppends();

@@ -31,7 +31,7 @@ class LostProposals {
   bool NotesIn(raft::Term term);
   void Note(ProposalId id) { noted_.insert(id.value()); }
   /// Excludes all currently pending requests from retries.
-  void LeaveAlone() { not_before_ = clock_.Now(); }
+  void ExcludePending() { not_before_ = clock_.Now(); }
 
   /// Returns the lost proposals.
   /// REQUIRES: the term's first entry is applied, NotesIn(term) is true, and all queued proposals are noted

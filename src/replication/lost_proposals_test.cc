@@ -42,7 +42,7 @@ TEST_F(LostProposalsTest, AProposalOfTheNewTermIsNotRepeated) {
 
 TEST_F(LostProposalsTest, AProposalThatASnapshotMayContainIsNotRepeated) {
   Propose(1);
-  lost().LeaveAlone();
+  lost().ExcludePending();
   Propose(2);
   ASSERT_TRUE(lost().NotesIn(raft::Term(2)));
   EXPECT_EQ(TakeLost(), std::vector<uint64_t>{2});

@@ -87,10 +87,10 @@ void MemoryLog::Compact(const SnapshotPoint& point, const Demand& demand) {
   ReleaseWal(unneeded, total - std::min(total, demand.max_bytes));
 }
 
-void MemoryLog::ReleaseWal(raft::Index unneeded, uint64_t least_total) {
+void MemoryLog::ReleaseWal(raft::Index unneeded, uint64_t min_total) {
   wal_after_ = std::max(wal_after_, unneeded);
   for (auto it = earlier_totals_.begin(); it != earlier_totals_.end(); it = earlier_totals_.erase(it)) {
-    if (it->first >= wal_after_ && it->second >= least_total) break;
+    if (it->first >= wal_after_ && it->second >= min_total) break;
     wal_after_ = std::max(wal_after_, it->first + 1);
   }
   auto& terms = terms_.by_first_index;

@@ -66,7 +66,7 @@ class MemoryLog {
   uint64_t TotalAt(raft::Index index) const;
   void Count(const raft::Entry& entry);
   void Reset();
-  void ReleaseWal(raft::Index unneeded, uint64_t least_total);
+  void ReleaseWal(raft::Index unneeded, uint64_t min_total);
 
   const std::unique_ptr<raft::MemoryStorage> storage_;
   const uint64_t catch_up_entries_;

@@ -104,7 +104,7 @@ void ProposalQueue::ProposeEntries() {
   const raft::NodeId leader = node.soft_state().lead;
   if (leader == raft::kNoNode) return;
   const bool notes = lost_.NotesIn(node.term());
-  if (leader != core_.id() && !transport_->LooksAtTerms(leader)) lost_.LeaveAlone();
+  if (leader != core_.id() && !transport_->LooksAtTerms(leader)) lost_.ExcludePending();
   while (!proposals_.empty()) {
     std::vector<raft::Entry> batch;
     batch.reserve(std::min(proposals_.size(), kUsualProposals));
@@ -159,7 +159,8 @@ void ProposalQueue::OnTick(MonotonicTime now) {
 }
 
 void ProposalQueue::CheckInvariants() const {
-  KVORUM_CHECK(std::ranges::none_of(proposals_, [this](const Proposal& one) { return IsStale(one); }));
+  KVORUM_CHECK(
+      std::ranges::none_of(proposals_, [this](const Proposal& proposal) { return IsStale(proposal); }));
 }
 
 }  // namespace kvorum::replication

@@ -30,7 +30,7 @@ class ProposalQueue {
   /// Queues the proposals that were lost in earlier terms. REQUIRES: the first entry of `term` is applied
   void RequeueLost(raft::Term term);
   /// A snapshot may contain any of the proposals that wait, so none of them can count as lost.
-  void OnSnapshot() { lost_.LeaveAlone(); }
+  void OnSnapshot() { lost_.ExcludePending(); }
   /// Drops overdue proposals.
   void OnTick(MonotonicTime now);
 

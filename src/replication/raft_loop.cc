@@ -228,7 +228,7 @@ void RaftLoop::Turn() {
   Consume(*batch);
   if (failed()) return;
   elections_.CampaignIfAlone();
-  log_.catch_up().GoOn();
+  log_.catch_up().Advance();
   proposals_.Propose(log_.IsBehind());
   reads_.RequestThroughCore();
   log_.PublishDurableIndex();
@@ -264,7 +264,7 @@ void RaftLoop::Step(raft::Message&& message) {
   if (message.type == raft::MessageType::kProp)
     return proposals_.AddForwarded(std::move(message), log_.IsBehind());
   if (message.type != raft::MessageType::kHeartbeat && !core_->is_leader()) {
-    if (log_.IsClogged() || (message.type == raft::MessageType::kApp && log_.IgnoresAppends())) return;
+    if (log_.IsWriteQueueFull() || (message.type == raft::MessageType::kApp && log_.IgnoresAppends())) return;
   }
   outbox_.Deliver(std::move(message));
 }
@@ -293,7 +293,7 @@ void RaftLoop::HandleReady() {
   std::vector<raft::Message>& messages = ready.messages;
   auto rest = messages.begin();
   for (raft::Message& message : messages) {
-    if (HandOut(message)) continue;
+    if (DispatchLocal(message)) continue;
     if (&message != &*rest) *rest = std::move(message);
     ++rest;
   }
@@ -320,7 +320,7 @@ void RaftLoop::PublishState() {
   reads_.OnStateChange();
 }
 
-bool RaftLoop::HandOut(raft::Message& message) {
+bool RaftLoop::DispatchLocal(raft::Message& message) {
   if (message.to == raft::kAppendThread) {
     outbox_.only_voter().OnAppend(message.entries);
     log_.Append(std::move(message));
@@ -349,8 +349,8 @@ Inbox::Wakeups RaftLoop::NeededWakeups() const {
 void RaftLoop::Tick() {
   const MonotonicTime now = ports_.executor->clock().Now();
   const auto late = now - std::exchange(last_tick_, now) - options_.heartbeat_interval;
-  const bool was_held_up = late > options_.heartbeat_interval;
-  if (was_held_up && core_->HasFollowers() && core_->is_leader()) {
+  const bool was_delayed = late > options_.heartbeat_interval;
+  if (was_delayed && core_->HasFollowers() && core_->is_leader()) {
     late_heartbeats_.Add();
     KVORUM_LOG(*ports_.logger, kWarn,
                "leader failed to send out heartbeat on time; took too long, leader is overloaded",
@@ -360,7 +360,7 @@ void RaftLoop::Tick() {
   if (failed()) return;
   Turn();  // the core needs the current applied index to campaign
   // Answers that came meanwhile may still wait in their sockets, and must not count as new.
-  confirmations_.OnTick(was_held_up ? now - late : now);
+  confirmations_.OnTick(was_delayed ? now - late : now);
   elections_.OnTick();
   core_->node().Tick();
   if (!failed()) log_.FlushHardState();

@@ -137,7 +137,7 @@ class RaftLoop {
   void OnSoftStateChange(const raft::SoftState& before);
   void PublishState();
   /// Passes a message to the log or the state machine. Returns false if the message is for the outbox.
-  bool HandOut(raft::Message& message);
+  bool DispatchLocal(raft::Message& message);
   Inbox::Wakeups NeededWakeups() const;
   void Tick();
 

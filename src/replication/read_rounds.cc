@@ -11,7 +11,7 @@
 namespace kvorum::replication {
 namespace {
 
-constexpr std::chrono::milliseconds kAskAgainInterval(500);
+constexpr std::chrono::milliseconds kRetryInterval(500);
 
 Bytes ContextOf(uint64_t round) {
   return Bytes::Build(8, [round](char* out) {
@@ -33,7 +33,7 @@ void TakeOverdue(std::vector<PendingRead>& reads, MonotonicTime now, std::vector
   reads.erase(first, reads.end());
 }
 
-void Tell(std::vector<PendingRead> reads, const absl::Status& status) {
+void CompleteReads(std::vector<PendingRead> reads, const absl::Status& status) {
   for (PendingRead& read : reads) read.done(status);
 }
 
@@ -78,7 +78,7 @@ Bytes ReadRounds::Ask(MonotonicTime now) {
 Bytes ReadRounds::AskAgain(MonotonicTime now) {
   absl::MutexLock lock(&mutex_);
   if (!asking_) return Start(now);
-  if (now - asked_at_ < kAskAgainInterval) return {};
+  if (now - asked_at_ < kRetryInterval) return {};
   slow_rounds_.Add();
   asked_at_ = now;
   return ContextOf(++round_);
@@ -105,7 +105,7 @@ void ReadRounds::OnAnswer(const raft::ReadState& answer, raft::Index applied) {
       if (!asked_.empty()) unapplied_.emplace(answer.index, std::exchange(asked_, {}));
     }
   }
-  Tell(std::move(confirmed), absl::OkStatus());
+  CompleteReads(std::move(confirmed), absl::OkStatus());
 }
 
 void ReadRounds::OnApplied(raft::Index applied) {
@@ -114,7 +114,7 @@ void ReadRounds::OnApplied(raft::Index applied) {
     absl::MutexLock lock(&mutex_);
     TakeReached(unapplied_, applied, confirmed);
   }
-  Tell(std::move(confirmed), absl::OkStatus());
+  CompleteReads(std::move(confirmed), absl::OkStatus());
 }
 
 void ReadRounds::OnPreviewed(raft::Index index) {
@@ -124,7 +124,7 @@ void ReadRounds::OnPreviewed(raft::Index index) {
     TakeReached(unpreviewed_, index, confirmed);
     awaits_preview_.store(!unpreviewed_.empty());
   }
-  Tell(std::move(confirmed), absl::OkStatus());
+  CompleteReads(std::move(confirmed), absl::OkStatus());
 }
 
 void ReadRounds::OnLeaderChange() {
@@ -152,7 +152,7 @@ void ReadRounds::OnTick(MonotonicTime now) {
       }
     }
   }
-  Tell(std::move(overdue), TimeoutError());
+  CompleteReads(std::move(overdue), TimeoutError());
 }
 
 void ReadRounds::FailAll(const absl::Status& status) {
@@ -167,7 +167,7 @@ void ReadRounds::FailAll(const absl::Status& status) {
     for (ByIndex* waiting : {&unapplied_, &unpreviewed_})
       TakeReached(*waiting, raft::Index(UINT64_MAX), failed);
   }
-  Tell(std::move(failed), status);
+  CompleteReads(std::move(failed), status);
 }
 
 void ReadRounds::CheckInvariants() const {

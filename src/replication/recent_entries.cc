@@ -24,9 +24,10 @@ absl::StatusOr<RecentEntries> LoadRecentEntries(const raft::Storage& stored, raf
   for (const uint64_t page_entries : {256, 16, 1}) {
     while (first > stored.FirstIndex()) {
       const uint64_t count = std::min(page_entries, first - stored.FirstIndex());
-      const uint64_t room = max_bytes - recent.applied_bytes;
-      KVORUM_ASSIGN_OR_RETURN(std::vector<raft::Entry> page, stored.Entries(first - count, first, room));
-      if (page.size() < count || MemoryBytes(page) > room) break;
+      const uint64_t remaining_bytes = max_bytes - recent.applied_bytes;
+      KVORUM_ASSIGN_OR_RETURN(std::vector<raft::Entry> page,
+                              stored.Entries(first - count, first, remaining_bytes));
+      if (page.size() < count || MemoryBytes(page) > remaining_bytes) break;
       recent.applied_bytes += MemoryBytes(page);
       pages.push_front(std::move(page));
       first = first - count;

@@ -17,11 +17,11 @@ class RepeatedAcks {
  public:
   /// Returns whether a response was removed. REQUIRES: sees all messages to raft::kAppendThread, in order
   bool RemoveFrom(raft::Message& append) {
-    const bool has_news = append.commit > raft::Index(0);  // an unchanged hard state is omitted
+    const bool has_new_commit = append.commit > raft::Index(0);  // an unchanged hard state is omitted
     const auto is_needless = [&](const raft::Message& response) {
       if (response.type != raft::MessageType::kAppResp || response.reject) return false;
       const Ack ack(response.to, response.term, response.index);
-      return std::exchange(last_, ack) == ack && has_news;
+      return std::exchange(last_, ack) == ack && has_new_commit;
     };
     return std::erase_if(append.responses, is_needless) > 0;
   }

@@ -14,14 +14,14 @@ constexpr int kNoticeShare = 8;
 
 void Succession::Begin(const raft::ConfState& conf, raft::NodeId self, raft::NodeId gone) {
   End();
-  std::set<raft::NodeId> heirs(conf.voters.begin(), conf.voters.end());
-  heirs.insert(conf.voters_outgoing.begin(), conf.voters_outgoing.end());
-  heirs.erase(gone);
-  const auto own = heirs.find(self);
-  if (own == heirs.end()) return;
-  round_ = turn_ * static_cast<int64_t>(heirs.size());
+  std::set<raft::NodeId> candidates(conf.voters.begin(), conf.voters.end());
+  candidates.insert(conf.voters_outgoing.begin(), conf.voters_outgoing.end());
+  candidates.erase(gone);
+  const auto own = candidates.find(self);
+  if (own == candidates.end()) return;
+  round_ = turn_ * static_cast<int64_t>(candidates.size());
   rounds_left_ = kRounds;
-  Arm(turn_ / kNoticeShare + turn_ * std::distance(heirs.begin(), own));
+  Arm(turn_ / kNoticeShare + turn_ * std::distance(candidates.begin(), own));
 }
 
 void Succession::End() {

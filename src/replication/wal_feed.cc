@@ -63,7 +63,7 @@ uint64_t WalFeed::OnResponse(const raft::Message& response) {
   return bytes;
 }
 
-void WalFeed::GoOn() {
+void WalFeed::Advance() {
   constexpr size_t kMaxAppends = 64;
   const Limits& limits = parts_.core->limits();
   if (cursor_ == nullptr || is_reading_ || !Check()) return;

@@ -36,7 +36,7 @@ class WalFeed {
   /// Finds out whether an append was lost.
   void Probe();
   /// Reads and sends more, if the follower's window has room.
-  void GoOn();
+  void Advance();
 
   /// Not OK: the follower needs a snapshot after all.
   const absl::Status& status() const { return status_; }

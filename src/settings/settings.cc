@@ -85,12 +85,12 @@ std::string Encode(const Settings& settings) {
   std::string encoded;
   wire::AppendUint(encoded, kVersionField, settings.version);
   for (const auto& [name, value] : settings.values) {
-    std::string one;
-    wire::AppendBytes(one, kNameField, name);
-    wire::AppendUint(one, kNumberField, static_cast<uint64_t>(value.number));
-    if (value.is_by_command) wire::AppendUint(one, kCommandField, 1);
-    if (value.flag) wire::AppendUint(one, kFlagField, static_cast<uint64_t>(*value.flag));
-    wire::AppendBytes(encoded, kValueField, one);
+    std::string encoded_value;
+    wire::AppendBytes(encoded_value, kNameField, name);
+    wire::AppendUint(encoded_value, kNumberField, static_cast<uint64_t>(value.number));
+    if (value.is_by_command) wire::AppendUint(encoded_value, kCommandField, 1);
+    if (value.flag) wire::AppendUint(encoded_value, kFlagField, static_cast<uint64_t>(*value.flag));
+    wire::AppendBytes(encoded, kValueField, encoded_value);
   }
   return encoded;
 }

@@ -29,7 +29,7 @@ void Fleet::Build() {
     if (node.profile().is_replica) node.host().SetDistance(plan.replica_distance);
   }
   check_.Begin();
-  if (plan.needs_init) InitUntilFounded();
+  if (plan.needs_init) InitUntilBootstrapped();
 }
 
 void Fleet::SetFlags(health::Profile& profile, bool are_odd) const {
@@ -42,22 +42,22 @@ void Fleet::SetFlags(health::Profile& profile, bool are_odd) const {
   profile.quota_bytes = differs() ? plan.quota_bytes / 16 : plan.quota_bytes;
 }
 
-void Fleet::InitUntilFounded() {
+void Fleet::InitUntilBootstrapped() {
   if (!check_.members().empty()) return;
   stage_.Any().Init();
-  scheduler_.After(2 * kOneSecond, [this] { InitUntilFounded(); });
+  scheduler_.After(2 * kOneSecond, [this] { InitUntilBootstrapped(); });
 }
 
 void Fleet::Strike() {
-  const uint64_t what = scheduler_.chance().Below(9);
-  if (what < 2) {
-    Node& node = what == 0 ? *stage_.present().front() : stage_.Any();
+  const uint64_t fault = scheduler_.chance().Below(9);
+  if (fault < 2) {
+    Node& node = fault == 0 ? *stage_.present().front() : stage_.Any();
     if (MayLoseData(node)) Wipe(node);
     return;
   }
   // The list of machines is fixed until the cluster is bootstrapped.
   if (check_.members().empty()) return;
-  switch (what) {
+  switch (fault) {
     case 2:
       return Lose();
     case 3:
@@ -71,7 +71,7 @@ void Fleet::Strike() {
     case 7:
       return LoadSlowly();
     default:
-      return Ban();
+      return RemoveLearner();
   }
 }
 
@@ -80,9 +80,9 @@ void Fleet::Strike() {
 bool Fleet::MayLoseData(const Node& node) const {
   const std::vector<cluster::Member>& members = check_.members();
   if (members.empty()) return !has_lost_ && std::ranges::count_if(stage_.present(), &Node::has_run) != 1;
-  const auto is_lost = [&](const cluster::Member& one) {
-    const Node* const machine = check_.MachineOf(one.id);
-    return one.votes() && (machine == nullptr || machine == &node || check_.IsBanned(*machine));
+  const auto is_lost = [&](const cluster::Member& member) {
+    const Node* const machine = check_.MachineOf(member.id);
+    return member.votes() && (machine == nullptr || machine == &node || check_.IsRemovalRequested(*machine));
   };
   return !check_.AreVotersChanging() && 2 * std::ranges::count_if(members, is_lost) <
                                             std::ranges::count_if(members, &cluster::Member::votes);
@@ -106,7 +106,7 @@ void Fleet::Lose() {
 
 void Fleet::Clone() {
   Node& original = stage_.Any();
-  if (!original.published() || original.terminating() || check_.IsBanned(original)) return;
+  if (!original.published() || original.terminating() || check_.IsRemovalRequested(original)) return;
   // Two members with deviating flags could be a majority, whose flags would take effect.
   health::Profile profile = original.profile();
   SetFlags(profile, /*are_odd=*/false);
@@ -117,7 +117,7 @@ void Fleet::Clone() {
   stage_.Retire(clone);
   clone.Rehearse();
   clone.Start([this, &original, began = scheduler_.now()](const absl::Status& status) {
-    const bool is_heard = check_.IsWellSince(original, began) &&
+    const bool is_heard = check_.IsHealthySince(original, began) &&
                           stage_.plan().network.lookup_fails_one_in == 0 && stage_.plan().reset_every == 0;
     if (is_heard && !absl::IsFailedPrecondition(status))
       stage_.violations().push_back("a clone is not refused");
@@ -170,16 +170,16 @@ void Fleet::LoadSlowly() {
                    });
 }
 
-void Fleet::Ban() {
+void Fleet::RemoveLearner() {
   Node* const node = AnyLearner();
   Node& asked = stage_.Any();
   if (node == nullptr || !asked.published() || !MayLoseData(*node)) return;
   stage_.Say("a person removes {}", node->name());
-  check_.OnBan(*node);
+  check_.OnRemovalRequested(*node);
   asked.member()->membership().Remove(node->id(), MonotonicTime::max(), [](const auto&) {});
 }
 
-void Fleet::Dismiss(Node& node, std::function<void()> done) {
+void Fleet::RemoveAndWipe(Node& node, std::function<void()> done) {
   if (is_over_) return;
   if (check_.IsRemoved(node.id())) {
     Wipe(node);
@@ -187,10 +187,10 @@ void Fleet::Dismiss(Node& node, std::function<void()> done) {
   }
   if (Node& asked = stage_.Any(); asked.published()) {
     stage_.Say("a person asks {} to remove {}", asked.name(), node.name());
-    check_.OnBan(node);
+    check_.OnRemovalRequested(node);
     asked.member()->membership().Remove(node.id(), MonotonicTime::max(), [](const auto&) {});
   }
-  scheduler_.After(2 * kOneSecond, [this, &node, done = std::move(done)] { Dismiss(node, done); });
+  scheduler_.After(2 * kOneSecond, [this, &node, done = std::move(done)] { RemoveAndWipe(node, done); });
 }
 
 void Fleet::End() {
@@ -201,7 +201,7 @@ void Fleet::End() {
   // A requested removal may still be committed.
   scheduler_.After(15 * kOneSecond, [this] {
     for (Node* node : stage_.present()) {
-      if (check_.IsBanned(*node) && check_.IsRemoved(node->id())) Wipe(*node);
+      if (check_.IsRemovalRequested(*node) && check_.IsRemoved(node->id())) Wipe(*node);
     }
     is_tidy_ = true;
   });

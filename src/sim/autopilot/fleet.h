@@ -19,7 +19,7 @@ class Fleet {
   /// Injects one random fault.
   void Strike();
   /// Acts as an operator who retries the member's removal until success, and then wipes the machine.
-  void Dismiss(Node& node, std::function<void()> done);
+  void RemoveAndWipe(Node& node, std::function<void()> done);
   /// Ends the faults, and wipes the machines of removed members.
   void End();
   const FleetCheck& check() const { return check_; }
@@ -30,7 +30,7 @@ class Fleet {
  private:
   /// Sets the flags of the cluster settings. With `are_odd`, the flags may differ from the plan.
   void SetFlags(health::Profile& profile, bool are_odd) const;
-  void InitUntilFounded();
+  void InitUntilBootstrapped();
   /// Whether the cluster tolerates the loss of this node's data.
   bool MayLoseData(const Node& node) const;
   void Wipe(Node& node);
@@ -39,7 +39,7 @@ class Fleet {
   void Readdress(const std::vector<Node*>& nodes);
   void RebootInTurn(std::vector<Node*> nodes);
   void LoadSlowly();
-  void Ban();
+  void RemoveLearner();
   Node* AnyLearner();
   std::string NewUrl() { return fmt::format("http://host{}:2380", ++urls_); }
 

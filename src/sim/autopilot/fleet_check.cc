@@ -5,9 +5,9 @@
 namespace kvorum::sim {
 namespace {
 
-constexpr Instant kLookInterval = 50'000'000;
+constexpr Instant kPollInterval = 50'000'000;
 /// A machine that has been reachable for this long must not count as dead.
-constexpr Instant kPlainlyAlive = 10'000'000'000;
+constexpr Instant kCertainlyAliveAfter = 10'000'000'000;
 
 size_t VotersOf(const std::vector<cluster::Member>& members) {
   return static_cast<size_t>(std::ranges::count_if(members, &cluster::Member::votes));
@@ -16,8 +16,8 @@ size_t VotersOf(const std::vector<cluster::Member>& members) {
 }  // namespace
 
 void FleetCheck::Begin() {
-  Look();
-  stage_.scheduler().After(kLookInterval, [this] { Begin(); });
+  Poll();
+  stage_.scheduler().After(kPollInterval, [this] { Begin(); });
 }
 
 Node* FleetCheck::MachineOf(MemberId id) const {
@@ -27,7 +27,7 @@ Node* FleetCheck::MachineOf(MemberId id) const {
 
 void FleetCheck::OnWiped(const Node& node) {
   lost_.insert(node.id());
-  banned_.erase(&node);
+  removals_by_node_.erase(&node);
 }
 
 bool FleetCheck::AreVotersChanging() const {
@@ -41,7 +41,7 @@ bool FleetCheck::AreVotersChanging() const {
   return stage_.recorder().last_conf_change() > seen_ || std::ranges::any_of(stage_.present(), has_decided);
 }
 
-bool FleetCheck::IsTroubled(Node& node) const {
+bool FleetCheck::IsUnhealthy(Node& node) const {
   const auto is_cut = [&](const Node* other) {
     return !stage_.network().Passes(node.host(), other->host()) ||
            !stage_.network().Passes(other->host(), node.host());
@@ -49,20 +49,21 @@ bool FleetCheck::IsTroubled(Node& node) const {
   return node.member() == nullptr || std::ranges::any_of(stage_.present(), is_cut);
 }
 
-bool FleetCheck::IsWellSince(Node& node, Instant time) const {
-  const auto troubled = troubled_at_.find(&node);
-  return !IsTroubled(node) && (troubled == troubled_at_.end() || troubled->second < time);
+bool FleetCheck::IsHealthySince(Node& node, Instant time) const {
+  const auto unhealthy = unhealthy_at_.find(&node);
+  return !IsUnhealthy(node) && (unhealthy == unhealthy_at_.end() || unhealthy->second < time);
 }
 
-void FleetCheck::Look() {
+void FleetCheck::Poll() {
   for (Node* node : stage_.present()) {
-    if (IsTroubled(*node)) troubled_at_[node] = stage_.scheduler().now();
+    if (IsUnhealthy(*node)) unhealthy_at_[node] = stage_.scheduler().now();
     if (!node->up()) continue;
     const member::Member& member = *node->running();
     if (cluster_ == ClusterId(0)) cluster_ = member.cluster_id();
     if (cluster_ != member.cluster_id()) return Fail("{} runs in a second cluster", node->name());
-    if (const auto ban = banned_.find(node);
-        ban != banned_.end() && ban->second != node->id() && removed_.contains(ban->second))
+    if (const auto removal = removals_by_node_.find(node); removal != removals_by_node_.end() &&
+                                                           removal->second != node->id() &&
+                                                           removed_.contains(removal->second))
       return Fail("{} was removed by a person, and has joined again", node->name());
     const Plan& plan = stage_.plan();
     const settings::Settings recorded = member.cluster().settings();
@@ -82,12 +83,12 @@ void FleetCheck::Look() {
 void FleetCheck::Follow(const cluster::Cluster& cluster) {
   const std::vector<cluster::Member> before = std::exchange(members_, cluster.members());
   // A dead voter makes way for a standby, and an even number of voters is of no use.
-  const auto was_standby = [this](const cluster::Member& one) {
-    const Node* const node = MachineOf(one.id);
-    return !one.votes() && (node == nullptr || !node->profile().is_replica);
+  const auto was_standby = [this](const cluster::Member& other) {
+    const Node* const node = MachineOf(other.id);
+    return !other.votes() && (node == nullptr || !node->profile().is_replica);
   };
   const bool may_shrink =
-      VotersOf(before) % 2 == 0 || std::ranges::any_of(before, was_standby) || !bans_.empty();
+      VotersOf(before) % 2 == 0 || std::ranges::any_of(before, was_standby) || !requested_removals_.empty();
   if (VotersOf(members_) + (may_shrink ? 1 : 0) <
       std::min<size_t>(VotersOf(before), stage_.plan().autopilot.voters))
     return Fail("the cluster goes from {} to {} voters", VotersOf(before), VotersOf(members_));
@@ -101,35 +102,35 @@ void FleetCheck::Follow(const cluster::Cluster& cluster) {
     const Node* const node = MachineOf(member.id);
     if (!cluster.IsReplaced(member.id)) {
       removed_.insert(member.id);
-      if (!bans_.contains(member.id))
+      if (!requested_removals_.contains(member.id))
         return Fail("{} is removed for good, although nobody asked for it", member.name);
-    } else if (node != nullptr && stage_.scheduler().now() > troubled_at_[node] + kPlainlyAlive) {
+    } else if (node != nullptr && stage_.scheduler().now() > unhealthy_at_[node] + kCertainlyAliveAfter) {
       return Fail("{} is removed as dead, although it runs", member.name);
     }
   }
 }
 
 std::string FleetCheck::Ailments() const {
-  std::string what;
+  std::string problems;
   if (members_.size() != stage_.present().size())
-    what += fmt::format(" {} members on {} machines;", members_.size(), stage_.present().size());
+    problems += fmt::format(" {} members on {} machines;", members_.size(), stage_.present().size());
   if (VotersOf(members_) != stage_.plan().autopilot.voters)
-    what += fmt::format(" {} voters;", VotersOf(members_));
+    problems += fmt::format(" {} voters;", VotersOf(members_));
   for (const cluster::Member& member : members_) {
     Node* const node = MachineOf(member.id);
     if (node == nullptr || !node->published() || node->peer_urls() != member.peer_urls) {
-      what += fmt::format(" {} is not where the cluster has it;", member.name);
+      problems += fmt::format(" {} is not where the cluster has it;", member.name);
     } else if (node->running()->database().quota_bytes() != stage_.plan().autopilot.quota_bytes) {
-      what += fmt::format(" {} does not have the cluster's quota;", member.name);
+      problems += fmt::format(" {} does not have the cluster's quota;", member.name);
     } else if (node->running()->database().sizes().in_use_bytes > stage_.plan().autopilot.quota_bytes ||
                !node->running()->alarms().empty()) {
-      what += fmt::format(" {} is over its quota;", member.name);
+      problems += fmt::format(" {} is over its quota;", member.name);
     }
   }
-  return what.empty() ? PlacementAilments() : what;
+  return problems.empty() ? PlacementProblems() : problems;
 }
 
-std::string FleetCheck::PlacementAilments() const {
+std::string FleetCheck::PlacementProblems() const {
   std::set<std::string> zones;
   std::set<std::string> zones_with_votes;
   uint32_t highest = 0;

@@ -21,24 +21,24 @@ class FleetCheck {
   Node* MachineOf(MemberId id) const;
   void OnWiped(const Node& node);
   /// An operator has requested this member's removal.
-  void OnBan(const Node& node) {
-    banned_[&node] = node.id();
-    bans_.insert(node.id());
+  void OnRemovalRequested(const Node& node) {
+    removals_by_node_[&node] = node.id();
+    requested_removals_.insert(node.id());
   }
-  bool IsBanned(const Node& node) const { return banned_.contains(&node); }
+  bool IsRemovalRequested(const Node& node) const { return removals_by_node_.contains(&node); }
   bool IsRemoved(MemberId id) const { return removed_.contains(id); }
   /// A leader has decided on a change, or one is in a log and not applied yet.
   bool AreVotersChanging() const;
   /// Whether the node has been running and reachable from all other nodes since `time`.
-  bool IsWellSince(Node& node, Instant time) const;
+  bool IsHealthySince(Node& node, Instant time) const;
   /// Describes how the cluster differs from the expected final state. Empty if there is no difference.
   std::string Ailments() const;
 
  private:
-  bool IsTroubled(Node& node) const;
-  void Look();
+  bool IsUnhealthy(Node& node) const;
+  void Poll();
   void Follow(const cluster::Cluster& cluster);
-  std::string PlacementAilments() const;
+  std::string PlacementProblems() const;
   template <typename... Args>
   void Fail(fmt::format_string<Args...> format, Args&&... args) {
     stage_.violations().push_back(fmt::format(format, std::forward<Args>(args)...));
@@ -51,10 +51,10 @@ class FleetCheck {
   std::vector<cluster::Member> members_;
   std::set<MemberId> removed_;
   std::set<MemberId> lost_;  // members that have lost their data
-  std::set<MemberId> bans_;
+  std::set<MemberId> requested_removals_;
   // Never iterated, because the order of pointers is not deterministic.
-  std::map<const Node*, MemberId> banned_;
-  std::map<const Node*, Instant> troubled_at_;  // when the node was last down or partitioned
+  std::map<const Node*, MemberId> removals_by_node_;
+  std::map<const Node*, Instant> unhealthy_at_;  // when the node was last down or partitioned
 };
 
 }  // namespace kvorum::sim

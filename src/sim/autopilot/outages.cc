@@ -14,8 +14,8 @@ constexpr Instant kTimeToNotice = 6 * kOutageSecond;
 /// What docs/autopilot.md allows beyond --replace-after and --promote-after.
 constexpr Instant kTimeToReplace = 15 * kOutageSecond;
 /// Longer than the cluster may be unavailable.
-constexpr Instant kAWhile = 13 * kOutageSecond;
-constexpr Instant kForGood = 1'000 * kOutageSecond;
+constexpr Instant kStopTime = 13 * kOutageSecond;
+constexpr Instant kForever = 1'000 * kOutageSecond;
 
 }  // namespace
 
@@ -35,7 +35,7 @@ void Outages::Begin() {
 }
 
 void Outages::End() {
-  if (victim_ != nullptr) Mend();
+  if (victim_ != nullptr) Repair();
   is_over_ = true;
 }
 
@@ -51,26 +51,26 @@ Node& Outages::AnyMember(bool voter) {
 void Outages::Strike() {
   const Plan::Autopilot& plan = stage_.plan().autopilot;
   victim_ = &AnyMember(true);
-  struck_at_ = scheduler_.now();
-  due_ = struck_at_ + plan.replace_after + plan.promote_after + kTimeToReplace;
+  failed_at_ = scheduler_.now();
+  due_ = failed_at_ + plan.replace_after + plan.promote_after + kTimeToReplace;
   const auto kind = static_cast<Kind>(scheduler_.chance().Below(static_cast<uint64_t>(Kind::kFullLink) + 1));
   Break(kind);
   // A member in a crash loop is healthy between crashes.
   const bool is_down = kind == Kind::kPowerOff || kind == Kind::kKilled;
-  const uint64_t besides = kind == Kind::kCrashLoop ? 3 : scheduler_.chance().Below(3);
+  const uint64_t extra_fault = kind == Kind::kCrashLoop ? 3 : scheduler_.chance().Below(3);
   if (is_down && scheduler_.chance().OneIn(1, 2)) {
     Later(scheduler_.Between(0, 4 * kOutageSecond), [this] { RemoveAnotherVoter(); });
-  } else if (besides == 0) {
+  } else if (extra_fault == 0) {
     Node& standby = AnyMember(false);  // compilers differ in which argument draws first
     Later(plan.replace_after + scheduler_.Between(-kOutageSecond, 3 * kOutageSecond),
-          [this, &standby] { StopForAWhile(standby); });
-  } else if (besides == 1) {
+          [this, &standby] { StopTemporarily(standby); });
+  } else if (extra_fault == 1) {
     const Instant first = is_down ? 0 : kTimeToNotice;
-    Later(first + scheduler_.Between(0, 4 * kOutageSecond), [this] { StopWhomStatusAllows(); });
-  } else if (besides == 2) {
+    Later(first + scheduler_.Between(0, 4 * kOutageSecond), [this] { StopMemberIfSafe(); });
+  } else if (extra_fault == 2) {
     Later(2 * kTimeToNotice, [this] { CheckStatus(); });
   }
-  Later(2 * kTimeToNotice + 2 * kOutageSecond, [this] { AwaitStrength(); });
+  Later(2 * kTimeToNotice + 2 * kOutageSecond, [this] { AwaitReplacement(); });
 }
 
 /// The followers still acknowledge the leader's entries, but could not elect a new leader.
@@ -87,8 +87,8 @@ void Outages::SeparateFollowers() {
     }
   }
   Later(2 * kTimeToNotice,
-        [this] { scheduler_.chance().OneIn(1, 2) ? StopWhomStatusAllows() : RemoveAnotherVoter(); });
-  Later(3 * kTimeToNotice + kAWhile, [this] {
+        [this] { scheduler_.chance().OneIn(1, 2) ? StopMemberIfSafe() : RemoveAnotherVoter(); });
+  Later(3 * kTimeToNotice + kStopTime, [this] {
     ++outage_;
     stage_.network().HealAll();
     Later(kTimeToNotice, [this] { Begin(); });
@@ -96,16 +96,17 @@ void Outages::SeparateFollowers() {
 }
 
 void Outages::Break(Kind kind) {
-  constexpr std::string_view kWhat[] = {
+  constexpr std::string_view kDescriptions[] = {
       "is switched off", "has ended",  "crashes in a loop", "is frozen",          "has a disk that hangs",
       "is cut off",      "is refused", "hears nobody",      "is heard by nobody", "has a full link"};
   stage_.Say("{}{} {}, for good", victim_->name(),
-             victim_->member()->status().is_leader ? ", the leader," : "", kWhat[static_cast<size_t>(kind)]);
+             victim_->member()->status().is_leader ? ", the leader," : "",
+             kDescriptions[static_cast<size_t>(kind)]);
   switch (kind) {
     case Kind::kPowerOff:
     case Kind::kKilled:
       stage_.Kill(*victim_, kind == Kind::kPowerOff);
-      return stage_.KeepDown(*victim_, kForGood);
+      return stage_.KeepDown(*victim_, kForever);
     case Kind::kCrashLoop:
       return Crash();
     case Kind::kFrozen:
@@ -117,7 +118,7 @@ void Outages::Break(Kind kind) {
     case Kind::kFullLink:
       return CutOff(true, true, Network::Trouble::kIsFull);
     default:
-      return CutOff(kind != Kind::kMute, kind != Kind::kDeaf, Network::Trouble::kDrops);
+      return CutOff(kind != Kind::kDropsOutbound, kind != Kind::kDropsInbound, Network::Trouble::kDrops);
   }
 }
 
@@ -134,37 +135,37 @@ void Outages::Crash() {
   Later(kOutageSecond, [this] { Crash(); });
 }
 
-void Outages::StopForAWhile(Node& node) {
+void Outages::StopTemporarily(Node& node) {
   stage_.Kill(node, scheduler_.chance().OneIn(1, 2));
-  stage_.KeepDown(node, kAWhile);
-  due_ += kAWhile + stage_.plan().autopilot.replace_after;
+  stage_.KeepDown(node, kStopTime);
+  due_ += kStopTime + stage_.plan().autopilot.replace_after;
 }
 
 void Outages::CheckStatus() {
-  status_.Ask([this, victim = victim_](const health::ClusterHealth& view) {
+  status_.Query([this, victim = victim_](const health::ClusterHealth& view) {
     if (is_over_) return;
     if (view.service() != health::ClusterHealth::Service::kWorks)
       stage_.violations().push_back(health::Summary(view));
-    for (const health::MemberHealth& one : view.members) {
-      if (view.IsWell(one) == (one.id != victim->id())) continue;
-      stage_.violations().push_back(
-          fmt::format("the status calls {} {}", one.label(), health::Describe(health::StateOf(view, one))));
+    for (const health::MemberHealth& member : view.members) {
+      if (view.IsWell(member) == (member.id != victim->id())) continue;
+      stage_.violations().push_back(fmt::format("the status calls {} {}", member.label(),
+                                                health::Describe(health::StateOf(view, member))));
     }
   });
 }
 
-void Outages::StopWhomStatusAllows() {
-  status_.Ask([this, outage = outage_](const health::ClusterHealth& view) {
+void Outages::StopMemberIfSafe() {
+  status_.Query([this, outage = outage_](const health::ClusterHealth& view) {
     std::vector<Node*> allowed;
-    for (const health::MemberHealth& one : view.members) {
-      if (outage == outage_ && !is_over_ && fleet_.MachineOf(one.id) != victim_ && view.MayStop(one))
-        allowed.push_back(fleet_.MachineOf(one.id));
+    for (const health::MemberHealth& other : view.members) {
+      if (outage == outage_ && !is_over_ && fleet_.MachineOf(other.id) != victim_ && view.MayStop(other))
+        allowed.push_back(fleet_.MachineOf(other.id));
     }
     if (allowed.empty()) return;
     // Stopping the leader is the hardest case.
     const auto leader = std::ranges::find_if(
         allowed, [](Node* node) { return node->member() != nullptr && node->member()->status().is_leader; });
-    StopForAWhile(leader != allowed.end() ? **leader : *allowed[scheduler_.chance().Below(allowed.size())]);
+    StopTemporarily(leader != allowed.end() ? **leader : *allowed[scheduler_.chance().Below(allowed.size())]);
   });
 }
 
@@ -173,25 +174,25 @@ void Outages::RemoveAnotherVoter() {
   while (node == victim_) node = &AnyMember(true);
   is_removing_ = true;
   due_ += kTimeToReplace + stage_.plan().autopilot.promote_after;
-  machines_.Dismiss(*node, [this] { is_removing_ = false; });
+  machines_.RemoveAndWipe(*node, [this] { is_removing_ = false; });
 }
 
-void Outages::AwaitStrength() {
-  const auto is_good_voter = [this](const cluster::Member& one) {
-    return one.votes() && one.id != victim_->id();
+void Outages::AwaitReplacement() {
+  const auto is_good_voter = [this](const cluster::Member& member) {
+    return member.votes() && member.id != victim_->id();
   };
   const auto good = static_cast<uint32_t>(std::ranges::count_if(fleet_.members(), is_good_voter));
   if (good >= stage_.plan().autopilot.voters && !is_removing_) {
-    Mend();
+    Repair();
     return Begin();
   }
-  if (scheduler_.now() < due_) return Later(kOutageSecond / 4, [this] { AwaitStrength(); });
+  if (scheduler_.now() < due_) return Later(kOutageSecond / 4, [this] { AwaitReplacement(); });
   stage_.violations().push_back(fmt::format("{} is not replaced within {} s", victim_->name(),
-                                            (scheduler_.now() - struck_at_) / kOutageSecond));
+                                            (scheduler_.now() - failed_at_) / kOutageSecond));
   scheduler_.Stop();
 }
 
-void Outages::Mend() {
+void Outages::Repair() {
   Node& victim = *std::exchange(victim_, nullptr);
   ++outage_;
   stage_.Say("{} is mended", victim.name());

@@ -32,10 +32,10 @@ class Outages {
     kCrashLoop,
     kFrozen,
     kDiskHangs,
-    kSilence,
+    kDropsAll,
     kRefusals,
-    kDeaf,
-    kMute,
+    kDropsInbound,
+    kDropsOutbound,
     kFullLink
   };
 
@@ -47,12 +47,12 @@ class Outages {
   void Break(Kind kind);
   void CutOff(bool in, bool out, Network::Trouble trouble);
   void Crash();
-  void StopForAWhile(Node& node);
+  void StopTemporarily(Node& node);
   void CheckStatus();
-  void StopWhomStatusAllows();
+  void StopMemberIfSafe();
   void RemoveAnotherVoter();
-  void AwaitStrength();
-  void Mend();
+  void AwaitReplacement();
+  void Repair();
 
   Stage& stage_;
   Scheduler& scheduler_;
@@ -62,7 +62,7 @@ class Outages {
   StatusCheck& status_;
   uint64_t outage_ = 0;     // incremented at the end of each outage
   Node* victim_ = nullptr;  // null between outages
-  Instant struck_at_ = 0;
+  Instant failed_at_ = 0;
   Instant due_ = 0;  // the deadline for the replacement
   bool is_removing_ = false;
   bool is_over_ = false;

@@ -9,15 +9,15 @@
 namespace kvorum::sim {
 namespace {
 
-constexpr Instant kLookInterval = 10'000'000;
-constexpr uint64_t kLooksPerQuestion = 300;
-constexpr Instant kLongestLook = 2'000'000'000;
+constexpr Instant kPollInterval = 10'000'000;
+constexpr uint64_t kPollsPerQuery = 300;
+constexpr Instant kQueryTimeout = 2'000'000'000;
 /// A stopped member's last messages may be in flight this long, after a partition or on a slow thread.
-constexpr Instant kPlainlyDown = 3'000'000'000;
+constexpr Instant kCertainlyDownAfter = 3'000'000'000;
 
 }  // namespace
 
-void StatusCheck::Begin() { Look(); }
+void StatusCheck::Begin() { Poll(); }
 
 void StatusCheck::NoteRunning() {
   for (Node* node : stage_.present()) {
@@ -25,14 +25,14 @@ void StatusCheck::NoteRunning() {
   }
 }
 
-void StatusCheck::Look() {
+void StatusCheck::Poll() {
   if (is_over_) return;
   NoteRunning();
-  if (++looks_ % kLooksPerQuestion == 0) Ask([](const health::ClusterHealth&) {});
-  stage_.scheduler().After(kLookInterval, [this] { Look(); });
+  if (++polls_ % kPollsPerQuery == 0) Query([](const health::ClusterHealth&) {});
+  stage_.scheduler().After(kPollInterval, [this] { Poll(); });
 }
 
-void StatusCheck::Ask(Done done) {
+void StatusCheck::Query(Done done) {
   const auto views = std::make_shared<std::vector<health::ClusterHealth>>();
   for (Node* node : stage_.present()) {
     if (!node->published()) continue;
@@ -41,23 +41,24 @@ void StatusCheck::Ask(Done done) {
           Check(*node, views->emplace_back(std::move(view)), asked_at);
         });
   }
-  stage_.scheduler().After(kLongestLook, [this, views, done = std::move(done)] {
+  stage_.scheduler().After(kQueryTimeout, [this, views, done = std::move(done)] {
     if (views->empty()) return;
     const health::ClusterHealth& first = views->at(stage_.scheduler().chance().Below(views->size()));
-    const bool will_do = first.service() == health::ClusterHealth::Service::kWorks;
-    done(will_do ? first : *std::ranges::min_element(*views, &health::IsBetterView));
+    const bool is_available = first.service() == health::ClusterHealth::Service::kWorks;
+    done(is_available ? first : *std::ranges::min_element(*views, &health::IsBetterView));
   });
 }
 
 void StatusCheck::Check(const Node& observer, const health::ClusterHealth& view, Instant asked_at) {
   NoteRunning();  // a paused node may have resumed and responded since the last check
-  for (const health::MemberHealth& one : view.members) {
-    const auto ran = ran_at_.find(one.id);
-    if (is_over_ || !view.IsWell(one) || ran == ran_at_.end() || ran->second + kPlainlyDown > asked_at)
+  for (const health::MemberHealth& member : view.members) {
+    const auto ran = ran_at_.find(member.id);
+    if (is_over_ || !view.IsWell(member) || ran == ran_at_.end() ||
+        ran->second + kCertainlyDownAfter > asked_at)
       continue;
-    if (one.id != observer.id())
+    if (member.id != observer.id())
       stage_.violations().push_back(
-          fmt::format("{} calls {} well, which is down", observer.name(), one.label()));
+          fmt::format("{} calls {} well, which is down", observer.name(), member.label()));
   }
 }
 

@@ -18,16 +18,16 @@ class StatusCheck {
   void Begin();
   void End() { is_over_ = true; }
   /// `done` gets the view that the command would show for a random endpoint, unless no member responds.
-  void Ask(Done done);
+  void Query(Done done);
 
  private:
   void NoteRunning();
-  void Look();
+  void Poll();
   void Check(const Node& observer, const health::ClusterHealth& view, Instant asked_at);
 
   Stage& stage_;
   std::map<MemberId, Instant> ran_at_;  // when each member's process last ran
-  uint64_t looks_ = 0;
+  uint64_t polls_ = 0;
   bool is_over_ = false;
 };
 

@@ -10,10 +10,10 @@ namespace kvorum::sim {
 namespace {
 
 constexpr Instant kMillisecond = 1'000'000;
-constexpr Instant kMinWay = 20'000;
-constexpr Instant kMaxWay = 500'000;
+constexpr Instant kMinDelay = 20'000;
+constexpr Instant kMaxDelay = 500'000;
 /// The time after which a request without a response fails.
-constexpr Instant kPatience = 4'000 * kMillisecond;
+constexpr Instant kRequestTimeout = 4'000 * kMillisecond;
 constexpr uint64_t kLocks = 2;
 
 }  // namespace
@@ -71,16 +71,17 @@ class Locker::Calls final : public lock::KeyCalls {
     Operate<etcdserverpb::TxnResponse>(unique, std::move(done));
   }
   void Watch(const etcdserverpb::WatchCreateRequest& request,
-             Done<etcdserverpb::WatchResponse> told) override {
+             Done<etcdserverpb::WatchResponse> on_response) override {
     const uint64_t call = Begin();
-    scheduler_.After(Way(), [this, alive = alive_.handle(), call, request, told = std::move(told)]() mutable {
+    scheduler_.After(NetworkDelay(), [this, alive = alive_.handle(), call, request,
+                                      on_response = std::move(on_response)]() mutable {
       if (!alive || call != call_) return;
-      if (!IsThere()) return told(absl::UnavailableError("connection refused"));
-      told_ = std::move(told);
+      if (!IsReachable()) return on_response(absl::UnavailableError("connection refused"));
+      on_response_ = std::move(on_response);
       member::Member& member = *node_.member();
       stream_ = member.reads().NewWatchStream([&member] { return IdentityAt(member, "root"); },
                                               [this, alive, call] {
-                                                scheduler_.After(Way(), [this, alive, call] {
+                                                scheduler_.After(NetworkDelay(), [this, alive, call] {
                                                   if (alive && call == call_) Take();
                                                 });
                                               });
@@ -99,36 +100,39 @@ class Locker::Calls final : public lock::KeyCalls {
   void Break(const Node& node) {
     if (&node != &node_) return;
     stream_.reset();
-    if (told_) std::exchange(told_, nullptr)(absl::UnavailableError("the connection broke"));
+    if (on_response_) std::exchange(on_response_, nullptr)(absl::UnavailableError("the connection broke"));
   }
 
  private:
-  Instant Way() { return scheduler_.Between(kMinWay, kMaxWay); }
-  bool IsThere() const { return node_.ready() && node_.starts() == start_; }
+  Instant NetworkDelay() { return scheduler_.Between(kMinDelay, kMaxDelay); }
+  bool IsReachable() const { return node_.ready() && node_.starts() == start_; }
 
   uint64_t Begin() {
     stream_.reset();
-    told_ = nullptr;
+    on_response_ = nullptr;
     return ++call_;
   }
 
-  /// Runs `ask(member, answer)` after a network delay, and delays the response too.
-  template <typename Response, typename Question>
-  void Send(Done<Response> done, Question ask) {
+  /// Runs `handler(member, answer)` after a network delay, and delays the response too.
+  template <typename Response, typename Handler>
+  void Send(Done<Response> done, Handler handler) {
     const uint64_t call = Begin();
     auto waiting = std::make_shared<Done<Response>>(std::move(done));
-    const auto tell = [this, alive = alive_.handle(), call, waiting](absl::StatusOr<Response> response) {
+    const auto deliver = [this, alive = alive_.handle(), call, waiting](absl::StatusOr<Response> response) {
       if (!alive || call != call_ || !*waiting) return;
       std::exchange(*waiting, nullptr)(std::move(response));
     };
-    scheduler_.After(kPatience, [tell] { tell(absl::DeadlineExceededError("context deadline exceeded")); });
-    scheduler_.After(Way(), [this, alive = alive_.handle(), tell, ask = std::move(ask)]() mutable {
-      if (!alive || !IsThere()) return tell(absl::UnavailableError("connection refused"));
-      ask(*node_.member(), [scheduler = &scheduler_, tell](absl::StatusOr<Response> response) {
-        scheduler->After(scheduler->Between(kMinWay, kMaxWay),
-                         [tell, response = std::move(response)]() mutable { tell(std::move(response)); });
-      });
-    });
+    scheduler_.After(kRequestTimeout,
+                     [deliver] { deliver(absl::DeadlineExceededError("context deadline exceeded")); });
+    scheduler_.After(
+        NetworkDelay(), [this, alive = alive_.handle(), deliver, handler = std::move(handler)]() mutable {
+          if (!alive || !IsReachable()) return deliver(absl::UnavailableError("connection refused"));
+          handler(*node_.member(), [scheduler = &scheduler_, deliver](absl::StatusOr<Response> response) {
+            scheduler->After(
+                scheduler->Between(kMinDelay, kMaxDelay),
+                [deliver, response = std::move(response)]() mutable { deliver(std::move(response)); });
+          });
+        });
   }
 
   template <typename Response, typename Request>
@@ -170,7 +174,7 @@ class Locker::Calls final : public lock::KeyCalls {
       if (!response.ParseFromString(encoded)) std::abort();
       response.set_canceled(batch.compact_revision != 0);
       response.set_compact_revision(batch.compact_revision);
-      if (told_) told_(std::move(response));  // the callback may start another call
+      if (on_response_) on_response_(std::move(response));  // the callback may start another call
       if (stream_ == nullptr) return;
     }
   }
@@ -185,7 +189,7 @@ class Locker::Calls final : public lock::KeyCalls {
   History& history_;
   uint64_t call_ = 0;
   std::unique_ptr<reads::WatchStream> stream_;
-  Done<etcdserverpb::WatchResponse> told_;
+  Done<etcdserverpb::WatchResponse> on_response_;
   Alive alive_;
 };
 
@@ -194,25 +198,25 @@ Locker::Locker(uint64_t id, Scheduler* scheduler, Client::Nodes nodes, History* 
 
 Locker::~Locker() = default;
 
-void Locker::Start() { Again(); }
+void Locker::Start() { ScheduleNext(); }
 
-void Locker::Again() {
+void Locker::ScheduleNext() {
   waiting_ = false;
   place_.reset();
-  if (!stopped_) scheduler_.After(scheduler_.Between(0, 1'000 * kMillisecond), [this] { Want(); });
+  if (!stopped_) scheduler_.After(scheduler_.Between(0, 1'000 * kMillisecond), [this] { Acquire(); });
 }
 
-void Locker::Want() {
+void Locker::Acquire() {
   const std::vector<Node*>& nodes = nodes_();
   node_ = nodes[scheduler_.chance().Below(nodes.size())];
-  if (stopped_ || !node_->ready()) return Again();
+  if (stopped_ || !node_->ready()) return ScheduleNext();
   auto granting = std::make_shared<Calls>(this);
   etcdserverpb::LeaseGrantRequest grant;
   grant.set_id(static_cast<int64_t>(id_ << 32 | ++leases_));
   grant.set_ttl(2 + static_cast<int64_t>(scheduler_.chance().Below(6)));
   granting->Grant(grant, [this, granting, lease = grant.id()](
                              const absl::StatusOr<etcdserverpb::LeaseGrantResponse>& granted) {
-    if (!granted.ok()) return Again();
+    if (!granted.ok()) return ScheduleNext();
     name_ = fmt::format("lock{}", scheduler_.chance().Below(kLocks));
     Enter(lease);
   });
@@ -228,8 +232,8 @@ void Locker::Enter(int64_t lease) {
     if (is_awaited()) OnHeld(status);
   });
   // Some clients give up early.
-  const Instant patience = (scheduler_.chance().OneIn(1, 2) ? 20'000 : 1'500) * kMillisecond;
-  scheduler_.After(scheduler_.Between(0, patience), [this, is_awaited, lease] {
+  const Instant timeout = (scheduler_.chance().OneIn(1, 2) ? 20'000 : 1'500) * kMillisecond;
+  scheduler_.After(scheduler_.Between(0, timeout), [this, is_awaited, lease] {
     if (is_awaited()) Abandon(lease);
   });
 }
@@ -240,7 +244,7 @@ void Locker::Abandon(int64_t lease) {
   scheduler_.After(scheduler_.Between(0, 4'000 * kMillisecond), [place = place_] { place->Leave(); });
   const std::vector<Node*>& nodes = nodes_();
   node_ = nodes[scheduler_.chance().Below(nodes.size())];
-  if (stopped_ || !node_->ready() || scheduler_.chance().OneIn(1, 3)) return Again();
+  if (stopped_ || !node_->ready() || scheduler_.chance().OneIn(1, 3)) return ScheduleNext();
   Enter(lease);
 }
 
@@ -248,7 +252,7 @@ void Locker::OnHeld(const absl::Status& status) {
   waiting_ = false;
   // Deferred, because the QueuePlace is still running.
   scheduler_.After(0, [this, status] {
-    if (!status.ok()) return Again();
+    if (!status.ok()) return ScheduleNext();
     history_.locks.push_back({.client = id_,
                               .name = name_,
                               .key = place_->key(),
@@ -256,16 +260,16 @@ void Locker::OnHeld(const absl::Status& status) {
                               .revision = place_->held().revision()});
     // May exceed the lease's TTL, as for a paused process.
     scheduler_.After(scheduler_.Between(0, 6'000 * kMillisecond),
-                     [this, held = history_.locks.size() - 1] { GiveBack(held); });
+                     [this, held = history_.locks.size() - 1] { Release(held); });
   });
 }
 
-void Locker::GiveBack(size_t held) {
+void Locker::Release(size_t held) {
   if (!scheduler_.chance().OneIn(1, 4)) {
     history_.locks[held].given_back = scheduler_.now();
     place_->Release();
   }
-  Again();
+  ScheduleNext();
 }
 
 void Locker::Leave(const Node& node) {

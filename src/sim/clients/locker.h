@@ -29,12 +29,12 @@ class Locker {
  private:
   class Calls;
 
-  void Again();
-  void Want();
+  void ScheduleNext();
+  void Acquire();
   void Enter(int64_t lease);
   void Abandon(int64_t lease);
   void OnHeld(const absl::Status& status);
-  void GiveBack(size_t held);
+  void Release(size_t held);
 
   const uint64_t id_;
   Scheduler& scheduler_;

@@ -11,14 +11,14 @@ constexpr size_t kTakeBytes = 4096;
 
 }  // namespace
 
-void UserWatcher::Again() {
+void UserWatcher::ScheduleNext() {
   if (!stopped_) scheduler_.After(scheduler_.Between(0, 200 * kMillisecond), [this] { Open(); });
 }
 
 void UserWatcher::Open() {
   const std::vector<Node*>& nodes = nodes_();
   node_ = nodes[scheduler_.chance().Below(nodes.size())];
-  if (stopped_ || !node_->ready()) return Again();
+  if (stopped_ || !node_->ready()) return ScheduleNext();
   const uint64_t attempt = ++attempt_;
   member::Member& member = *node_->member();
   stream_ = member.reads().NewWatchStream([this, &member] { return IdentityAt(member, user_); },
@@ -26,11 +26,11 @@ void UserWatcher::Open() {
                                             const Instant delay = scheduler_.Between(0, 50 * kMillisecond);
                                             scheduler_.After(delay, [this, attempt] { Take(attempt); });
                                           });
-  const bool may = stream_->Watch(1, {.key = "k", .end = "l"}).ok();
-  scheduler_.After(scheduler_.Between(0, (may ? 10'000 : 300) * kMillisecond), [this, attempt] {
+  const bool is_allowed = stream_->Watch(1, {.key = "k", .end = "l"}).ok();
+  scheduler_.After(scheduler_.Between(0, (is_allowed ? 10'000 : 300) * kMillisecond), [this, attempt] {
     if (attempt != attempt_) return;
     stream_.reset();
-    Again();
+    ScheduleNext();
   });
 }
 

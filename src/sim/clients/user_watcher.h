@@ -17,7 +17,7 @@ class UserWatcher {
   UserWatcher(std::string user, Scheduler* scheduler, Client::Nodes nodes, History* history)
       : user_(std::move(user)), scheduler_(*scheduler), nodes_(std::move(nodes)), history_(*history) {}
 
-  void Start() { Again(); }
+  void Start() { ScheduleNext(); }
   void Stop() { stopped_ = true; }
   /// The process of `node` is exiting.
   void Leave(const Node& node) {
@@ -25,7 +25,7 @@ class UserWatcher {
   }
 
  private:
-  void Again();
+  void ScheduleNext();
   void Open();
   void Take(uint64_t attempt);
 

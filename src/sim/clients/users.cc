@@ -80,7 +80,7 @@ void UserAdmin::Conclude() {
   rights_.clear();
 }
 
-void UserAdmin::Again() {
+void UserAdmin::ScheduleNext() {
   if (stopped_) return;
   scheduler_.After(scheduler_.Between(20 * kMillisecond, 600 * kMillisecond), [this] { Work(); });
 }
@@ -92,10 +92,11 @@ void UserAdmin::Work() {
     member::Member& member = *node->member();
     member.auth().enabled() ? Change(member) : SetUp(member);
   }
-  Again();
+  ScheduleNext();
 }
 
-void UserAdmin::Ask(member::Member& member, RequestKind kind, const google::protobuf::MessageLite& request) {
+void UserAdmin::Propose(member::Member& member, RequestKind kind,
+                        const google::protobuf::MessageLite& request) {
   member.writes().Propose({kind, request.SerializeAsString()}, IdentityAt(member, std::string(auth::kRoot)),
                           MonotonicTime::max(), [](const apply::Result&) {});
 }
@@ -104,14 +105,14 @@ void UserAdmin::AddUser(member::Member& member, const std::string& name) {
   etcdserverpb::AuthUserAddRequest user;
   user.set_name(name);
   user.mutable_options()->set_no_password(true);
-  Ask(member, RequestKind::kAuthUserAdd, user);
+  Propose(member, RequestKind::kAuthUserAdd, user);
   etcdserverpb::AuthRoleAddRequest role;
   role.set_name(name);
-  Ask(member, RequestKind::kAuthRoleAdd, role);
+  Propose(member, RequestKind::kAuthRoleAdd, role);
   etcdserverpb::AuthUserGrantRoleRequest grant;
   grant.set_user(name);
   grant.set_role(name);
-  Ask(member, RequestKind::kAuthUserGrantRole, grant);
+  Propose(member, RequestKind::kAuthUserGrantRole, grant);
 }
 
 void UserAdmin::Permit(member::Member& member, const std::string& role) {
@@ -122,7 +123,7 @@ void UserAdmin::Permit(member::Member& member, const std::string& role) {
   request.mutable_perm()->set_key(key);
   request.mutable_perm()->set_range_end(end);
   request.mutable_perm()->set_permtype(static_cast<Permission::Type>(chance.Below(3)));
-  Ask(member, RequestKind::kAuthRoleGrantPermission, request);
+  Propose(member, RequestKind::kAuthRoleGrantPermission, request);
 }
 
 void UserAdmin::SetUp(member::Member& member) {
@@ -131,20 +132,20 @@ void UserAdmin::SetUp(member::Member& member) {
     AddUser(member, UserOf(i));
     Permit(member, UserOf(i));
   }
-  Ask(member, RequestKind::kAuthEnable, etcdserverpb::AuthEnableRequest());
+  Propose(member, RequestKind::kAuthEnable, etcdserverpb::AuthEnableRequest());
 }
 
 void UserAdmin::Change(member::Member& member) {
   Random& chance = scheduler_.chance();
   const std::string user = UserOf(chance.Below(kUsers));
   if (chance.OneIn(1, kOffOneIn)) {
-    return Ask(member, RequestKind::kAuthDisable, etcdserverpb::AuthDisableRequest());
+    return Propose(member, RequestKind::kAuthDisable, etcdserverpb::AuthDisableRequest());
   }
   switch (chance.Below(6)) {
     case 0: {
       etcdserverpb::AuthUserDeleteRequest request;
       request.set_name(user);
-      return Ask(member, RequestKind::kAuthUserDelete, request);
+      return Propose(member, RequestKind::kAuthUserDelete, request);
     }
     case 1:
       return AddUser(member, user);
@@ -155,7 +156,7 @@ void UserAdmin::Change(member::Member& member) {
       request.set_role(user);
       request.set_key(key);
       request.set_range_end(end);
-      return Ask(member, RequestKind::kAuthRoleRevokePermission, request);
+      return Propose(member, RequestKind::kAuthRoleRevokePermission, request);
     }
     default:
       return Permit(member, user);

@@ -25,7 +25,7 @@ class UserAdmin {
   UserAdmin(Scheduler* scheduler, Client::Nodes nodes, History* history)
       : scheduler_(*scheduler), nodes_(std::move(nodes)), history_(*history) {}
 
-  void Start() { Again(); }
+  void Start() { ScheduleNext(); }
   void Stop() { stopped_ = true; }
 
   /// Records the permissions after `member` has applied the entry at `index`.
@@ -35,11 +35,11 @@ class UserAdmin {
   const Violations& violations() const { return violations_; }
 
  private:
-  void Again();
+  void ScheduleNext();
   void Work();
   void SetUp(member::Member& member);
   void Change(member::Member& member);
-  void Ask(member::Member& member, apply::RequestKind kind, const google::protobuf::MessageLite& request);
+  void Propose(member::Member& member, apply::RequestKind kind, const google::protobuf::MessageLite& request);
   void AddUser(member::Member& member, const std::string& name);
   void Permit(member::Member& member, const std::string& role);
 

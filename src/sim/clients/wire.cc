@@ -7,9 +7,9 @@
 namespace kvorum::sim {
 namespace {
 
-constexpr std::chrono::seconds kWirePatience(10);
+constexpr std::chrono::seconds kWireTimeout(10);
 
-absl::Status AsInside(const absl::Status& error) {
+absl::Status ToInternalError(const absl::Status& error) {
   static constexpr std::pair<const char*, const char*> kTexts[] = {
       {"etcdserver: requested lease not found", "lease not found"},
       {"etcdserver: permission denied", "auth: permission denied"},
@@ -33,16 +33,16 @@ Wire::Machine& Wire::MachineOf(const std::string& user) {
 }
 
 void Wire::WithConnection(Machine& machine, Node& node, uint64_t start, Task task) {
-  Line& line = machine.lines[{node.name(), start}];
-  if (line.connection != nullptr && line.connection->usable()) return task(line.connection.get());
-  line.waiting.push_back(std::move(task));
-  if (line.waiting.size() > 1) return;
+  Channel& channel = machine.channels[{node.name(), start}];
+  if (channel.connection != nullptr && channel.connection->usable()) return task(channel.connection.get());
+  channel.waiting.push_back(std::move(task));
+  if (channel.waiting.size() > 1) return;
   grpc::ClientConnection::Connect(machine.loop, EndpointOf(node),
-                                  {.deadline = machine.loop.clock().Now() + kWirePatience},
-                                  [&line](absl::StatusOr<std::unique_ptr<grpc::ClientConnection>> made) {
-                                    line.connection = made.ok() ? *std::move(made) : nullptr;
-                                    for (Task& waiting : std::exchange(line.waiting, {}))
-                                      waiting(line.connection.get());
+                                  {.deadline = machine.loop.clock().Now() + kWireTimeout},
+                                  [&channel](absl::StatusOr<std::unique_ptr<grpc::ClientConnection>> made) {
+                                    channel.connection = made.ok() ? *std::move(made) : nullptr;
+                                    for (Task& waiting : std::exchange(channel.waiting, {}))
+                                      waiting(channel.connection.get());
                                   });
 }
 
@@ -54,7 +54,7 @@ Wire::CallId Wire::Begin(Node& node, const std::string& user, std::string method
   callbacks.on_end = [this, &machine, call,
                       on_end = std::move(callbacks.on_end)](const absl::Status& status) mutable {
     machine.loop.Post([this, call] { streams_.erase(call); });
-    on_end(AsInside(status));
+    on_end(ToInternalError(status));
   };
   Task open = [this, call, is_last, method = std::move(method), request = std::move(request),
                callbacks = std::move(callbacks)](grpc::ClientConnection* connection) mutable {
@@ -98,7 +98,7 @@ void Wire::Cancel(CallId call) {
 void Wire::CallHttp(Node& node, http::ClientRequest request,
                     absl::AnyInvocable<void(absl::StatusOr<http::ClientResponse>)> done) {
   request.url = "http://" + EndpointOf(node);
-  MachineOf("").client.Call(std::move(request), clock_.Now() + kWirePatience, std::move(done));
+  MachineOf("").client.Call(std::move(request), clock_.Now() + kWireTimeout, std::move(done));
 }
 
 void Wire::Close() {
@@ -109,7 +109,7 @@ void Wire::Close() {
   streams_.clear();
   for (auto& [user, machine] : machines_) {
     machine.client.Stop();
-    machine.loop.RunAndWait([&lines = machine.lines] { lines.clear(); });
+    machine.loop.RunAndWait([&channels = machine.channels] { channels.clear(); });
     machine.host.ForgetProcess();
   }
 }

@@ -39,7 +39,7 @@ class Wire {
  private:
   using Task = absl::AnyInvocable<void(grpc::ClientConnection*)>;
   /// The connection to one process.
-  struct Line {
+  struct Channel {
     std::unique_ptr<grpc::ClientConnection> connection;
     std::vector<Task> waiting;  ///< for the connection
   };
@@ -49,7 +49,7 @@ class Wire {
     Host& host;
     SimExecutor loop;
     http::Client client;
-    std::map<std::pair<std::string, uint64_t>, Line> lines;  ///< by the node's name and start
+    std::map<std::pair<std::string, uint64_t>, Channel> channels;  ///< by the node's name and start
   };
 
   Machine& MachineOf(const std::string& user);

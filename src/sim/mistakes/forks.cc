@@ -9,7 +9,7 @@ namespace {
 
 constexpr Instant kForkTick = 200'000'000;
 /// Enough for an election, and for a forced start's wait.
-constexpr Instant kShortestFork = 8'000'000'000;
+constexpr Instant kMinForkTime = 8'000'000'000;
 
 }  // namespace
 
@@ -43,11 +43,11 @@ void Forks::Begin() {
   cluster_ = original_->member()->cluster_id();
   must_not_serve_ = takes_address && stage_.present().size() >= 3 && stage_.plan().cut_every == 0;
   disturbances_ = CountDisturbances();
-  ends_at_ = scheduler.now() + scheduler.Between(kShortestFork, 3 * kShortestFork / 2);
+  ends_at_ = scheduler.now() + scheduler.Between(kMinForkTime, 3 * kMinForkTime / 2);
 
   Node::Image image = original_->TakeImage();
   if (takes_address) {
-    stage_.Shut(*original_, 2 * kShortestFork);
+    stage_.Shut(*original_, 2 * kMinForkTime);
     stage_.network().SetNames(original_->host(), {});
   }
   const std::string url = takes_address ? original_->peer_urls().front() : "http://spare:2380";

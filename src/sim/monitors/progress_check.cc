@@ -10,18 +10,18 @@ namespace {
 
 constexpr Instant kSecond = 1'000'000'000;
 /// Two elections, if the first is split.
-constexpr Instant kLongestPause = 5 * kSecond;
+constexpr Instant kMaxPause = 5 * kSecond;
 
 }  // namespace
 
 void ProgressCheck::Begin(Instant time_to_notice) {
-  longest_pause_ = kLongestPause + time_to_notice;
+  max_pause_ = kMaxPause + time_to_notice;
   last_read_ = last_write_ = stage_.scheduler().now();
-  Look();
+  Poll();
 }
 
-void ProgressCheck::Complain(std::string what) {
-  stage_.violations().push_back(std::move(what));
+void ProgressCheck::Fail(std::string violation) {
+  stage_.violations().push_back(std::move(violation));
   over_ = true;
 }
 
@@ -46,23 +46,23 @@ void ProgressCheck::Probe(Node& node) {
                                      });
 }
 
-void ProgressCheck::Look() {
+void ProgressCheck::Poll() {
   if (over_) return;
   const Instant now = stage_.scheduler().now();
-  if (now - std::min(last_read_, last_write_) > longest_pause_) {
-    return Complain("the cluster stands still, although only a minority is sick");
+  if (now - std::min(last_read_, last_write_) > max_pause_) {
+    return Fail("the cluster stands still, although only a minority is sick");
   }
   for (Node* node : stage_.present()) {
     if (!node->ready()) continue;
     if (node != disks_.hanging()) {
       Probe(*node);
-    } else if (now - disks_.hanging_since() > kLongestPause) {
+    } else if (now - disks_.hanging_since() > kMaxPause) {
       if (node->member()->condition().stall.Why().empty())
-        return Complain(node->name() + " hangs, and does not say so");
-      if (node->member()->status().is_leader) return Complain(node->name() + " hangs, and goes on leading");
+        return Fail(node->name() + " hangs, and does not say so");
+      if (node->member()->status().is_leader) return Fail(node->name() + " hangs, and goes on leading");
     }
   }
-  stage_.scheduler().After(kSecond / 2, [this] { Look(); });
+  stage_.scheduler().After(kSecond / 2, [this] { Poll(); });
 }
 
 }  // namespace kvorum::sim

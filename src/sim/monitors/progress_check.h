@@ -16,13 +16,13 @@ class ProgressCheck {
   void End() { over_ = true; }
 
  private:
-  void Look();
+  void Poll();
   void Probe(Node& node);
-  void Complain(std::string what);
+  void Fail(std::string violation);
 
   Stage& stage_;
   const DiskFaults& disks_;
-  Instant longest_pause_ = 0;
+  Instant max_pause_ = 0;
   Instant last_read_ = 0;
   Instant last_write_ = 0;
   bool over_ = false;

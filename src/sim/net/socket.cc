@@ -76,10 +76,11 @@ std::pair<std::unique_ptr<http::ByteStream>, std::unique_ptr<http::ByteStream>> 
 
 ssize_t Socket::Write(const iovec* pieces, int count) {
   if (!is_open_ || is_broken_ || sent_end_) return -1;
-  const size_t room = network_.manner_.window - std::min(unread_, network_.manner_.window);
+  const size_t window_left = network_.manner_.window - std::min(unread_, network_.manner_.window);
   std::string bytes;
   for (const iovec& piece : std::span(pieces, static_cast<size_t>(count)))
-    bytes.append(static_cast<const char*>(piece.iov_base), std::min(piece.iov_len, room - bytes.size()));
+    bytes.append(static_cast<const char*>(piece.iov_base),
+                 std::min(piece.iov_len, window_left - bytes.size()));
   const size_t taken = bytes.size();
   unread_ += taken;
   if (taken > 0) Send({.bytes = std::move(bytes)});
@@ -138,12 +139,12 @@ void Socket::Arrive(Segment segment) {
 }
 
 void Socket::Wake() {
-  const bool has_news = (reader_ != nullptr && is_readable()) || (writer_ != nullptr && is_writable());
-  if (is_open_ && has_news && !std::exchange(is_waking_, true))
-    loop_.Post([self = shared_from_this()] { self->Tell(); });
+  const bool is_ready = (reader_ != nullptr && is_readable()) || (writer_ != nullptr && is_writable());
+  if (is_open_ && is_ready && !std::exchange(is_waking_, true))
+    loop_.Post([self = shared_from_this()] { self->Notify(); });
 }
 
-void Socket::Tell() {
+void Socket::Notify() {
   is_waking_ = false;
   if (writer_ != nullptr && is_writable()) std::exchange(writer_, nullptr)->OnWritable();
   if (reader_ == nullptr || !is_readable()) return;

@@ -51,7 +51,7 @@ class Socket final : public std::enable_shared_from_this<Socket> {
   bool is_writable() const { return unread_ < network_.manner_.window || is_broken_; }
   /// Posts a notification if a waiting reader or writer can proceed.
   void Wake();
-  void Tell();
+  void Notify();
 
   Host& host_;
   Host& remote_;

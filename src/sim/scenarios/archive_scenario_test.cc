@@ -51,7 +51,7 @@ TEST(ArchiveScenario, HasEverythingAfterAStopInAnyOrder) {
         scene.Let(pause);
       }
       ASSERT_TRUE(scene.Until([&] {
-        return std::ranges::none_of(scene.nodes(), [](Node* one) { return one->up() && !one->ended(); });
+        return std::ranges::none_of(scene.nodes(), [](Node* node) { return node->up() && !node->ended(); });
       }));
       EXPECT_GE(vault.End(), acknowledged) << order[0] << order[1] << order[2] << " " << pause;
     }

@@ -29,7 +29,7 @@ constexpr Instant kDay = 86'400 * kSecond;
 /// ended and the operator has reset a lost archive, the range that the leader reports must be restorable.
 class BackupRun {
  public:
-  explicit BackupRun(uint64_t seed) : dice_(seed), scene_({.vault = &vault_}), live_(scene_.nodes()) {
+  explicit BackupRun(uint64_t seed) : random_(seed), scene_({.vault = &vault_}), live_(scene_.nodes()) {
     scene_.ForgetHistory();  // Raft promises nothing across a fork
   }
 
@@ -37,13 +37,13 @@ class BackupRun {
     WriteFor(3);
     for (int step = 0; step < 12 && violations_.empty(); ++step) {
       Disturb();
-      WriteFor(dice_.Below(6));
+      WriteFor(random_.Below(6));
       for (int i = 0; i < 3; ++i) CheckAnyRestore();
       if (step % 4 == 3) CheckReport();
     }
     if (violations_.empty()) return {};
-    for (const auto& [name, content] : vault_.objects()) story_ += name + "\n";
-    violations_.push_back(story_);
+    for (const auto& [name, content] : vault_.objects()) trace_ += name + "\n";
+    violations_.push_back(trace_);
     return violations_;
   }
 
@@ -102,7 +102,7 @@ class BackupRun {
     Node& behind = live_.size() > 1 ? scene_.Other(Leader()) : Leader();
     if (live_.size() > 1) {
       behind.Kill(false);
-      WriteFor(dice_.Below(5));
+      WriteFor(random_.Below(5));
     }
     KillAll();
     live_ = {&behind};
@@ -111,18 +111,18 @@ class BackupRun {
     behind.SetForceNewCluster(false);
   }
 
-  void SetBack() {
+  void RestoreStaleImages() {
     std::vector<Node::Image> images;
     images.reserve(live_.size());
     for (Node* node : live_) images.push_back(node->TakeImage());
-    WriteFor(dice_.Below(5));
+    WriteFor(random_.Below(5));
     KillAll();
     for (size_t i = 0; i < live_.size(); ++i) live_[i]->PutImage(std::move(images[i]));
     Fork(histories_.back());
   }
 
   /// To the archive, this looks like a restore with the same token: the same IDs, and a new Raft log.
-  void BeginAnew() {
+  void RestartEmpty() {
     KillAll();
     live_ = scene_.nodes();
     for (Node* node : live_) node->Wipe();
@@ -134,48 +134,48 @@ class BackupRun {
     scene_.Let(3 * kSecond);
     const int64_t quiet = Now() - 1;
     Node& leader = Leader();
-    leader.clock().SetWallOffset(dice_.OneIn(1, 2) ? kDay : -kDay);
+    leader.clock().SetWallOffset(random_.OneIn(1, 2) ? kDay : -kDay);
     WriteFor(1);
     leader.clock().SetWallOffset(0);
     WriteFor(8);
     CheckRestore({.unix_seconds = quiet}, "");
   }
 
-  void HarmObject() {
+  void CorruptObject() {
     std::map<std::string, std::string>& objects = vault_.objects();
     if (objects.empty()) return;
-    const auto object = std::next(objects.begin(), static_cast<int64_t>(dice_.Below(objects.size())));
-    if (dice_.OneIn(1, 2)) {
+    const auto object = std::next(objects.begin(), static_cast<int64_t>(random_.Below(objects.size())));
+    if (random_.OneIn(1, 2)) {
       objects.erase(object);
     } else {
-      object->second[dice_.Below(object->second.size())] ^= 1;
+      object->second[random_.Below(object->second.size())] ^= 1;
     }
   }
 
   void Disturb() {
-    const uint64_t fault = dice_.Below(10);
-    story_ += fmt::format("second {:x}: fault {}\n", Now() * 1000, fault);
+    const uint64_t fault = random_.Below(10);
+    trace_ += fmt::format("second {:x}: fault {}\n", Now() * 1000, fault);
     switch (fault) {
       case 0:
         return ForceNewCluster();
       case 1:
-        return SetBack();
+        return RestoreStaleImages();
       case 2:
-        return BeginAnew();
+        return RestartEmpty();
       case 3:
         return JumpClock();
       case 4:
-        return scene_.Restart(*live_[dice_.Below(live_.size())], true);
+        return scene_.Restart(*live_[random_.Below(live_.size())], true);
       case 5:
-        return vault_.SetReachable(dice_.OneIn(1, 2));
+        return vault_.SetReachable(random_.OneIn(1, 2));
       case 6:
         return vault_.SetFate(
-            [this] { return static_cast<Vault::Fate>(dice_.OneIn(1, 4) ? dice_.Below(4) : 0); });
+            [this] { return static_cast<Vault::Fate>(random_.OneIn(1, 4) ? random_.Below(4) : 0); });
       case 7:
-        if (dice_.OneIn(1, 2)) vault_.objects().clear();
+        if (random_.OneIn(1, 2)) vault_.objects().clear();
         return;
       default:
-        return HarmObject();
+        return CorruptObject();
     }
   }
 
@@ -214,10 +214,10 @@ class BackupRun {
 
   void CheckAnyRestore() {
     archive::Goal goal;
-    const uint64_t kind = dice_.Below(4);
-    if (kind == 0) goal.revision = static_cast<int64_t>(1 + dice_.Below(histories_.back().size() + 1));
-    if (kind > 1) goal.unix_seconds = Now() - static_cast<int64_t>(dice_.Below(40));
-    CheckRestore(goal, dice_.OneIn(1, 3) ? std::to_string(1 + dice_.Below(3)) : "");
+    const uint64_t kind = random_.Below(4);
+    if (kind == 0) goal.revision = static_cast<int64_t>(1 + random_.Below(histories_.back().size() + 1));
+    if (kind > 1) goal.unix_seconds = Now() - static_cast<int64_t>(random_.Below(40));
+    CheckRestore(goal, random_.OneIn(1, 3) ? std::to_string(1 + random_.Below(3)) : "");
   }
 
   void CheckRestore(const archive::Goal& goal, const std::string& timeline) {
@@ -260,7 +260,7 @@ class BackupRun {
       return violations_.push_back("the archive does not heal: " + status.error);
     const int64_t from = status.restorable->from_revision;
     const int64_t between =
-        from + static_cast<int64_t>(dice_.Below(history.size() + 2 - static_cast<size_t>(from)));
+        from + static_cast<int64_t>(random_.Below(history.size() + 2 - static_cast<size_t>(from)));
     for (const archive::Goal& goal :
          {archive::Goal{.revision = from}, archive::Goal{.revision = between},
           archive::Goal{.revision = status.restorable->to_revision},
@@ -272,14 +272,14 @@ class BackupRun {
     }
   }
 
-  Random dice_;
+  Random random_;
   Vault vault_;
   Scene scene_;
   std::vector<Node*> live_;
   std::vector<Writes> histories_{1};  ///< the last one is the cluster's
   uint64_t written_ = 0;
   Violations violations_;
-  std::string story_;
+  std::string trace_;
 };
 
 /// KVORUM_BACKUP_SEEDS=1-200 runs other seeds.

@@ -11,10 +11,10 @@ namespace {
 
 constexpr Instant kHour = 3'600 * kSecond;
 /// A leader revokes expired leases, and logs the v2 time, twice a second.
-constexpr Instant kMostLate = 2 * kSecond;
+constexpr Instant kMaxExpiryDelay = 2 * kSecond;
 
 /// Sets the wall clocks alternately one hour ahead and one hour behind.
-void SetClocksAsunder(Scene& scene) {
+void SkewClocks(Scene& scene) {
   int64_t offset = kHour;
   for (Node* node : scene.nodes()) {
     node->clock().SetWallOffset(offset);
@@ -44,13 +44,13 @@ TEST(ClockScenario, AKeyOfTheV2ApiEndsInItsTimeWhereverClocksAreSet) {
   Node& follower = scene.Other(leader);
   PutV2(scene, follower, "/1/first", 20);
   scene.Let(2 * kSecond);
-  SetClocksAsunder(scene);
+  SkewClocks(scene);
   PutV2(scene, follower, "/1/second", 10);
   PutV2(scene, leader, "/1/third", 10);
   scene.Let(8 * kSecond);
   EXPECT_TRUE(HasV2(leader, "/1/second"));
   EXPECT_TRUE(HasV2(leader, "/1/third"));
-  scene.Let(2 * kSecond + kMostLate);
+  scene.Let(2 * kSecond + kMaxExpiryDelay);
   EXPECT_FALSE(HasV2(leader, "/1/second"));
   EXPECT_FALSE(HasV2(leader, "/1/third"));
   // The next leader continues from this leader's time.
@@ -69,10 +69,10 @@ bool ALeaseEndsInItsTime() {
   Node& leader = scene.Leader();
   scene.Grant(leader, 7, 10);
   scene.Put(leader, "k", "v", 7);
-  SetClocksAsunder(scene);
+  SkewClocks(scene);
   scene.Let(7 * kSecond);
   const std::string before = scene.Get(leader, "k");
-  scene.Let(3 * kSecond + kMostLate);
+  scene.Let(3 * kSecond + kMaxExpiryDelay);
   return before == "v" && scene.Get(leader, "k") == "(none)";
 }
 

@@ -23,22 +23,22 @@ enum class Mistake : uint8_t { kForce, kForceCopy, kRestore, kEmptyStart };
 class ForkRun {
  public:
   ForkRun(uint64_t seed, bool uses_join)
-      : dice_(seed), uses_join_(uses_join), scene_({.members = uses_join ? 0U : 3U, .vault = &vault_}) {
+      : random_(seed), uses_join_(uses_join), scene_({.members = uses_join ? 0U : 3U, .vault = &vault_}) {
     scene_.ForgetHistory();  // the checkers follow one history
     for (int i = 0; i < 3 && uses_join; ++i) scene_.AddWithJoin({});
     Supervise(scene_, scene_.nodes(), 5 * kSecond);
     order_ = scene_.nodes();
-    std::rotate(order_.begin(), order_.begin() + static_cast<std::ptrdiff_t>(dice_.Below(3)), order_.end());
+    std::rotate(order_.begin(), order_.begin() + static_cast<std::ptrdiff_t>(random_.Below(3)), order_.end());
     Mark(order_, "true");
   }
 
   void Play(Mistake mistake) {
     if (mistake == Mistake::kEmptyStart) return StartEmptyAndReturn();
-    const size_t forked = mistake == Mistake::kRestore ? 1 + dice_.Below(2) : 1;
+    const size_t forked = mistake == Mistake::kRestore ? 1 + random_.Below(2) : 1;
     mistake == Mistake::kRestore ? Restore(forked) : Force(/*from_copy=*/mistake == Mistake::kForceCopy);
     Check();
     for (int i = 0; i < 3; ++i) {
-      order_[dice_.Below(3)]->Kill(/*power_cut=*/dice_.OneIn(1, 2));
+      order_[random_.Below(3)]->Kill(/*power_cut=*/random_.OneIn(1, 2));
       Pass(RandomPause());
     }
     Check();
@@ -49,11 +49,11 @@ class ForkRun {
   }
 
  private:
-  Instant RandomPause() { return static_cast<Instant>(dice_.Below(4000)) * kMillisecond; }
+  Instant RandomPause() { return static_cast<Instant>(random_.Below(4000)) * kMillisecond; }
 
   /// The machines are one cluster, which gets a random amount of data.
   void Mark(const std::vector<Node*>& nodes, const std::string& side) {
-    for (uint64_t i = dice_.Below(60); i > 0; --i) scene_.Put(*nodes.front(), "k", side);
+    for (uint64_t i = random_.Below(60); i > 0; --i) scene_.Put(*nodes.front(), "k", side);
     scene_.Put(*nodes.front(), "side", side);
     scene_.Let(2 * kSecond);
     for (Node* node : nodes) side_[node] = side;
@@ -157,7 +157,7 @@ class ForkRun {
     EXPECT_TRUE(node.member()->history_id().is_committed());
   }
 
-  Random dice_;
+  Random random_;
   const bool uses_join_;
   Vault vault_;
   Scene scene_;

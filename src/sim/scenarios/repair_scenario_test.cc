@@ -13,17 +13,17 @@ uint64_t Repairs(Node& node) { return node.member()->condition().repair.count; }
 struct LostCopy {
   LostCopy() {
     scene.Put(leader, "k", "old");
-    image = forgetful.TakeImage();
+    image = victim.TakeImage();
     scene.Put(leader, "other", "1");
     scene.Let(10 * kSecond);
     behind.Kill(false);
     scene.Put(leader, "k", "acknowledged");
     leader.Kill(false);
-    forgetful.Kill(false);
+    victim.Kill(false);
   }
   /// Returns the value after the two followers have had time to elect a leader.
   std::string Outcome() {
-    Supervise(scene, {&behind, &forgetful}, 15 * kSecond);
+    Supervise(scene, {&behind, &victim}, 15 * kSecond);
     const bool elected = behind.ready();
     if (elected) scene.ForgetHistory();
     if (!elected) Supervise(scene, scene.nodes(), 15 * kSecond);
@@ -32,21 +32,21 @@ struct LostCopy {
 
   Scene scene;
   Node& leader = scene.Leader();
-  Node& forgetful = scene.Other(leader);
-  Node& behind = scene.Other(leader, &forgetful);
+  Node& victim = scene.Other(leader);
+  Node& behind = scene.Other(leader, &victim);
   Node::Image image;
 };
 
 TEST(RepairScenario, AnEmptyDiskElectsNobodyWhoLacksAWrite) {
   LostCopy lost;
-  lost.forgetful.Wipe();
-  lost.forgetful.JoinAgain();
+  lost.victim.Wipe();
+  lost.victim.JoinAgain();
   EXPECT_EQ(lost.Outcome(), "acknowledged");
 }
 
 TEST(RepairScenario, AnOldImageElectsNobodyWhoLacksAWrite) {
   LostCopy lost;
-  lost.forgetful.PutImage(std::move(lost.image));
+  lost.victim.PutImage(std::move(lost.image));
   EXPECT_EQ(lost.Outcome(), "acknowledged");
 }
 
@@ -70,8 +70,8 @@ TEST(RepairScenario, ARepairGoesOnAfterAPeerUrlHasLedToAnotherMember) {
 }
 
 /// A cluster has grown to three. The first member, partitioned, has led alone on a stale data directory.
-struct OldFounder {
-  explicit OldFounder(bool uses_join) : scene(uses_join ? 0 : 1) {
+struct StaleInitialMember {
+  explicit StaleInitialMember(bool uses_join) : scene(uses_join ? 0 : 1) {
     scene.ForgetHistory();  // the history forks
     first = uses_join ? &scene.AddWithJoin({}) : &scene.node(0);
     Supervise(scene, {first}, 3 * kSecond);
@@ -96,7 +96,7 @@ struct OldFounder {
 
 TEST(RepairScenario, AnOldImageThatHasLedAloneKeepsItsDataUntilAPersonDecides) {
   for (Instant pause = 0; pause < 8 * kSecond; pause += 3 * kSecond) {
-    OldFounder old(/*uses_join=*/true);
+    StaleInitialMember old(/*uses_join=*/true);
     old.scene.Let(pause);
     old.first->Resume();
     Supervise(old.scene, old.scene.nodes(), 20 * kSecond);
@@ -117,7 +117,7 @@ TEST(RepairScenario, AnOldImageThatHasLedAloneKeepsItsDataUntilAPersonDecides) {
 
 TEST(RepairScenario, AnOldImageThatHasLedAloneAcknowledgesNothing) {
   for (const bool uses_join : {true, false}) {
-    OldFounder old(uses_join);
+    StaleInitialMember old(uses_join);
     Node& leader = old.scene.Leader();
     old.scene.Let(kSecond);
     old.scene.Other(leader, old.first).Kill(false);
@@ -134,7 +134,7 @@ TEST(RepairScenario, AnOldImageThatHasLedAloneAcknowledgesNothing) {
 }
 
 TEST(RepairScenario, AnOldImageThatHasLedAloneFollowsNobodyAfterARestart) {
-  OldFounder old(/*uses_join=*/false);
+  StaleInitialMember old(/*uses_join=*/false);
   Node& leader = old.scene.Leader();
   old.first->Kill(false);
   old.scene.Let(3 * kSecond);
@@ -146,7 +146,7 @@ TEST(RepairScenario, AnOldImageThatHasLedAloneFollowsNobodyAfterARestart) {
 
 TEST(RepairScenario, AForcedMemberOutlastsAnOldLeaderThatItDoesNotKnow) {
   for (const bool uses_join : {true, false}) {
-    OldFounder old(uses_join);
+    StaleInitialMember old(uses_join);
     Node& forced = *old.first;
     forced.Kill(false);
     old.scene.CutOff(forced);
@@ -320,16 +320,16 @@ TEST(RepairScenario, TheDatabaseOfAnotherClusterIsNotServed) {
 TEST(RepairScenario, AMemberThatIsNotRefilledYetElectsNobodyWhoLacksAWrite) {
   Scene scene;
   Node& leader = scene.Leader();
-  Node& forgetful = scene.Other(leader);
-  Node& behind = scene.Other(leader, &forgetful);
+  Node& victim = scene.Other(leader);
+  Node& behind = scene.Other(leader, &victim);
   scene.tap().SetFilter([&behind](const raft::Message& message) {
     return message.type != raft::MessageType::kApp || message.to.value() != behind.id().value();
   });
   scene.Put(leader, "k", "acknowledged");
-  forgetful.Kill(false);
-  forgetful.Wipe();
-  forgetful.JoinAgain();
-  EXPECT_TRUE(forgetful.Start().ok());
+  victim.Kill(false);
+  victim.Wipe();
+  victim.JoinAgain();
+  EXPECT_TRUE(victim.Start().ok());
   leader.Kill(false);
   scene.tap().SetFilter(nullptr);
   scene.Let(15 * kSecond);
@@ -343,8 +343,8 @@ TEST(RepairScenario, AMemberThatIsNotRefilledYetElectsNobodyWhoLacksAWrite) {
 
 TEST(RepairScenario, AnOldLogIsNotTrustedBecauseTheDatabaseIsDamagedToo) {
   LostCopy lost;
-  lost.forgetful.PutImage(std::move(lost.image));
-  lost.forgetful.RotRecord();
+  lost.victim.PutImage(std::move(lost.image));
+  lost.victim.RotRecord();
   EXPECT_EQ(lost.Outcome(), "acknowledged");
 }
 
@@ -403,7 +403,7 @@ TEST(RepairScenario, ACrashAtAnyStepOfARepairLosesNothing) {
 }
 
 using backend::Bucket;
-using Falsehood = void (*)(backend::MemoryBackend&);
+using Tampering = void (*)(backend::MemoryBackend&);
 
 /// Key and value of the newest revision.
 std::pair<std::string, std::string> LastRecord(backend::MemoryBackend& database) {
@@ -422,12 +422,12 @@ void WrongValue(backend::MemoryBackend& database) {
 }
 
 /// Kills the member, and changes the database in a way that checksums cannot detect.
-void Falsify(Scene& scene, Node& node, Falsehood falsehood) {
+void Tamper(Scene& scene, Node& node, Tampering tampering) {
   scene.Put(node, "k", "right");
   scene.Let(kSecond);
   node.Kill(false);
   std::unique_ptr<backend::MemoryBackend> database = node.CopyDatabase();
-  falsehood(*database);
+  tampering(*database);
   database->CommitNow();
   node.PutDatabase(std::move(database));
 }
@@ -443,7 +443,7 @@ void ExpectRepairOf(Scene& scene, Node& node) {
 }
 
 TEST(ComparisonScenario, WhateverDiffersFromTheMajorityIsRepaired) {
-  const Falsehood falsehoods[] = {
+  const Tampering tamperings[] = {
       &WrongValue,
       [](backend::MemoryBackend& database) {
         auto [key, value] = LastRecord(database);
@@ -455,11 +455,11 @@ TEST(ComparisonScenario, WhateverDiffersFromTheMajorityIsRepaired) {
       },
       [](backend::MemoryBackend& database) { database.Put(Bucket::kAuthUsers, "u", Bytes::Copy("\n\1u")); },
   };
-  for (const Falsehood falsehood : falsehoods) {
+  for (const Tampering tampering : tamperings) {
     Scene scene({.repair = {.scrub_interval = std::chrono::seconds(1)}});
     Node& node = scene.Leader();
     scene.Grant(node, 7, 1000);
-    Falsify(scene, node, falsehood);
+    Tamper(scene, node, tampering);
     scene.ForgetHistory();  // entries have another effect on that member
     ExpectRepairOf(scene, node);
   }
@@ -476,7 +476,7 @@ TEST(ComparisonScenario, KeysOfTheV2ApiCount) {
 TEST(ComparisonScenario, ACompactionLeadsToOneIfTheFlagSaysSo) {
   Scene scene({.repair = {.compact_hash_check_time = std::chrono::seconds(1)}});
   Node& node = scene.Other(scene.Leader());
-  Falsify(scene, node, &WrongValue);
+  Tamper(scene, node, &WrongValue);
   Supervise(scene, scene.nodes(), 5 * kSecond);
   EXPECT_EQ(Repairs(node), 0u);
   EXPECT_TRUE(scene.Compact(node, 2).ok());
@@ -486,7 +486,7 @@ TEST(ComparisonScenario, ACompactionLeadsToOneIfTheFlagSaysSo) {
 TEST(ComparisonScenario, WithTheInitialCheckWrongDataIsNeverServed) {
   Scene scene({.repair = {.initial_corrupt_check = true}});
   Node& node = scene.Other(scene.Leader());
-  Falsify(scene, node, &WrongValue);
+  Tamper(scene, node, &WrongValue);
   ASSERT_TRUE(node.Start().ok());
   ASSERT_TRUE(scene.Until([&node] { return node.ready() || node.ended(); }));
   EXPECT_FALSE(node.ready());
@@ -497,7 +497,7 @@ TEST(ComparisonScenario, TheInitialCheckWaitsForAMajority) {
   Scene scene({.repair = {.initial_corrupt_check = true}});
   Node& node = scene.Other(scene.Leader());
   Node& third = scene.Other(scene.Leader(), &node);
-  Falsify(scene, node, &WrongValue);
+  Tamper(scene, node, &WrongValue);
   third.Kill(false);
   Supervise(scene, {&node}, 20 * kSecond);
   EXPECT_FALSE(node.ready());
@@ -525,7 +525,7 @@ struct WrongLeader {
   WrongLeader() {
     behind.Kill(false);
     for (int i = 0; i < 30; ++i) scene.Put(wrong, "other", "v");
-    Falsify(scene, wrong, &WrongValue);
+    Tamper(scene, wrong, &WrongValue);
     scene.Start(wrong);
     scene.Leader().member()->membership().StepDownFor(wrong.id());
     EXPECT_TRUE(scene.Until([this] { return wrong.member()->status().is_leader; }));
@@ -539,8 +539,8 @@ struct WrongLeader {
 
   Scene scene{OptionsOfScene()};
   Node& wrong = scene.Leader();
-  Node& sound = scene.Other(wrong);
-  Node& behind = scene.Other(wrong, &sound);
+  Node& intact = scene.Other(wrong);
+  Node& behind = scene.Other(wrong, &intact);
 };
 
 TEST(ComparisonScenario, ACopyIsNoSecondOpinion) {
@@ -550,8 +550,8 @@ TEST(ComparisonScenario, ACopyIsNoSecondOpinion) {
   scene.Restart(cluster.behind, /*power_cut=*/true);
   ASSERT_EQ(scene.Get(cluster.behind, "k"), "wrong");
   Supervise(scene, scene.nodes(), 60 * kSecond);
-  EXPECT_EQ(scene.Get(cluster.sound, "k"), "right");
-  EXPECT_TRUE(cluster.sound.member()->condition().integrity.is_disputed);
+  EXPECT_EQ(scene.Get(cluster.intact, "k"), "right");
+  EXPECT_TRUE(cluster.intact.member()->condition().integrity.is_disputed);
 }
 
 TEST(ComparisonScenario, NoCopyIsSpreadDuringADispute) {
@@ -588,12 +588,12 @@ TEST(RepairScenario, MembersWithDamagedLogsTakeTurns) {
   for (Node* node : scene.nodes()) EXPECT_EQ(Repairs(*node), 1u);
 }
 
-bool HealsAfter(void (*harm)(Node&)) {
+bool HealsAfter(void (*inject_fault)(Node&)) {
   Scene scene({.repair = {.scrub_interval = std::chrono::seconds(1)}});
   Node& node = scene.Other(scene.Leader());
   scene.Put(node, "k", "v");
   scene.Let(kSecond);
-  harm(node);
+  inject_fault(node);
   Supervise(scene, {&node}, 20 * kSecond);
   return !node.is_sick() && scene.Get(node, "k", /*serializable=*/true) == "v";
 }

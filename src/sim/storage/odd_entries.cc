@@ -41,7 +41,7 @@ constexpr uint32_t kKinds[] = {apply::kRangeKind,
                                KindNumber(RequestKind::kAuthRoleGrantPermission),
                                KindNumber(RequestKind::kAuthRoleRevokePermission)};
 
-bool IsOfAuth(uint32_t kind) {
+bool IsAuthKind(uint32_t kind) {
   return kind > KindNumber(RequestKind::kAuthEnable) &&
          kind <= KindNumber(RequestKind::kAuthRoleRevokePermission) &&
          kind != KindNumber(RequestKind::kAuthenticate);
@@ -102,13 +102,13 @@ std::string OddEntries::Txn(int depth) {
     bool may_write = true;
     for (uint64_t n = random_.Below(3); n > 0; --n) {
       std::string op;
-      const uint64_t what = may_write ? random_.Below(4) : 0;
-      may_write = may_write && what == 0;
-      if (what == 1) {
+      const uint64_t choice = may_write ? random_.Below(4) : 0;
+      may_write = may_write && choice == 0;
+      if (choice == 1) {
         AppendBytes(op, 2, Put());
-      } else if (what == 2) {
+      } else if (choice == 2) {
         AppendBytes(op, 3, RangeOf());
-      } else if (what == 3 && depth < 3) {
+      } else if (choice == 3 && depth < 3) {
         AppendBytes(op, 4, Txn(depth + 1));
       } else {
         AppendBytes(op, 1, RangeOf());
@@ -224,7 +224,7 @@ std::string OddEntries::Harmless() {
       if (!apply::V2RequestOf(data, view)) return data;
       continue;
     }
-    if (IsOfAuth(view->kind) || view->kind == 0 || !apply::IsWellFormed(*view)) return data;
+    if (IsAuthKind(view->kind) || view->kind == 0 || !apply::IsWellFormed(*view)) return data;
   }
 }
 

@@ -13,7 +13,7 @@ class Vault::View final : public archive::Target {
   explicit View(Vault* vault) : vault_(*vault) {}
 
   absl::StatusOr<std::vector<Object>> List(const std::string& prefix) override {
-    if (!vault_.reachable_) return Away();
+    if (!vault_.reachable_) return UnreachableError();
     std::vector<Object> objects;
     for (auto it = vault_.objects_.lower_bound(prefix); it != vault_.objects_.end(); ++it) {
       if (!it->first.starts_with(prefix)) break;
@@ -22,27 +22,27 @@ class Vault::View final : public archive::Target {
     return objects;
   }
   absl::StatusOr<std::string> Read(const std::string& name) override {
-    if (!vault_.reachable_) return Away();
+    if (!vault_.reachable_) return UnreachableError();
     const auto found = vault_.objects_.find(name);
     if (found == vault_.objects_.end()) return absl::NotFoundError(name);
     return found->second;
   }
   absl::Status Write(const std::string& name, std::string_view content) override {
-    if (!vault_.reachable_) return Away();
+    if (!vault_.reachable_) return UnreachableError();
     const Fate fate = vault_.fate_ ? vault_.fate_() : Fate::kStored;
-    if (fate == Fate::kRefused) return Away();
+    if (fate == Fate::kRefused) return UnreachableError();
     if (fate != Fate::kDropped) vault_.objects_[name] = content;
-    if (fate == Fate::kGarbled) vault_.objects_[name][content.size() / 2] ^= 1;
-    return fate == Fate::kStoredUnsaid ? Away() : absl::OkStatus();
+    if (fate == Fate::kCorrupted) vault_.objects_[name][content.size() / 2] ^= 1;
+    return fate == Fate::kStoredButFailed ? UnreachableError() : absl::OkStatus();
   }
   absl::Status Remove(const std::string& name) override {
-    if (!vault_.reachable_) return Away();
+    if (!vault_.reachable_) return UnreachableError();
     vault_.objects_.erase(name);
     return absl::OkStatus();
   }
 
  private:
-  static absl::Status Away() { return absl::UnavailableError("the archive is out of reach"); }
+  static absl::Status UnreachableError() { return absl::UnavailableError("the archive is out of reach"); }
 
   Vault& vault_;
 };

@@ -18,9 +18,9 @@ class Vault {
 
   enum class Fate : uint8_t {
     kStored,
-    kDropped,       ///< not stored, but reported as a success
-    kGarbled,       ///< corrupted, but reported as a success
-    kStoredUnsaid,  ///< stored, but reported as a failure
+    kDropped,          ///< not stored, but reported as a success
+    kCorrupted,        ///< corrupted, but reported as a success
+    kStoredButFailed,  ///< stored, but reported as a failure
     kRefused,
   };
 
