@@ -181,13 +181,15 @@ TEST_F(CatalogTest, ASpliceWithoutLinksIsFoundByItsTerms) {
 
 TEST(Place, IsTheSameHoweverItIsSpelt) {
   for (const char* text : {"s3://b/p", "S3://b/./p/", "s3://b/p//."})
-    EXPECT_EQ(ParsePlace(text)->Text(), "s3://b/p/");
-  for (const char* text : {"s3://b", "s3://b//", "s3://b/."}) EXPECT_EQ(ParsePlace(text)->Text(), "s3://b/");
-  for (const char* text : {"/a/b", "file:///a//b/", "/a/./b/."}) EXPECT_EQ(ParsePlace(text)->Text(), "/a/b");
-  EXPECT_EQ(ParsePlace("a")->Text(), ParsePlace("./a/")->Text());
-  EXPECT_EQ(ParsePlace("s3://b//p//q")->path, "/p//q/") << "objects have been written under these names";
+    EXPECT_EQ(ParseLocation(text)->Text(), "s3://b/p/");
+  for (const char* text : {"s3://b", "s3://b//", "s3://b/."})
+    EXPECT_EQ(ParseLocation(text)->Text(), "s3://b/");
+  for (const char* text : {"/a/b", "file:///a//b/", "/a/./b/."})
+    EXPECT_EQ(ParseLocation(text)->Text(), "/a/b");
+  EXPECT_EQ(ParseLocation("a")->Text(), ParseLocation("./a/")->Text());
+  EXPECT_EQ(ParseLocation("s3://b//p//q")->path, "/p//q/") << "objects have been written under these names";
   for (const char* text : {"", "s3:/b", "s3:///p", "s3://b/p/../q", "gs://b"})
-    EXPECT_FALSE(ParsePlace(text).ok()) << text;
+    EXPECT_FALSE(ParseLocation(text).ok()) << text;
 }
 
 TEST(Link, TellsHistoriesApartBehindTheirLastRequest) {

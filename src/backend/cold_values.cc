@@ -54,7 +54,7 @@ ColdValues::ColdValues(std::span<const std::string_view> values, CacheBypass* by
 }
 
 void ColdValues::Await(std::string_view value) {
-  AskDiskFor(value);
+  StartReadahead(value);
   awaited_.push_back(value);
 }
 

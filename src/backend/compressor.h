@@ -24,7 +24,8 @@ class Compressor {
   static constexpr size_t kLeastBytes = compression::kLeastBytes;
 
   /// Borrows `dictionaries`, and trains the first after `first_bytes` of values.
-  explicit Compressor(Dictionaries* dictionaries, uint64_t first_bytes = compression::kUsualFirstBytes)
+  explicit Compressor(Dictionaries* dictionaries,
+                      uint64_t first_bytes = compression::kDefaultFirstIntervalBytes)
       : dictionaries_(*dictionaries), sampler_(first_bytes) {}
 
   /// Returns the bytes to store: `record` itself, unless compression pays. `offered` is null, or the record's

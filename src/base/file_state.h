@@ -9,30 +9,30 @@
 namespace kvorum {
 
 enum class FileState : uint8_t {
-  kSound,
+  kIntact,
   kAbsent,
   kUnreadable,  ///< possibly transient
-  kDamaged,
+  kCorrupt,
   kForeign,  ///< of another program, or of a later release
   kUnknown,  ///< the process lacked permissions, memory or descriptors
 };
 
 /// Derives a file's state from the result of a read.
 inline FileState Classify(const absl::Status& read) {
-  if (read.ok()) return FileState::kSound;
+  if (read.ok()) return FileState::kIntact;
   if (HasTag(read, StatusTag::kUnreadable)) return FileState::kUnreadable;
   if (absl::IsNotFound(read)) return FileState::kAbsent;
-  if (absl::IsDataLoss(read)) return FileState::kDamaged;
+  if (absl::IsDataLoss(read)) return FileState::kCorrupt;
   return absl::IsFailedPrecondition(read) ? FileState::kForeign : FileState::kUnknown;
 }
 
 /// Whether another copy of the file would help.
 inline bool CallsForRepair(const absl::Status& read) {
-  return Classify(read) == FileState::kUnreadable || Classify(read) == FileState::kDamaged;
+  return Classify(read) == FileState::kUnreadable || Classify(read) == FileState::kCorrupt;
 }
 
 /// For a file that must exist.
-inline absl::Status AbsentIsDamaged(const absl::Status& read) {
+inline absl::Status AbsentIsCorrupt(const absl::Status& read) {
   return Classify(read) == FileState::kAbsent ? absl::DataLossError(read.message()) : read;
 }
 

@@ -38,14 +38,14 @@ bool IsInMemory(std::string_view bytes) {
   return true;
 }
 
-void AskDiskFor(std::string_view bytes) {
+void StartReadahead(std::string_view bytes) {
   const std::span<char> pages = PagesOf(bytes);
   madvise(pages.data(), pages.size(), MADV_WILLNEED);
 }
 
 bool BringIntoMemory(std::string_view bytes) {
   if (IsInMemory(bytes)) return true;
-  AskDiskFor(bytes);
+  StartReadahead(bytes);
   return false;
 }
 

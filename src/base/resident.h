@@ -8,9 +8,9 @@ namespace kvorum {
 bool IsInMemory(std::string_view bytes);
 
 /// Starts reading `bytes` from disk, if they belong to a mapped file.
-void AskDiskFor(std::string_view bytes);
+void StartReadahead(std::string_view bytes);
 
-/// Returns IsInMemory, and calls AskDiskFor if the result is false.
+/// Returns IsInMemory, and calls StartReadahead if the result is false.
 bool BringIntoMemory(std::string_view bytes);
 
 /// Faults in the pages of `bytes`.

@@ -66,7 +66,7 @@ struct Place {
 };
 
 class Greetings;
-class RecordFile;
+class IdentityFile;
 
 /// What --join needs from outside.
 struct JoinOptions {
@@ -130,7 +130,7 @@ struct Prepared {
   Layout layout;
   std::unique_ptr<FileLock> lock;  ///< held as long as the member runs
   bool initialized = false;        ///< the directory held a member already: a restart
-  std::shared_ptr<RecordFile> record;
+  std::shared_ptr<IdentityFile> record;
   std::optional<member::Greeting> greeting;  ///< with --join
   bool is_being_repaired = false;
   bool compressed_before = false;  ///< that repair

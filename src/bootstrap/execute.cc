@@ -8,8 +8,8 @@
 #include "bootstrap/etcd_start.h"
 #include "bootstrap/force_new_cluster.h"
 #include "bootstrap/identify.h"
+#include "bootstrap/identity_file.h"
 #include "bootstrap/import.h"
-#include "bootstrap/record_file.h"
 #include "fmt/format.h"
 #include "replication/errors.h"
 #include "snap/snapshotter.h"
@@ -33,7 +33,7 @@ absl::Status CheckMayLackFile(const Options& options, const Layout& layout, cons
   if (peers && is_alone && (!is_needed || options.force_new_cluster)) return absl::OkStatus();
   const std::string_view advice =
       is_alone ? " (--force-new-cluster starts the member without the v2 keys that were in this file)" : "";
-  if (Classify(read) == FileState::kDamaged)
+  if (Classify(read) == FileState::kCorrupt)
     return absl::DataLossError(fmt::format("{}{}", std::string(read.message()), peers ? advice : ""));
   if (has(name + ".broken")) {
     return absl::DataLossError(
@@ -68,7 +68,7 @@ absl::StatusOr<ReplayStart> FindSnapshot(const Options& options, const Layout& l
     return from;
   }
   const FileState state = Classify(snapshot.status());
-  if (state != FileState::kAbsent && state != FileState::kDamaged) return snapshot.status();
+  if (state != FileState::kAbsent && state != FileState::kCorrupt) return snapshot.status();
   const auto newest = std::ranges::max_element(records, {}, &wal::SnapshotRecord::index);
   if (newest == records.end() || newest->index == Index(0) || !newest->conf_state) {
     KVORUM_LOG(*options.wal.logger, kInfo, "No snapshot found. Recovering WAL from scratch!");
@@ -125,7 +125,7 @@ void ApplyBounds(const IdentityRecord& record, Prepared& prepared) {
 
 /// Adds the path to the WAL's NotFound errors, and reports them as corruption.
 absl::Status WalError(const Layout& layout, const absl::Status& read) {
-  return Classify(read) == FileState::kAbsent ? AbsentIsDamaged(Annotated(read, layout.wal_dir)) : read;
+  return Classify(read) == FileState::kAbsent ? AbsentIsCorrupt(Annotated(read, layout.wal_dir)) : read;
 }
 
 absl::Status ReadLog(const Options& options, const IdentityRecord& record, Prepared& prepared) {

@@ -7,7 +7,7 @@
 #include "base/status.h"
 #include "bootstrap/follow.h"
 #include "bootstrap/identify.h"
-#include "bootstrap/record_file.h"
+#include "bootstrap/identity_file.h"
 #include "cluster/cluster.h"
 #include "fmt/format.h"
 #include "raft/codec.h"

@@ -28,7 +28,7 @@ class Greetings {
     return own_;
   }
   /// Called for `kvorumctl init`.
-  void TellToFound() {
+  void RequestInit() {
     const absl::MutexLock lock(&mutex_);
     init_expiry_ = clock_.Now() + kInitTimeout;
   }

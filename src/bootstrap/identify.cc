@@ -5,7 +5,7 @@
 
 #include "absl/synchronization/notification.h"
 #include "base/status.h"
-#include "bootstrap/record_file.h"
+#include "bootstrap/identity_file.h"
 #include "cluster/stored_settings.h"
 #include "fmt/format.h"
 

@@ -5,7 +5,7 @@
 #include "base/check.h"
 #include "base/status.h"
 #include "bootstrap/identify.h"
-#include "bootstrap/record_file.h"
+#include "bootstrap/identity_file.h"
 #include "bootstrap/salvage.h"
 #include "bootstrap/set_aside.h"
 #include "fmt/format.h"
@@ -128,7 +128,7 @@ absl::StatusOr<LocalState> Inspect(const Options& options, Prepared& prepared) {
   if (exists) {
     KVORUM_ASSIGN_OR_RETURN(prepared.lock, TakeLock(env, layout));
   }
-  KVORUM_ASSIGN_OR_RETURN(prepared.record, RecordFile::Open(options));
+  KVORUM_ASSIGN_OR_RETURN(prepared.record, IdentityFile::Open(options));
   KVORUM_ASSIGN_OR_RETURN(prepared.origin, ReadOrigin(env, layout.member_dir));
   KVORUM_RETURN_IF_ERROR(ForgetHistoryBeforeRestore(options, prepared));
   LocalState local{

@@ -144,7 +144,7 @@ std::optional<Plan> AwaitOwnAddress(StartContext& start) {
       return reply.url == call.url() && reply.greeting.ok() &&
              reply.greeting->incarnation == call.incarnation;
     };
-    return call.id != start.own.id && start.own.Heeds(call) &&
+    return call.id != start.own.id && start.own.SharesHistoryWith(call) &&
            (call.stage == Greeting::Stage::kRunning || std::ranges::any_of(start.heard.replies, confirms));
   });
   if (!leads_elsewhere && (was_called || has_peers_without_join)) return std::nullopt;
@@ -275,7 +275,7 @@ Plan StartContext::Leave(std::string_view why) {
 std::vector<const Greeting*> StartContext::Members() const {
   std::vector<const Greeting*> members;
   const auto add = [&](const Greeting& peer) {
-    if (peer.stage == Greeting::Stage::kRunning && own.Heeds(peer)) members.push_back(&peer);
+    if (peer.stage == Greeting::Stage::kRunning && own.SharesHistoryWith(peer)) members.push_back(&peer);
     return false;
   };
   heard.Find(add);
@@ -290,7 +290,8 @@ Standing StartContext::WorstStanding() const {
 }
 
 const Greeting* StartContext::Leader() const {
-  return heard.Find([this](const Greeting& peer) { return own.Heeds(peer) && peer.leader == peer.id; });
+  return heard.Find(
+      [this](const Greeting& peer) { return own.SharesHistoryWith(peer) && peer.leader == peer.id; });
 }
 
 bool StartContext::HasRun() const {
@@ -315,7 +316,7 @@ std::vector<std::string> HandshakeTargets(const LocalState& local, const Flags& 
   }
   for (const Heard::Reply& reply : heard.replies) {
     if (!reply.greeting.ok()) continue;
-    add(reply.greeting->founding_list);
+    add(reply.greeting->bootstrap_list);
     if (record.stage == Stage::kEmpty && reply.greeting->stage == Greeting::Stage::kEmpty)
       add(reply.greeting->profile.peer_urls);
     for (const cluster::Member& member : reply.greeting->members) {
@@ -334,13 +335,13 @@ Greeting GreetingOf(const LocalState& local, const Flags& flags, const Heard& he
   own.history = record.history;
   own.stage = record.stage == Stage::kEmpty ? Greeting::Stage::kEmpty : Greeting::Stage::kStarting;
   own.proposal = record.proposal;
-  if (flags.is_init_requested) own.founding_list = flags.list.machines;
+  if (flags.is_init_requested) own.bootstrap_list = flags.list.machines;
   if (own.terms) {
     own.terms->list = flags.list.fixed;
     if (own.terms->token.empty()) own.terms->token = record.token;
   }
   const bool is_known_elsewhere = heard.Find([&own](const Greeting& peer) {
-    const cluster::Member* const entry = own.Heeds(peer) ? peer.Find(own.id) : nullptr;
+    const cluster::Member* const entry = own.SharesHistoryWith(peer) ? peer.Find(own.id) : nullptr;
     return entry != nullptr && entry->peer_urls != own.profile.peer_urls;
   }) != nullptr;
   own.has_moved = is_known_elsewhere || record.peer_urls != own.profile.peer_urls;

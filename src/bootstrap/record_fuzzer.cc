@@ -6,7 +6,7 @@
 #include "base/check.h"
 #include "base/crc32c.h"
 #include "base/wire.h"
-#include "bootstrap/record_file.h"
+#include "bootstrap/identity_file.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using namespace kvorum;  // NOLINT: a fuzzer's one function
@@ -15,8 +15,8 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   wire::AppendUint(sealed, 1, Crc32c(0, input));
   wire::AppendBytes(sealed, 2, input);
   for (const std::string_view content : {input, std::string_view(sealed)}) {
-    if (const auto record = bootstrap::DecodeRecord(content))
-      KVORUM_CHECK(bootstrap::DecodeRecord(bootstrap::EncodeRecord(*record)).has_value());
+    if (const auto record = bootstrap::DecodeIdentity(content))
+      KVORUM_CHECK(bootstrap::DecodeIdentity(bootstrap::EncodeIdentity(*record)).has_value());
   }
   return 0;
 }

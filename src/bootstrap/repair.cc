@@ -38,7 +38,7 @@ Evidence EvidenceOf(const absl::Status& corruption) {
 /// One attempt to get a repair from Stage::kDetected to Stage::kResyncing.
 class Repairer {
  public:
-  Repairer(const Options& options, RecordFile* file, ClusterMap others)
+  Repairer(const Options& options, IdentityFile* file, ClusterMap others)
       : options_(options),
         env_(*options.wal.env),
         layout_(LayoutOf(options.data_dir, options.wal_dir)),
@@ -74,7 +74,7 @@ class Repairer {
     const FileState state = Classify(read);
     switch (recovery::JudgeRecheck(repair_, state, has_waited)) {
       case recovery::RecheckVerdict::kRepair:
-        if (state != FileState::kAbsent && state != FileState::kDamaged) return true;
+        if (state != FileState::kAbsent && state != FileState::kCorrupt) return true;
         repair_.is_mismatch = false;
         if (std::exchange(repair_.evidence, Evidence::kInFiles) == Evidence::kReported)
           KVORUM_RETURN_IF_ERROR(Save());
@@ -323,7 +323,7 @@ class Repairer {
   const Options& options_;
   Env& env_;
   const Layout layout_;
-  RecordFile& file_;
+  IdentityFile& file_;
   IdentityRecord known_;  // includes what this attempt has learned
   const ClusterMap others_;
   Repair repair_ = known_.repair;
@@ -331,7 +331,7 @@ class Repairer {
 
 }  // namespace
 
-absl::Status RecordCorruption(const Options& options, RecordFile& record, Repair::Cause cause,
+absl::Status RecordCorruption(const Options& options, IdentityFile& record, Repair::Cause cause,
                               const absl::Status& corruption) {
   KVORUM_LOG(*options.wal.logger, kError, "this member's data is corrupt, missing or stale",
              {"error", std::string(corruption.message())});
@@ -346,7 +346,7 @@ absl::Status RecordCorruption(const Options& options, RecordFile& record, Repair
   });
 }
 
-absl::Status AdvanceRepair(const Options& options, RecordFile& record, ClusterMap others, bool has_waited) {
+absl::Status AdvanceRepair(const Options& options, IdentityFile& record, ClusterMap others, bool has_waited) {
   return Repairer(options, &record, std::move(others)).Run(has_waited);
 }
 

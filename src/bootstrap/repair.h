@@ -1,6 +1,6 @@
 #pragma once
 
-#include "bootstrap/record_file.h"
+#include "bootstrap/identity_file.h"
 
 namespace kvorum::bootstrap {
 
@@ -8,14 +8,14 @@ namespace kvorum::bootstrap {
 // database, and resyncs from the leader. The identity file records each stage, so a crash loses nothing.
 
 /// Records a finding (recovery::WithFinding), so that the next start checks the files again and repairs them.
-absl::Status RecordCorruption(const Options& options, RecordFile& record, Repair::Cause cause,
+absl::Status RecordCorruption(const Options& options, IdentityFile& record, Repair::Cause cause,
                               const absl::Status& corruption);
 
 /// Takes a repair from kDetected or kDecided to kResyncing, or withdraws the finding if the files are intact.
 /// `others` are further addresses to query. `has_waited` is true once this member has been down for two
 /// election timeouts. Errors: WaitingError; FailedPrecondition, with advice, if the member cannot be
 /// repaired.
-absl::Status AdvanceRepair(const Options& options, RecordFile& record, ClusterMap others, bool has_waited);
+absl::Status AdvanceRepair(const Options& options, IdentityFile& record, ClusterMap others, bool has_waited);
 
 /// A member keeps one set of OldFiles::kMismatched. Errors: WaitingError while that set exists.
 absl::Status AwaitRemovalOfMismatchedFiles(Env& env, const Layout& layout);

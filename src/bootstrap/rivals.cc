@@ -30,7 +30,7 @@ const Greeting* FindDuplicate(const StartContext& start) {
   if (start.flags.uses_join)
     return start.heard.Find([&own](const Greeting& peer) { return own.IsDisplacedBy(peer); });
   return FindProcess(start, [&own](const Greeting& peer) {
-    return peer.id == own.id && peer.stage == Greeting::Stage::kRunning && own.Heeds(peer);
+    return peer.id == own.id && peer.stage == Greeting::Stage::kRunning && own.SharesHistoryWith(peer);
   });
 }
 
@@ -88,7 +88,7 @@ const Greeting* FindOtherQuorum(const StartContext& start) {
   const bool may_be_leftover = record.history.is_forced() || record.yielded_to != MemberId(0);
   const Greeting* rival = FindProcess(start, [&](const Greeting& peer) {
     const bool expects_all = may_be_leftover && peer.Find(record.id) != nullptr &&
-                             (start.own.Heeds(peer) || peer.id == record.yielded_to);
+                             (start.own.SharesHistoryWith(peer) || peer.id == record.yielded_to);
     return IsQuorum(peer.members,
                     [&](MemberId id) { return expects_all ? id != record.id : IsRunning(start, id); });
   });

@@ -34,7 +34,7 @@ struct StartContext {
   bool HasRun() const;
 };
 
-/// Returns nothing once the empty machine belongs to a cluster. founding.cc describes the protocol.
+/// Returns nothing once the empty machine belongs to a cluster. formation.cc describes the protocol.
 std::optional<Plan> FindCluster(StartContext& start);
 
 }  // namespace kvorum::bootstrap

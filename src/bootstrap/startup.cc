@@ -8,9 +8,9 @@
 #include "bootstrap/answers.h"
 #include "bootstrap/execute.h"
 #include "bootstrap/greetings.h"
+#include "bootstrap/identity_file.h"
 #include "bootstrap/inspect.h"
 #include "bootstrap/probe.h"
-#include "bootstrap/record_file.h"
 #include "bootstrap/repair.h"
 #include "bootstrap/set_aside.h"
 

@@ -86,7 +86,7 @@ class Waiter : public std::enable_shared_from_this<Waiter> {
   void Enter(std::string name, std::string value, const std::stop_token& stop) {
     place_ = std::make_shared<lock::QueuePlace>(
         std::make_unique<ClientKeyCalls>(client_),
-        lock::QueuePlace::Wanted{
+        lock::QueuePlace::Options{
             .name = std::move(name), .lease = lease_.id(), .value = std::move(value), .lost_error = kLost});
     lease_.OnLost([weak = weak_from_this()] {
       if (const auto self = weak.lock()) self->Finish(absl::UnknownError(kLost));

@@ -12,7 +12,7 @@ namespace kvorum::compression {
 
 /// A database file holds at most this many dictionaries.
 inline constexpr size_t kMaxDictionaries = 32;
-inline constexpr uint64_t kUsualFirstBytes = 1 << 20;
+inline constexpr uint64_t kDefaultFirstIntervalBytes = 1 << 20;
 
 /// Samples the values that are being written, and decides when to choose the dictionary again. The interval
 /// doubles while nothing changes, and starts over when the compression ratio falls. Not thread-safe.

@@ -4,7 +4,7 @@
 #include <vector>
 
 #include "fmt/format.h"
-#include "health/ask_others.h"
+#include "health/query_members.h"
 #include "health/report_format.h"
 
 namespace kvorum::console {
@@ -35,7 +35,7 @@ void Reporter::Measure() {
 }
 
 void Reporter::Report(int64_t since_unix_seconds, absl::AnyInvocable<void(std::string body)> done) {
-  options_.member->health().Look(
+  options_.member->health().Refresh(
       [this, since_unix_seconds, done = std::move(done)](const health::ClusterHealth& health) mutable {
         std::vector<cluster::Member> others;
         for (const health::MemberHealth& peer : health.members) {
@@ -43,7 +43,7 @@ void Reporter::Report(int64_t since_unix_seconds, absl::AnyInvocable<void(std::s
               peer.report && !peer.peer_urls.empty() && since_unix_seconds < health::kEndOfTime;
           if (has_measurements && peer.id != health.local.id) others.push_back(peer);
         }
-        health::AskOthers<kvorumpb::Measurements>(
+        health::QueryMembers<kvorumpb::Measurements>(
             others, options_.quick_executor,
             [&](const cluster::Member& other, auto answered) {
               Fetch(other, since_unix_seconds, std::move(answered));

@@ -29,13 +29,13 @@ const Profile& MemberHealth::profile() const {
   return report ? report->profile : last_profile ? *last_profile : *unknown;
 }
 
-bool MemberHealth::IsApartFrom(const MemberHealth& other) const {
+bool MemberHealth::IsPartitionedFrom(const MemberHealth& other) const {
   if (IsPlanted(PlantedBug::kApartIgnored)) return false;
   const auto misses = [](const MemberHealth& member, MemberId target) {
     return member.report && std::ranges::count(member.report->unreached, target) > 0;
   };
   const auto cannot_report = [](const MemberHealth& member) {
-    return member.is_well() && !(member.report && member.profile().is_after_0_2);
+    return member.is_healthy() && !(member.report && member.profile().is_after_0_2);
   };
   if (misses(*this, other.id)) return misses(other, id) || cannot_report(other);
   return misses(other, id) && cannot_report(*this);
@@ -71,22 +71,23 @@ const MemberHealth* ClusterHealth::leader() const {
   return denies ? nullptr : named;
 }
 
-bool ClusterHealth::IsWell(const MemberHealth& member) const {
-  return member.is_well() &&
+bool ClusterHealth::IsHealthy(const MemberHealth& member) const {
+  return member.is_healthy() &&
          (member.progress || !member.report || member.report->leader != MemberId(0) || leader() == nullptr);
 }
 
 ClusterHealth::Service ClusterHealth::service() const {
   const MemberHealth* const current_leader = leader();
   const auto takes_entries = [this](const MemberHealth& member) {
-    return member.progress ? member.progress->confirms : IsWell(member);
+    return member.progress ? member.progress->confirms : IsHealthy(member);
   };
-  if (IsQuorum(takes_entries)) return current_leader != nullptr ? Service::kWorks : Service::kNoLeader;
+  if (IsQuorum(takes_entries)) return current_leader != nullptr ? Service::kAvailable : Service::kNoLeader;
   const auto is_unseen = [](const MemberHealth& member) {
     return !member.answers && !member.is_waiting && !(member.progress && member.progress->is_heard);
   };
   const auto may_work_unseen = [&](const MemberHealth& member) {
-    return is_unseen(member) || (current_leader != nullptr && is_unseen(*current_leader) && IsWell(member));
+    return is_unseen(member) ||
+           (current_leader != nullptr && is_unseen(*current_leader) && IsHealthy(member));
   };
   return IsQuorum(may_work_unseen) ? Service::kUnknown : Service::kDown;
 }
@@ -94,7 +95,8 @@ ClusterHealth::Service ClusterHealth::service() const {
 int ClusterHealth::FailureTolerance() const {
   const auto spare_of = [this](const MemberHealth* centre, const MemberHealth* without) {
     const auto counts = [&](const MemberHealth& member) {
-      return IsWell(member) && &member != without && (centre == nullptr || !member.IsApartFrom(*centre));
+      return IsHealthy(member) && &member != without &&
+             (centre == nullptr || !member.IsPartitionedFrom(*centre));
     };
     return static_cast<int>(CountVoters(counts)) - static_cast<int>(quorum());
   };
@@ -103,23 +105,23 @@ int ClusterHealth::FailureTolerance() const {
   if (const MemberHealth* const current_leader = leader(); current_leader != nullptr && spare > 0) {
     int after = -1;
     for (const MemberHealth& successor : members) {
-      if (&successor != current_leader && successor.votes() && IsWell(successor))
+      if (&successor != current_leader && successor.votes() && IsHealthy(successor))
         after = std::max(after, spare_of(&successor, current_leader));
     }
     spare = std::min(spare, after + 1);
   }
   // A member whose apply thread is stuck is unhealthy, but still acknowledges entries.
-  return spare < 0 && service() == Service::kWorks ? 0 : spare;
+  return spare < 0 && service() == Service::kAvailable ? 0 : spare;
 }
 
 bool ClusterHealth::CouldElectWithout(const MemberHealth& member, size_t votes) const {
   const auto stays = [&member](const MemberHealth& other) {
     const bool serves = !other.report || (!other.report->is_starting && other.report->leader != MemberId(0));
-    return other.votes() && other.id != member.id && other.answers && other.is_well() && serves;
+    return other.votes() && other.id != member.id && other.answers && other.is_healthy() && serves;
   };
   const auto could_lead = [&](const MemberHealth& successor) {
     return stays(successor) && CountVoters([&](const MemberHealth& peer) {
-                                 return stays(peer) && !peer.IsApartFrom(successor);
+                                 return stays(peer) && !peer.IsPartitionedFrom(successor);
                                }) >= votes;
   };
   return std::ranges::any_of(members, could_lead);
@@ -138,7 +140,7 @@ std::vector<std::string> ClusterHealth::ZonesAtRisk() const {
   std::vector<std::string> at_risk;
   for (const std::string& zone : zones) {
     const auto is_left = [&](const MemberHealth& member) {
-      return member.profile().zone != zone && IsWell(member);
+      return member.profile().zone != zone && IsHealthy(member);
     };
     if (zones.size() > 1 && !IsQuorum(is_left)) at_risk.push_back(zone);
   }

@@ -39,7 +39,7 @@ struct Stall {
   Part part = Part::kNone;
   Degree degree = Degree::kSlow;
   std::chrono::nanoseconds time{0};
-  std::chrono::nanoseconds longest_of_late{0};  ///< the longest recent stall, including this one
+  std::chrono::nanoseconds recent_max{0};  ///< the longest recent stall, including this one
 
   /// The reason in words for the operator; empty below kStalled.
   std::string_view Why() const { return degree == Degree::kSlow ? "" : Describe(part); }
@@ -62,13 +62,13 @@ struct Digest {
 
 /// How far a member's data can be trusted.
 struct alignas(4) Integrity {
-  bool is_copy = false;        ///< the data came from one other member; the rest have not confirmed it
-  bool is_disputed = false;    ///< hash mismatch with a voter, and no quorum agrees on one hash
-  bool claims_repair = false;  ///< the member is about to stop for a repair
-  bool is_doomed = false;      ///< a restart would fail, and no other member could repair this one
+  bool is_copy = false;            ///< the data came from one other member; the rest have not confirmed it
+  bool has_hash_mismatch = false;  ///< hash mismatch with a voter, and no quorum agrees on one hash
+  bool claims_repair = false;      ///< the member is about to stop for a repair
+  bool is_doomed = false;          ///< a restart would fail, and no other member could repair this one
 };
 
-inline constexpr std::string_view kDoomed =
+inline constexpr std::string_view kUnrepairableMessage =
     "files are corrupt or missing: do not stop this member; save a snapshot now and restore from that "
     "snapshot";
 
@@ -153,7 +153,7 @@ struct Report {
   settings::Settings settings{};
   WallTime clock{};  ///< when the report was made, to the second; 0 from releases up to 0.3
   std::optional<Vitals> vitals{};
-  bool makes_room = false;       ///< only from the leader: compactions can keep the database within the quota
+  bool reclaims_space = false;   ///< only from the leader: compactions can keep the database within the quota
   RevisionAges revision_ages{};  ///< only with a retention by age
 
   bool IsOfHistory(const identity::HistoryId& id) const { return !history || identity::Match(*history, id); }
@@ -163,7 +163,7 @@ struct Report {
   int64_t needed_disk_bytes() const {
     return database_copy_bytes() + (disks.wal_free_bytes ? 0 : disks.wal_growth_bytes);
   }
-  bool is_sick() const { return !stall.Why().empty() || (log && log->is_refilling); }
+  bool is_stalled_or_resyncing() const { return !stall.Why().empty() || (log && log->is_refilling); }
 };
 
 /// One member: its entry in the membership, and what the observer knows about the member.
@@ -177,7 +177,7 @@ struct MemberHealth : cluster::Member {
   /// between etcd and Kvorum.
   std::optional<Versions> versions;
   /// The observer's applied index at the time of the last poll.
-  uint64_t asked_at_index = 0;
+  uint64_t polled_at_index = 0;
   MonotonicTime asked_at{};
   /// The last poll predates a change of the cluster, so the member's release or address may have changed.
   bool is_outdated = false;
@@ -189,13 +189,15 @@ struct MemberHealth : cluster::Member {
   std::optional<Progress> progress;
 
   /// Whether the member acknowledges the leader's entries (without `progress`: responds to polls), and has
-  /// not reported a stall or a resync. See also ClusterHealth::IsWell.
-  bool is_well() const { return (progress ? progress->confirms : answers) && !(report && report->is_sick()); }
+  /// not reported a stall or a resync. See also ClusterHealth::IsHealthy.
+  bool is_healthy() const {
+    return (progress ? progress->confirms : answers) && !(report && report->is_stalled_or_resyncing());
+  }
   /// The last reported profile, or the default profile if the member has never reported one.
   const Profile& profile() const;
   /// Whether both members report that they cannot reach each other. One report is enough if the other member
   /// is healthy but cannot report this.
-  bool IsApartFrom(const MemberHealth& other) const;
+  bool IsPartitionedFrom(const MemberHealth& other) const;
   /// For messages: the member's name, or else its ID.
   std::string label() const;
   /// Whether the member has published its name and client URLs at least once.
@@ -206,7 +208,7 @@ struct Alarm {
   MemberId member;
   std::string name;  ///< "NOSPACE", "CORRUPT" or "UNKNOWN"
   int32_t type = 0;  ///< the number in etcd's protocol
-  bool is_of_removed = false;
+  bool is_member_removed = false;
 };
 
 /// The state of a cluster, as one observer sees it at one moment. The observer is a member, or `kvorumctl`.
@@ -247,12 +249,12 @@ struct ClusterHealth {
   uint32_t wanted_voters() const { return static_cast<uint32_t>(settings.Number(settings::kVoters)); }
   /// The leader named by the report with the highest term. Null if there is none, or after a step-down.
   const MemberHealth* leader() const;
-  /// Like MemberHealth::is_well, with one more condition if the leader reports no progress for the member:
+  /// Like MemberHealth::is_healthy, with one more condition if the leader reports no progress for the member:
   /// while the cluster has a leader, the member's report must name a leader too.
-  bool IsWell(const MemberHealth& member) const;
+  bool IsHealthy(const MemberHealth& member) const;
 
   enum class Service : uint8_t {
-    kWorks,
+    kAvailable,
     kNoLeader,  ///< although a quorum is healthy
     kDown,
     kUnknown,  ///< the members that the observer cannot reach could form a quorum

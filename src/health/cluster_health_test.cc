@@ -4,13 +4,13 @@
 #include "health/report_format.h"
 #include "health/risks.h"
 #include "health/summary.h"
-#include "health/testing/picture.h"
+#include "health/testing/cluster_from_letters.h"
 #include "health/verdicts.h"
 
 namespace kvorum::health {
 namespace {
 
-using testing::Picture;
+using testing::ClusterFromLetters;
 
 TEST(ClusterHealth, CountsOnlyVoters) {
   struct Row {
@@ -23,7 +23,7 @@ TEST(ClusterHealth, CountsOnlyVoters) {
                       {"VVV", 2, 1, false}, {"VVd", 2, 0, false},  {"VddL", 2, -1, false},
                       {"VVVV", 3, 1, true}, {"VVVVV", 3, 2, false}};
   for (const Row& row : rows) {
-    const ClusterHealth health = Picture(row.cluster);
+    const ClusterHealth health = ClusterFromLetters(row.cluster);
     EXPECT_EQ(health.quorum(), row.quorum) << row.cluster;
     EXPECT_EQ(health.FailureTolerance(), row.tolerance) << row.cluster;
     EXPECT_EQ(health.HasUselessVoter(), row.useless_voter) << row.cluster;
@@ -33,24 +33,24 @@ TEST(ClusterHealth, CountsOnlyVoters) {
 TEST(ClusterHealth, CallsAMajorityLostOnlyIfTheSilentCannotBeOne) {
   using Service = ClusterHealth::Service;
   const auto without_leader = [](std::string_view letters) {
-    ClusterHealth health = Picture(letters);
+    ClusterHealth health = ClusterFromLetters(letters);
     for (MemberHealth& member : health.members) {
       if (member.report) member.report->leader = {};
     }
     return health;
   };
-  EXPECT_EQ(Picture("VVd").service(), Service::kWorks);
+  EXPECT_EQ(ClusterFromLetters("VVd").service(), Service::kAvailable);
   EXPECT_EQ(without_leader("VVd").service(), Service::kNoLeader);
   EXPECT_EQ(without_leader("Vd").service(), Service::kDown);
   ClusterHealth alone = without_leader("Vdd");
   EXPECT_EQ(alone.service(), Service::kUnknown);
-  EXPECT_TRUE(IsBetterView(Picture("VVd"), alone));
+  EXPECT_TRUE(IsBetterView(ClusterFromLetters("VVd"), alone));
   alone.members[1].is_waiting = true;
   EXPECT_EQ(DescribeOutage(alone), "has lost quorum: m2 is waiting, m3 is unreachable");
 }
 
 TEST(ClusterHealth, BelievesRaftOverAnswers) {
-  ClusterHealth health = Picture("VVd");
+  ClusterHealth health = ClusterFromLetters("VVd");
   health.members[1].progress = {.is_heard = true};
   health.members[2].progress = {.is_heard = true, .confirms = true};
   EXPECT_EQ(StateOf(health, health.members[1]), MemberState::kLagging);
@@ -67,9 +67,9 @@ TEST(ClusterHealth, BelievesRaftOverAnswers) {
 }
 
 TEST(ClusterHealth, SummarizesTheFailureTolerance) {
-  EXPECT_EQ(Summary(Picture("VVV")), "The cluster tolerates 1 failure.");
-  EXPECT_EQ(Summary(Picture("VVVVV")), "The cluster tolerates 2 failures.");
-  EXPECT_EQ(Summary(Picture("VVd")),
+  EXPECT_EQ(Summary(ClusterFromLetters("VVV")), "The cluster tolerates 1 failure.");
+  EXPECT_EQ(Summary(ClusterFromLetters("VVVVV")), "The cluster tolerates 2 failures.");
+  EXPECT_EQ(Summary(ClusterFromLetters("VVd")),
             "The cluster tolerates 0 failures (the next voter failure can stop writes).");
 }
 
@@ -89,7 +89,7 @@ TEST(MemberState, KeepsTheNamesThatScriptsCompare) {
 
 TEST(ClusterHealth, NamesTheZonesThatItCannotDoWithout) {
   const auto at_risk = [](std::string_view zones) {
-    ClusterHealth health = Picture("VVV");
+    ClusterHealth health = ClusterFromLetters("VVV");
     for (size_t i = 0; i < 3; ++i) health.members[i].report->profile.zone = zones[i];
     return health.ZonesAtRisk();
   };
@@ -103,7 +103,7 @@ TEST(Verdicts, AStandbyIsNotReadyWhileItsVoteIsNeeded) {
                                                                {"LVV", 3, true},   {"LVVV", 5, false},
                                                                {"LVVVL", 5, true}, {"VVd", 3, false}};
   for (const auto& [letters, voters, is_needed] : rows) {
-    ClusterHealth health = Picture(letters);
+    ClusterHealth health = ClusterFromLetters(letters);
     health.abilities_in_use = {std::string(cluster::kAutopilot)};
     health.local.report.profile.voters = voters;
     EXPECT_EQ(MayBeNeededAsVoter(health), is_needed) << letters << voters;
@@ -111,7 +111,7 @@ TEST(Verdicts, AStandbyIsNotReadyWhileItsVoteIsNeeded) {
 }
 
 TEST(ClusterHealth, MeasuresLagAgainstTheNewestCommit) {
-  ClusterHealth health = Picture("VVd");
+  ClusterHealth health = ClusterFromLetters("VVd");
   health.members[0].report = {.committed_index = 90, .applied_index = 80};
   health.members[1].report = {.committed_index = 100, .applied_index = 100};
   EXPECT_EQ(health.EntriesBehind(health.members[0]), 20u);
@@ -137,14 +137,14 @@ TEST(Risks, OfEachChange) {
       {"VVVdd", kTooFewConnected, kTooFewConnected, kTooFewConnected, kNone},
   };
   for (const Row& row : rows) {
-    const ClusterHealth health = Picture(row.cluster);
+    const ClusterHealth health = ClusterFromLetters(row.cluster);
     EXPECT_EQ(RiskOfAdding(health, cluster::Role::kVoter), row.add_voter) << row.cluster;
     EXPECT_EQ(RiskOfAdding(health, cluster::Role::kLearner), row.add_learner) << row.cluster;
     EXPECT_EQ(RiskOfRemoving(health, MemberId(2)), row.remove_second) << row.cluster;
     EXPECT_EQ(RiskOfRemoving(health, MemberId(row.cluster.size())), row.remove_last) << row.cluster;
   }
-  EXPECT_EQ(RiskOfPromoting(Picture("VLu"), MemberId(2)), kNone);
-  EXPECT_EQ(RiskOfPromoting(Picture("VLuu"), MemberId(2)), kTooFewStarted);
+  EXPECT_EQ(RiskOfPromoting(ClusterFromLetters("VLu"), MemberId(2)), kNone);
+  EXPECT_EQ(RiskOfPromoting(ClusterFromLetters("VLuu"), MemberId(2)), kTooFewStarted);
 }
 
 TEST(Verdicts, OfEachProtocol) {
@@ -162,7 +162,7 @@ TEST(Verdicts, OfEachProtocol) {
          h.local.report.stall = {.part = Stall::Part::kLog, .degree = Stall::Degree::kStalled};
        },
        "STALLED: a disk write is stuck", "a disk write is stuck", "a disk write is stuck"},
-      {[](ClusterHealth& h) { h.local.report.integrity.is_disputed = true; },
+      {[](ClusterHealth& h) { h.local.report.integrity.has_hash_mismatch = true; },
        "DISPUTED: hash mismatch with another voter", "", ""},
       {[](ClusterHealth& h) { h.local.serves = false; }, "", "not supported for learner", ""},
       {[](ClusterHealth& h) { h.alarms = {{.name = "NOSPACE"}}; }, "ALARM NOSPACE", "", ""},
@@ -170,7 +170,7 @@ TEST(Verdicts, OfEachProtocol) {
        "alarm activated: CORRUPT", ""},
   };
   for (const Row& row : rows) {
-    ClusterHealth health = Picture("VVV");
+    ClusterHealth health = ClusterFromLetters("VVV");
     row.change(health);
     EXPECT_EQ(WhyUnhealthy(health, {}, false), row.health);
     EXPECT_EQ(WhyUnhealthy(health, {"NOSPACE", "CORRUPT"}, true), "");
@@ -182,7 +182,7 @@ TEST(Verdicts, OfEachProtocol) {
 }
 
 TEST(ClusterHealth, FollowersThatCannotReachEachOtherNeedTheirLeader) {
-  ClusterHealth health = Picture("VVV");
+  ClusterHealth health = ClusterFromLetters("VVV");
   health.members[1].report->unreached = {MemberId(3)};
   EXPECT_FALSE(health.MayStop(health.members[0])) << "an earlier release does not tell";
   health.members[2].report->profile.is_after_0_2 = true;

@@ -178,7 +178,7 @@ std::optional<Settings> DecideSettings(const ClusterHealth& health) {
   }
   const auto has_skipped = [&](const MemberHealth& member) {
     return IsFresh(member) && member.report && !member.report->is_starting &&
-           member.report->applied_index >= member.asked_at_index && member.report->settings != wanted;
+           member.report->applied_index >= member.polled_at_index && member.report->settings != wanted;
   };
   if (wanted == health.settings && std::ranges::none_of(health.members, has_skipped)) return std::nullopt;
   ++wanted.version;

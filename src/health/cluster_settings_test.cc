@@ -2,7 +2,7 @@
 
 #include "base/random.h"
 #include "gtest/gtest.h"
-#include "health/testing/picture.h"
+#include "health/testing/cluster_from_letters.h"
 
 namespace kvorum::health {
 namespace {
@@ -11,9 +11,9 @@ using settings::kPeerEncryption;
 using settings::kQuota;
 using settings::kVoters;
 
-/// A Picture with autopilot. Each digit is one member's quota and --voters; 0 is a member of etcd.
+/// A ClusterFromLetters with autopilot. Each digit is one member's quota and --voters; 0 is a member of etcd.
 ClusterHealth WithFlags(std::string_view letters, std::string_view digits) {
-  ClusterHealth health = testing::Picture(letters);
+  ClusterHealth health = testing::ClusterFromLetters(letters);
   health.abilities_in_use.emplace(cluster::kAutopilot);
   for (size_t i = 0; i < digits.size(); ++i) {
     MemberHealth& member = health.members[i];

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <vector>
 
-#include "health/ask_others.h"
+#include "health/query_members.h"
 #include "health/verdicts.h"
 
 namespace kvorum::health {
@@ -44,7 +44,7 @@ ClusterHealth HealthPoller::Current() const {
   own.conflicts = conflicts_;
   own.disks = disks_;
   own.vitals = vitals_;
-  own.makes_room = health.local.leading_for && makes_room_.load();
+  own.reclaims_space = health.local.leading_for && reclaims_space_.load();
   own.profile.is_after_0_2 = true;
   for (const MemberHealth& other : health.members) {
     if (!other.answers && !other.is_outdated && !other.connected_for) own.unreached.push_back(other.id);
@@ -72,7 +72,7 @@ void HealthPoller::AddAnswers(ClusterHealth& health) const {
     }
     const PeerState& peer = found->second;
     member.answers = peer.error.ok();
-    member.asked_at_index = peer.last.applied_index;
+    member.polled_at_index = peer.last.applied_index;
     member.asked_at = peer.last.time;
     member.is_outdated = member.answers && peer.last.number <= changed_at_;
     member.is_waiting = absl::IsAborted(peer.error);
@@ -144,7 +144,7 @@ void HealthPoller::Poll(std::chrono::nanoseconds timeout, std::optional<MemberId
   for (const cluster::Member& member : health.members) {
     if (member.id != health.local.id && member.id == only.value_or(member.id)) others.push_back(member);
   }
-  AskOthers<bool>(
+  QueryMembers<bool>(
       others, ports_.executor,
       [&](const cluster::Member& member, auto answered) {
         PollMember(member, health.local.report.applied_index, timeout,
@@ -153,10 +153,12 @@ void HealthPoller::Poll(std::chrono::nanoseconds timeout, std::optional<MemberId
       [done = std::move(done)](const Answers<bool>&) mutable { done(); });
 }
 
-void HealthPoller::Look(absl::AnyInvocable<void(ClusterHealth)> done) {
+void HealthPoller::Refresh(absl::AnyInvocable<void(ClusterHealth)> done) {
   Poll(kInteractiveTimeout, std::nullopt, [this, done = std::move(done)]() mutable {
     ClusterHealth health = Current();
-    const auto is_in_doubt = [](const MemberHealth& member) { return !member.answers && member.is_well(); };
+    const auto is_in_doubt = [](const MemberHealth& member) {
+      return !member.answers && member.is_healthy();
+    };
     if (std::ranges::none_of(health.members, is_in_doubt)) return done(std::move(health));
     ports_.executor->PostAfter(
         grace(), [this, leader = health.leader()->id, done = std::move(done)]() mutable {

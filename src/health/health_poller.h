@@ -51,7 +51,7 @@ class HealthPoller {
   void Poll(std::chrono::nanoseconds timeout, std::optional<MemberId> only, absl::AnyInvocable<void()> done);
   /// Polls for a fresh view to show to a person, in which a member that has just failed is already unhealthy.
   /// `done` runs on the executor.
-  void Look(absl::AnyInvocable<void(ClusterHealth)> done);
+  void Refresh(absl::AnyInvocable<void(ClusterHealth)> done);
   /// Sends the next periodic poll now.
   void PollSoon();
   /// Like PollSoon, and marks all earlier responses as outdated.
@@ -64,7 +64,7 @@ class HealthPoller {
   void SetConflicts(std::vector<std::string> conflicts);
   void SetDisks(const Disks& disks);
   void SetVitals(Vitals vitals);
-  void SetMakesRoom(bool makes_room) { makes_room_.store(makes_room); }
+  void SetReclaimsSpace(bool reclaims_space) { reclaims_space_.store(reclaims_space); }
 
  private:
   struct PollInfo {
@@ -100,7 +100,7 @@ class HealthPoller {
   std::function<void()> listener_;
   std::atomic<bool> running_{false};
   std::atomic<bool> wanted_soon_{false};
-  std::atomic<bool> makes_room_{false};
+  std::atomic<bool> reclaims_space_{false};
   std::atomic<uint64_t> answer_count_{0};
 
   mutable absl::Mutex mutex_;

@@ -4,7 +4,7 @@
 
 #include "base/testing/manual_executor.h"
 #include "gtest/gtest.h"
-#include "health/testing/picture.h"
+#include "health/testing/cluster_from_letters.h"
 
 namespace kvorum::health {
 namespace {
@@ -23,7 +23,7 @@ class HealthPollerTest : public ::testing::Test {
   }
   MemberHealth Other() { return poller_.Current().members[1]; }
 
-  ClusterHealth observed_ = testing::Picture("Vd");
+  ClusterHealth observed_ = testing::ClusterFromLetters("Vd");
   kvorum::testing::ManualClock clock_;
   kvorum::testing::ManualExecutor executor_{&clock_};
   std::deque<absl::AnyInvocable<void(HealthPoller::Answer)>> polls_;
@@ -84,7 +84,7 @@ TEST_F(HealthPollerTest, RaftIsBelievedOverAQuestionThatFailedBefore) {
   const auto is_healthy_after = [this](seconds time) {
     observed_.members[0].report->followers[MemberId(2)] = {
         .since_contact = time, .is_heard = true, .confirms = true};
-    return Other().is_well();
+    return Other().is_healthy();
   };
   poller_.Poll(seconds(1), std::nullopt, [] {});
   polls_.at(0)(HealthPoller::Answer{.versions = absl::UnavailableError("refused")});
@@ -103,12 +103,12 @@ TEST_F(HealthPollerTest, AQuestionThatHasJustFailedDoesNotHideAnEarlierOne) {
   fail();
   Pass(seconds(1));
   fail();
-  EXPECT_FALSE(Other().is_well());
+  EXPECT_FALSE(Other().is_healthy());
 
   poller_.Poll(seconds(1), std::nullopt, [] {});
   Reply(2, "3.7.1");
   fail();
-  EXPECT_TRUE(Other().is_well());
+  EXPECT_TRUE(Other().is_healthy());
 }
 
 TEST_F(HealthPollerTest, AsksNobodyAfterTheStop) {

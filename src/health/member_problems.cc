@@ -83,7 +83,7 @@ class MemberProblems {
   std::string RemedyForUnreachable() const {
     std::string restart =
         "Check the machine and the server log, and restart the member with its existing data directory.";
-    if (health_.service() != ClusterHealth::Service::kWorks) return restart;
+    if (health_.service() != ClusterHealth::Service::kAvailable) return restart;
     return restart + (health_.runs_itself()
                           ? " If the member is permanently lost, start a new machine with --join."
                           : " If the member is permanently lost, remove it and add a new member.");
@@ -109,7 +109,7 @@ class MemberProblems {
 
   void Links() {
     for (const MemberHealth& other : health_.members) {
-      if (member_.id < other.id && member_.IsApartFrom(other)) {
+      if (member_.id < other.id && member_.IsPartitionedFrom(other)) {
         Add(Code::kMembersApart, Severity::kWarning,
             fmt::format("{} and {} cannot reach each other", name_, LabelIn(health_, other)),
             "Check the network between their peer URLs.");
@@ -149,7 +149,7 @@ class MemberProblems {
 
   void Database(const Report& report) {
     const MemberHealth* const leader = health_.leader();
-    const bool is_compacted = leader != nullptr && leader->report && leader->report->makes_room;
+    const bool is_compacted = leader != nullptr && leader->report && leader->report->reclaims_space;
     const int64_t in_use = report.database_bytes_in_use;
     if (!is_compacted && report.quota_bytes > 0 &&
         static_cast<double>(in_use) > kFullShare * static_cast<double>(report.quota_bytes)) {
@@ -225,7 +225,7 @@ class MemberProblems {
           "the guest role.");
     }
     for (const auto& [kind, certificate] : vitals.certificates) {
-      if (std::optional<Problem> problem = JudgeCertificate(kind, certificate, name_))
+      if (std::optional<Problem> problem = FindCertificateProblem(kind, certificate, name_))
         Add(problem->code, problem->severity, std::move(problem->what), std::move(problem->remedy));
     }
   }
@@ -282,9 +282,9 @@ std::vector<Problem> FindServingProblems(const Report& report, std::string_view 
         Severity::kCritical, fmt::format("is stalled: {}", why), "Check the member's disk.");
   }
   if (report.integrity.is_doomed)
-    add(Code::kMemberCorrupt, Severity::kCritical, fmt::format("is corrupt: {}", kDoomed),
+    add(Code::kMemberCorrupt, Severity::kCritical, fmt::format("is corrupt: {}", kUnrepairableMessage),
         "Check the member's disk.");
-  if (report.integrity.is_disputed) {
+  if (report.integrity.has_hash_mismatch) {
     add(Code::kHashMismatch, Severity::kCritical,
         report.integrity.is_copy
             ? "has a hash mismatch with another voter, and its data is an unconfirmed copy"
@@ -303,8 +303,8 @@ std::vector<Problem> FindServingProblems(const Report& report, std::string_view 
   return problems;
 }
 
-std::optional<Problem> JudgeCertificate(std::string_view kind, const Vitals::Certificate& certificate,
-                                        std::string_view owner_name) {
+std::optional<Problem> FindCertificateProblem(std::string_view kind, const Vitals::Certificate& certificate,
+                                              std::string_view owner_name) {
   const int64_t seconds_left = certificate.seconds_left;
   // Automatic renewals are due when a third of the lifetime is left.
   const int64_t lifetime = certificate.lifetime_seconds > 0 ? certificate.lifetime_seconds : INT64_MAX;

@@ -40,7 +40,7 @@ class ClusterProblems {
  private:
   void Quorum() {
     const ClusterHealth::Service service = health_.service();
-    if (service != ClusterHealth::Service::kWorks) {
+    if (service != ClusterHealth::Service::kAvailable) {
       Add(service == ClusterHealth::Service::kNoLeader ? Code::kNoLeader : Code::kQuorumLost,
           Severity::kCritical, "the cluster " + DescribeOutage(health_), AdviceOn(service));
       return;
@@ -61,7 +61,7 @@ class ClusterProblems {
     const size_t voters = health_.voters();
     const size_t machines = std::ranges::count_if(health_.members, [this](const MemberHealth& member) {
       return member.votes() ||
-             (health_.runs_itself() && !member.profile().is_replica && health_.IsWell(member));
+             (health_.runs_itself() && !member.profile().is_replica && health_.IsHealthy(member));
     });
     const size_t possible = ClusterHealth::VotersFor(Profile::kAsManyAsFit, machines);
     const size_t wanted = ClusterHealth::VotersFor(health_.wanted_voters(), machines);

@@ -18,8 +18,8 @@ std::vector<Problem> FindProblems(const ClusterHealth& health);
 std::vector<Problem> FindServingProblems(const Report& report, std::string_view name);
 
 /// `kind` is a key of Vitals::certificates, or "ca".
-std::optional<Problem> JudgeCertificate(std::string_view kind, const Vitals::Certificate& certificate,
-                                        std::string_view owner_name);
+std::optional<Problem> FindCertificateProblem(std::string_view kind, const Vitals::Certificate& certificate,
+                                              std::string_view owner_name);
 
 void SortBySeverity(std::vector<Problem>& problems);
 bool Contains(const std::vector<Problem>& problems, Code code);

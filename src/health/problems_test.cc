@@ -8,7 +8,7 @@
 #include "gtest/gtest.h"
 #include "health/report_format.h"
 #include "health/samples.h"
-#include "health/testing/picture.h"
+#include "health/testing/cluster_from_letters.h"
 
 namespace kvorum::health {
 namespace {
@@ -18,9 +18,9 @@ using ::testing::IsEmpty;
 
 constexpr int64_t kQuotaBytes = 1'000'000'000;
 
-/// A Picture of members with every feature on, and with nothing wrong.
+/// A ClusterFromLetters of members with every feature on, and with nothing wrong.
 ClusterHealth HealthyCluster(std::string_view letters) {
-  ClusterHealth health = testing::Picture(letters);
+  ClusterHealth health = testing::ClusterFromLetters(letters);
   health.abilities_in_use.emplace(cluster::kAutopilot);
   for (MemberHealth& member : health.members) {
     if (!member.report) continue;
@@ -62,7 +62,7 @@ TEST(Problems, AHealthyBusyClusterHasNone) {
     member.report->database_bytes = kQuotaBytes;
     member.report->database_bytes_in_use = member.id == MemberId(2) ? kQuotaBytes / 10 : kQuotaBytes;
   }
-  health.members[0].report->makes_room = true;
+  health.members[0].report->reclaims_space = true;
   EXPECT_THAT(Listed(health), IsEmpty());
 }
 
@@ -139,7 +139,7 @@ std::vector<Row> RowsOfMember() {
       {"VLVV", stall(Stall::Degree::kHung), {"critical member-hung 2"}},
       {"VVV", [](auto&, auto& m2) { m2.integrity.is_doomed = true; }, {"critical member-corrupt 2"}},
       {"VVV", [](auto&, auto& m2) { m2.vitals->awaits_repair = true; }, {"critical member-corrupt 2"}},
-      {"VVV", [](auto&, auto& m2) { m2.integrity.is_disputed = true; }, {"critical hash-mismatch 2"}},
+      {"VVV", [](auto&, auto& m2) { m2.integrity.has_hash_mismatch = true; }, {"critical hash-mismatch 2"}},
       {"VVV", [](auto&, auto& m2) { m2.conflicts = {"conflict"}; }, {"critical history-conflict 2"}},
       {"VVV", [](auto&, auto& m2) { m2.vitals->keeps_mismatched_files = true; }, {"warning files-kept 2"}},
       {"VVV", [](auto&, auto& m2) { m2.vitals->keeps_imported_database = true; }, {"note import-kept 2"}},
@@ -199,7 +199,7 @@ TEST(Problems, NameTheRoleAndTellEqualNamesApart) {
 
 TEST(Problems, ACertificatesUrgencyDependsOnItsLifetime) {
   const auto judge = [](int64_t hours_left, int64_t days) {
-    const auto problem = JudgeCertificate("server", {hours_left * 3600, days * 86400}, "m1");
+    const auto problem = FindCertificateProblem("server", {hours_left * 3600, days * 86400}, "m1");
     return problem ? NameOf(problem->severity) : "";
   };
   EXPECT_EQ(judge(143, 6), "");

@@ -31,7 +31,7 @@ void Encode(const Stall& stall, kvorumpb::Stall& encoded) {
   encoded.set_part(static_cast<uint32_t>(stall.part));
   encoded.set_degree(static_cast<uint32_t>(stall.degree));
   encoded.set_milliseconds(Milliseconds(stall.time));
-  encoded.set_longest_milliseconds(Milliseconds(stall.longest_of_late));
+  encoded.set_longest_milliseconds(Milliseconds(stall.recent_max));
   encoded.set_why(std::string(stall.Why()));
 }
 
@@ -41,19 +41,19 @@ Stall Decode(const kvorumpb::Stall& encoded) {
       .degree =
           static_cast<Stall::Degree>(std::min(encoded.degree(), static_cast<uint32_t>(Stall::Degree::kHung))),
       .time = milliseconds(encoded.milliseconds()),
-      .longest_of_late = milliseconds(encoded.longest_milliseconds())};
+      .recent_max = milliseconds(encoded.longest_milliseconds())};
 }
 
 void Encode(const Integrity& integrity, kvorumpb::Integrity& encoded) {
   encoded.set_is_copy(integrity.is_copy);
-  encoded.set_is_disputed(integrity.is_disputed);
+  encoded.set_is_disputed(integrity.has_hash_mismatch);
   encoded.set_claims_repair(integrity.claims_repair);
   encoded.set_is_doomed(integrity.is_doomed);
 }
 
 Integrity Decode(const kvorumpb::Integrity& encoded) {
   return {.is_copy = encoded.is_copy(),
-          .is_disputed = encoded.is_disputed(),
+          .has_hash_mismatch = encoded.is_disputed(),
           .claims_repair = encoded.claims_repair(),
           .is_doomed = encoded.is_doomed()};
 }
@@ -233,7 +233,7 @@ kvorumpb::MemberReport EncodeReport(const MemberHealth& member) {
   encoded.set_settings(settings::Encode(report.settings));
   if (report.vitals) Encode(*report.vitals, *encoded.mutable_vitals());
   encoded.set_clock_unix_seconds(UnixSeconds(report.clock));
-  encoded.set_makes_room(report.makes_room);
+  encoded.set_makes_room(report.reclaims_space);
   for (const RevisionAge& age : report.revision_ages) {
     kvorumpb::RevisionAge& added = *encoded.add_revision_ages();
     added.set_revision(age.revision);
@@ -299,7 +299,7 @@ Report DecodeReport(const kvorumpb::MemberReport& encoded) {
           .settings = settings::Decode(encoded.settings()).value_or(settings::Settings()),
           .clock = TimeOf(encoded.clock_unix_seconds()),
           .vitals = encoded.has_vitals() ? std::optional(Decode(encoded.vitals())) : std::nullopt,
-          .makes_room = encoded.makes_room(),
+          .reclaims_space = encoded.makes_room(),
           .revision_ages = std::move(revision_ages)};
 }
 

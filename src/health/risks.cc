@@ -16,7 +16,7 @@ bool OthersHaveStarted(const ClusterHealth& health, MemberId id, size_t more) {
 
 bool HasConfirmed(const MemberHealth& member, std::chrono::nanoseconds time) {
   return member.progress ? member.progress->confirms && member.progress->behind_for <= time
-                         : time == kOfLate && member.is_well();
+                         : time == kAnyLag && member.is_healthy();
 }
 
 }  // namespace
@@ -72,14 +72,14 @@ std::optional<MemberId> StandInFor(const ClusterHealth& health, MemberId voter) 
   const uint32_t wanted =
       health.wanted_voters() == 0 ? health.local.report.profile.voters : health.wanted_voters();
   // An unhealthy voter only raises the quorum, so it is removed before a standby is promoted.
-  if (!health.runs_itself() || leaver == nullptr || !leaver->votes() || !leaver->is_well() ||
+  if (!health.runs_itself() || leaver == nullptr || !leaver->votes() || !leaver->is_healthy() ||
       health.voters() > ClusterHealth::VotersFor(wanted, health.members.size() - 1) ||
-      !KeepsQuorumWithOneMore(health, kOfLate))
+      !KeepsQuorumWithOneMore(health, kAnyLag))
     return std::nullopt;
   std::optional<MemberId> best;
   for (const MemberHealth& member : health.members) {
     if (member.votes() || !member.report || member.report->is_starting || member.profile().is_replica ||
-        !health.IsWell(member))
+        !health.IsHealthy(member))
       continue;
     if (!best || member.profile().zone == leaver->profile().zone) best = member.id;
   }

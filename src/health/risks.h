@@ -25,7 +25,7 @@ bool KeepsQuorumWithout(const ClusterHealth& health, MemberId voter, std::chrono
 /// true for a single voter, which has no other way to grow.
 bool KeepsQuorumWithOneMore(const ClusterHealth& health, std::chrono::nanoseconds time);
 /// A value for `time` that adds no limit beyond that of Progress::confirms.
-inline constexpr std::chrono::nanoseconds kOfLate = std::chrono::nanoseconds::max();
+inline constexpr std::chrono::nanoseconds kAnyLag = std::chrono::nanoseconds::max();
 
 /// The standby to promote before `voter` is removed, so that the cluster is never a voter short.
 std::optional<MemberId> StandInFor(const ClusterHealth& health, MemberId voter);

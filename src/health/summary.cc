@@ -37,7 +37,7 @@ std::vector<std::string> Activities(const ClusterHealth& health) {
 std::string DescribeService(const ClusterHealth& health) {
   const Service service = health.service();
   if (service == Service::kNoLeader) return "The cluster has no leader.";
-  if (service != Service::kWorks)
+  if (service != Service::kAvailable)
     return fmt::format("The cluster {}. {}", DescribeOutage(health), AdviceOn(service));
   const std::vector<std::string> activities = Activities(health);
   return fmt::format("The cluster {}{}{}.", DescribeTolerance(health.FailureTolerance()),
@@ -53,9 +53,9 @@ MemberState StateOf(const ClusterHealth& health, const MemberHealth& member) {
     return member.is_waiting ? MemberState::kWaiting : MemberState::kUnreachable;
   if (report != nullptr && !report->stall.Why().empty()) return MemberState::kStalled;
   if (report != nullptr && report->integrity.is_doomed) return MemberState::kCorrupt;
-  if (report != nullptr && report->is_sick()) return MemberState::kResyncing;
+  if (report != nullptr && report->is_stalled_or_resyncing()) return MemberState::kResyncing;
   if (report != nullptr && report->is_starting) return MemberState::kCatchingUp;
-  if (health.IsWell(member)) return MemberState::kHealthy;
+  if (health.IsHealthy(member)) return MemberState::kHealthy;
   return is_heard ? MemberState::kLagging : MemberState::kPartitioned;
 }
 
@@ -113,16 +113,16 @@ std::string DetailOf(const ClusterHealth& health, const MemberHealth& member) {
     return "the member was added but never started";
   if (state == MemberState::kUnreachable || state == MemberState::kWaiting) return member.error;
   if (state == MemberState::kStalled) return std::string(member.report->stall.Why());
-  if (state == MemberState::kCorrupt) return std::string(kDoomed);
+  if (state == MemberState::kCorrupt) return std::string(kUnrepairableMessage);
   if (state == MemberState::kResyncing) return member.report->repair.reason;
   if (state == MemberState::kPartitioned) return "the member responds, but Raft messages do not get through";
   if (state == MemberState::kLagging)
     return fmt::format("the member lacks Raft log entries that are {} s old",
                        member.progress->behind_for / std::chrono::seconds(1));
   for (const MemberHealth& other : health.members) {
-    if (member.IsApartFrom(other)) return "cannot reach " + other.label();
+    if (member.IsPartitionedFrom(other)) return "cannot reach " + other.label();
   }
-  if (member.report && member.report->integrity.is_disputed) {
+  if (member.report && member.report->integrity.has_hash_mismatch) {
     return member.report->integrity.is_copy
                ? "hash mismatch with another voter; this member's data is an unconfirmed copy"
                : "hash mismatch with another voter";
@@ -158,7 +158,7 @@ std::string DescribeOutage(const ClusterHealth& health) {
   if (service == Service::kNoLeader) return "has no leader";
   std::vector<std::string> missing;
   for (const MemberHealth& member : health.members) {
-    if (member.votes() && !health.IsWell(member))
+    if (member.votes() && !health.IsHealthy(member))
       missing.push_back(fmt::format("{} is {}", member.label(), Describe(StateOf(health, member))));
   }
   const std::string list = fmt::format("{}", fmt::join(missing, ", "));
@@ -199,7 +199,7 @@ bool IsBetterView(const ClusterHealth& a, const ClusterHealth& b) {
   const auto rank = [](const ClusterHealth& view) {
     const MemberHealth* const leader = view.leader();
     const bool has_leader_report = leader != nullptr && leader->report;
-    return std::tuple(view.service() == Service::kWorks, view.service() != Service::kUnknown,
+    return std::tuple(view.service() == Service::kAvailable, view.service() != Service::kUnknown,
                       has_leader_report ? leader->report->term : 0,
                       has_leader_report && leader->id == view.local.id,
                       std::ranges::count(view.members, true, &MemberHealth::answers));

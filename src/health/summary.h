@@ -38,7 +38,7 @@ std::string ReleaseName(const MemberHealth& member);
 
 std::string_view NameOf(ClusterHealth::Service service);
 /// Why the cluster is unavailable, as far as that is known; completes "The cluster ...".
-/// REQUIRES: health.service() != kWorks
+/// REQUIRES: health.service() != kAvailable
 std::string DescribeOutage(const ClusterHealth& health);
 inline constexpr std::string_view kAdviceOnConflict =
     "Both sides keep their data. Choose the side to keep, as \"Resolve a split brain\" in the manual "

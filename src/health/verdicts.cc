@@ -36,7 +36,7 @@ std::string WhyUnhealthy(const ClusterHealth& health, const std::set<std::string
   if (!stuck.empty()) return "STALLED: " + std::string(stuck);
   // Liveness probes use a serializable read. They must pass, because a corrupt member could not start again.
   if (serializable) return "";
-  if (own.Has(Code::kMemberCorrupt)) return "DAMAGED: " + std::string(kDoomed);
+  if (own.Has(Code::kMemberCorrupt)) return "DAMAGED: " + std::string(kUnrepairableMessage);
   if (own.Has(Code::kHashMismatch)) return "DISPUTED: hash mismatch with another voter";
   return own.Has(Code::kNoLeader) ? "RAFT NO LEADER" : "";
 }
@@ -44,7 +44,7 @@ std::string WhyUnhealthy(const ClusterHealth& health, const std::set<std::string
 std::string_view WhyNotAlive(const ClusterHealth& health) { return LocalProblems(health).WhyHung(); }
 
 std::string_view WhyCorrupt(const ClusterHealth& health) {
-  if (LocalProblems(health).Has(Code::kMemberCorrupt)) return kDoomed;
+  if (LocalProblems(health).Has(Code::kMemberCorrupt)) return kUnrepairableMessage;
   const bool corrupt = std::ranges::count(health.alarms, "CORRUPT", &Alarm::name) > 0;
   return corrupt ? "alarm activated: CORRUPT" : "";
 }
@@ -62,7 +62,8 @@ std::string_view WhyNoLinearizableRead(const ClusterHealth& health) {
 std::string WhyNoHealthyEndpoint(const ClusterHealth& health) {
   const LocalProblems own(health);
   // kvorumctl 0.3 looks for the first words of these texts.
-  if (own.Has(Code::kMemberCorrupt)) return "kvorum: the member is damaged: " + std::string(kDoomed);
+  if (own.Has(Code::kMemberCorrupt))
+    return "kvorum: the member is damaged: " + std::string(kUnrepairableMessage);
   if (own.Has(Code::kHashMismatch)) return "kvorum: the member is disputed: hash mismatch with another voter";
   if (const std::string_view why = own.WhyStalled(); !why.empty())
     return "kvorum: the member is stalled: " + std::string(why);
@@ -78,10 +79,10 @@ bool MayBeNeededAsVoter(const ClusterHealth& health) {
   // The leader may not yet have noticed the loss of the voter that ran at this machine's peer URLs.
   const auto is_missing = [&](const MemberHealth& member) {
     const bool is_in_doubt = member.is_outdated || (!member.answers && member.peer_urls == own.peer_urls);
-    return member.votes() && (is_in_doubt || !health.IsWell(member));
+    return member.votes() && (is_in_doubt || !health.IsHealthy(member));
   };
   const auto is_available = [&health](const MemberHealth& member) {
-    return health.IsWell(member) || member.id == health.local.id;
+    return health.IsHealthy(member) || member.id == health.local.id;
   };
   const auto is_standby = [&](const MemberHealth& member) {
     return !member.votes() && !member.profile().is_replica && is_available(member);

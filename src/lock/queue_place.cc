@@ -23,7 +23,7 @@ constexpr int64_t kOwnLeaseSeconds = 60;
 
 }  // namespace
 
-TxnRequest IfMadeAt(const std::string& key, int64_t revision) {
+TxnRequest IfCreatedAt(const std::string& key, int64_t revision) {
   TxnRequest txn;
   Compare* const compare = txn.add_compare();
   compare->set_key(key);
@@ -63,30 +63,30 @@ std::function<void(absl::StatusOr<Response>)> QueuePlace::Then(Next<Response> ne
 
 void QueuePlace::Enter(absl::AnyInvocable<void(absl::Status)> done) {
   done_ = std::move(done);
-  if (wanted_.lease != 0) return TakePlace();
+  if (options_.lease != 0) return TakePlace();
   LeaseGrantRequest grant;
   grant.set_ttl(kOwnLeaseSeconds);
   calls_->Grant(grant, Then(&QueuePlace::OnLease));
 }
 
 void QueuePlace::OnLease(const LeaseGrantResponse& response) {
-  wanted_.lease = response.id();
+  options_.lease = response.id();
   TakePlace();
 }
 
 void QueuePlace::TakePlace() {
   // Go's %x: a negative number with its sign.
-  const int64_t lease = wanted_.lease;
-  key_ = lease < 0 ? fmt::format("{}/-{:x}", wanted_.name, uint64_t{0} - static_cast<uint64_t>(lease))
-                   : fmt::format("{}/{:x}", wanted_.name, lease);
-  TxnRequest txn = IfMadeAt(key_, 0);
+  const int64_t lease = options_.lease;
+  key_ = lease < 0 ? fmt::format("{}/-{:x}", options_.name, uint64_t{0} - static_cast<uint64_t>(lease))
+                   : fmt::format("{}/{:x}", options_.name, lease);
+  TxnRequest txn = IfCreatedAt(key_, 0);
   PutRequest* const put = txn.add_success()->mutable_request_put();
   put->set_key(key_);
-  put->set_value(wanted_.value);
+  put->set_value(options_.value);
   put->set_lease(lease);
   txn.add_failure()->mutable_request_range()->set_key(key_);
   for (auto* ops : {txn.mutable_success(), txn.mutable_failure()}) {
-    *ops->Add()->mutable_request_range() = OldestUnder(wanted_.name + "/");
+    *ops->Add()->mutable_request_range() = OldestUnder(options_.name + "/");
   }
   writing_ = true;
   calls_->Write(txn, Then(&QueuePlace::OnPlace));
@@ -105,13 +105,13 @@ void QueuePlace::OnPlace(const TxnResponse& response) {
 }
 
 void QueuePlace::Claim() {
-  TxnRequest txn = IfMadeAt(key_, revision_);
+  TxnRequest txn = IfCreatedAt(key_, revision_);
   PutRequest* const put = txn.add_success()->mutable_request_put();
   put->set_key(key_);
-  put->set_lease(wanted_.lease);
+  put->set_lease(options_.lease);
   // A repeated claim keeps the value that a later call has written.
-  written_ == 0 ? put->set_value(wanted_.value) : put->set_ignore_value(true);
-  *txn.add_success()->mutable_request_range() = OldestUnder(wanted_.name + "/");
+  written_ == 0 ? put->set_value(options_.value) : put->set_ignore_value(true);
+  *txn.add_success()->mutable_request_range() = OldestUnder(options_.name + "/");
   writing_ = true;
   calls_->Write(txn, Then(&QueuePlace::OnClaimed));
 }
@@ -120,7 +120,7 @@ void QueuePlace::OnClaimed(const TxnResponse& response) {
   if (!response.succeeded()) {
     // The earlier call has deleted the key meanwhile.
     if (written_ == 0 && done_) return TakePlace();
-    return Fail(absl::UnknownError(wanted_.lost_error));
+    return Fail(absl::UnknownError(options_.lost_error));
   }
   held_ = response.header();
   written_ = response.header().revision();
@@ -136,7 +136,7 @@ void QueuePlace::OnWritten(const RangeResponse& oldest) {
 
 void QueuePlace::FindPredecessor() {
   // Waits only for the immediate predecessor, so that each deletion wakes one waiter.
-  RangeRequest range = OldestUnder(wanted_.name + "/");
+  RangeRequest range = OldestUnder(options_.name + "/");
   range.set_sort_order(RangeRequest::DESCEND);
   range.set_max_create_revision(revision_ - 1);
   calls_->Range(range, Then(&QueuePlace::OnPredecessor));
@@ -177,7 +177,7 @@ void QueuePlace::OnOwnKey(const RangeResponse& response) {
   held_ = response.header();
   if (response.kvs().empty() || response.kvs(0).create_revision() != revision_) {
     removable_ = false;
-    return Fail(absl::UnknownError(wanted_.lost_error));
+    return Fail(absl::UnknownError(options_.lost_error));
   }
   response.kvs(0).mod_revision() == written_ ? Complete() : Claim();
 }
@@ -192,14 +192,14 @@ void QueuePlace::Leave() {
 }
 
 void QueuePlace::Release() {
-  TxnRequest txn = IfMadeAt(key_, revision_);
+  TxnRequest txn = IfCreatedAt(key_, revision_);
   txn.add_success()->mutable_request_delete_range()->set_key(key_);
   calls_->Txn(txn, [self = shared_from_this()](const absl::StatusOr<TxnResponse>&) {});
 }
 
 void QueuePlace::Withdraw() {
   if (!removable_) return Complete();
-  TxnRequest txn = IfMadeAt(key_, revision_);
+  TxnRequest txn = IfCreatedAt(key_, revision_);
   if (!IsPlanted(PlantedBug::kLeaverTakesKey)) {
     txn.mutable_compare(0)->set_target(Compare::MOD);
     txn.mutable_compare(0)->set_mod_revision(written_);

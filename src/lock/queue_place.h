@@ -19,14 +19,14 @@ namespace kvorum::lock {
 /// deletes the key, because an earlier call may hold the lock.
 class QueuePlace : public std::enable_shared_from_this<QueuePlace> {
  public:
-  struct Wanted {
+  struct Options {
     std::string name;
     int64_t lease = 0;  ///< 0: grants a new lease, which is never renewed
     std::string value;
     const char* lost_error = "";  ///< the error text if the lease expires during the wait
   };
-  QueuePlace(std::unique_ptr<KeyCalls> calls, Wanted wanted)
-      : calls_(std::move(calls)), wanted_(std::move(wanted)) {}
+  QueuePlace(std::unique_ptr<KeyCalls> calls, Options options)
+      : calls_(std::move(calls)), options_(std::move(options)) {}
 
   /// Enters the queue, or reuses the lease's key, and waits for the lock. `done` runs once, unless Leave is
   /// called first. An error has the form of PlainError, and gives up the place.
@@ -39,7 +39,7 @@ class QueuePlace : public std::enable_shared_from_this<QueuePlace> {
   // After `done`:
 
   const std::string& key() const { return key_; }
-  int64_t lease() const { return wanted_.lease; }
+  int64_t lease() const { return options_.lease; }
   int64_t revision() const { return revision_; }  ///< the key's create revision: a fencing token
   /// The headers of the responses with which the call entered the queue and acquired the lock.
   const etcdserverpb::ResponseHeader& entered() const { return entered_; }
@@ -69,7 +69,7 @@ class QueuePlace : public std::enable_shared_from_this<QueuePlace> {
   void Complete();
 
   const std::unique_ptr<KeyCalls> calls_;
-  Wanted wanted_;
+  Options options_;
   std::string key_;
   int64_t revision_ = 0;
   int64_t written_ = 0;     // the revision of this call's last write to the key, or 0
@@ -89,6 +89,6 @@ absl::Status CancelError(const etcdserverpb::WatchResponse& response);
 /// Requests the oldest key under `prefix`, which is that of the lock's holder or the leader.
 etcdserverpb::RangeRequest OldestUnder(const std::string& prefix);
 /// A transaction that succeeds if `key` has this create revision (0: if the key does not exist).
-etcdserverpb::TxnRequest IfMadeAt(const std::string& key, int64_t revision);
+etcdserverpb::TxnRequest IfCreatedAt(const std::string& key, int64_t revision);
 
 }  // namespace kvorum::lock

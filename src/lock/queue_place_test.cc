@@ -41,7 +41,7 @@ TEST(QueuePlace, AnAbandonedCallDeletesItsKeyOnlyIfNoRetryHasWrittenIt) {
   auto owned = std::make_unique<PendingTxn>();
   PendingTxn& calls = *owned;
   const auto place =
-      std::make_shared<QueuePlace>(std::move(owned), QueuePlace::Wanted{.name = "lock", .lease = 1});
+      std::make_shared<QueuePlace>(std::move(owned), QueuePlace::Options{.name = "lock", .lease = 1});
   place->Enter([](const absl::Status& status) { ADD_FAILURE() << "the abandoned call got " << status; });
 
   TxnResponse queued;

@@ -4,7 +4,7 @@ kvorum_library(maintenance COLD
     auto_compaction.cc
     autopilot.cc
     conflict_reporter.cc
-    greeter.cc
+    join_handshakes.cc
     maintenance.cc
     membership_policy.cc
     policies.cc

@@ -28,13 +28,13 @@ void Autopilot::Run(Scheduler::Done done) {
   if (!health.local.leading_for) return done();
   const Tracks tracks = tracker_.Update(health, began);
   const std::vector<cluster::Member> applicants =
-      greeter_ == nullptr ? std::vector<cluster::Member>() : greeter_->Applicants();
+      handshakes_ == nullptr ? std::vector<cluster::Member>() : handshakes_->Applicants();
   const Situation situation{
       .health = health, .tracks = tracks, .applicants = applicants, .options = options_};
   Decision decision = DecideMembership(situation);
   // This member may have been started without --join, and may not have published that yet.
-  if (greeter_ == nullptr || health.local.report.is_starting) decision.step.reset();
-  if (greeter_ != nullptr && decision.waits_for.empty()) decision.waits_for = greeter_->Warning();
+  if (handshakes_ == nullptr || health.local.report.is_starting) decision.step.reset();
+  if (handshakes_ != nullptr && decision.waits_for.empty()) decision.waits_for = handshakes_->Warning();
   if (!decision.step) decision.step = DecideLeader(situation);
   member_.health().SetActivity(health::HealthPoller::Topic::kMembers,
                                decision.step ? Describe(*decision.step) : decision.waits_for);

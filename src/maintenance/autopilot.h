@@ -2,7 +2,7 @@
 
 #include <optional>
 
-#include "maintenance/greeter.h"
+#include "maintenance/join_handshakes.h"
 #include "maintenance/membership_policy.h"
 #include "maintenance/scheduler.h"
 #include "member/member.h"
@@ -14,12 +14,12 @@ namespace kvorum::maintenance {
 /// may have just failed. All methods run on the executor.
 class Autopilot {
  public:
-  /// Borrows everything. `greeter` is null without --join.
-  Autopilot(const Options* options, member::Member* member, Greeter* greeter, Scheduler* scheduler,
+  /// Borrows everything. `handshakes` is null without --join.
+  Autopilot(const Options* options, member::Member* member, JoinHandshakes* handshakes, Scheduler* scheduler,
             Executor* executor, Logger* logger)
       : options_(*options),
         member_(*member),
-        greeter_(greeter),
+        handshakes_(handshakes),
         scheduler_(*scheduler),
         executor_(*executor),
         logger_(*logger),
@@ -41,7 +41,7 @@ class Autopilot {
 
   const Options& options_;
   member::Member& member_;
-  Greeter* const greeter_;
+  JoinHandshakes* const handshakes_;
   Scheduler& scheduler_;
   Executor& executor_;
   Logger& logger_;

@@ -33,8 +33,8 @@ class HealthMetrics {
   }
 
   void Update(const health::ClusterHealth& health) {
-    tolerance_.Set(health.service() == health::ClusterHealth::Service::kWorks ? health.FailureTolerance()
-                                                                              : -1);
+    tolerance_.Set(health.service() == health::ClusterHealth::Service::kAvailable ? health.FailureTolerance()
+                                                                                  : -1);
     voters_.Set(static_cast<int64_t>(health.voters()));
     paused_.Set(health.is_paused() ? 1 : 0);
     const health::Report& own = health.local.report;

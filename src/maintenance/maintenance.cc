@@ -28,10 +28,11 @@ Maintenance::Maintenance(const Options& options, Ports ports)
       member_(*ports_.member),
       actions_(&member_, &ports_.executor->clock(), ports_.logger),
       scheduler_(ports_.executor, [this] { return member_.status().is_leader; }),
-      greeter_(ports_.greeter ? std::make_unique<Greeter>(*ports_.greeter, &member_, ports_.calls,
-                                                          ports_.executor, ports_.logger)
-                              : nullptr),
-      autopilot_(&options_, &member_, greeter_.get(), &scheduler_, ports_.executor, ports_.logger),
+      handshakes_(ports_.handshakes
+                      ? std::make_unique<JoinHandshakes>(*ports_.handshakes, &member_, ports_.calls,
+                                                         ports_.executor, ports_.logger)
+                      : nullptr),
+      autopilot_(&options_, &member_, handshakes_.get(), &scheduler_, ports_.executor, ports_.logger),
       space_({.member = &member_,
               .actions = &actions_,
               .scheduler = &scheduler_,
@@ -64,9 +65,9 @@ Maintenance::Maintenance(const Options& options, Ports ports)
         settings();
         run_autopilot();
       });
-  if (greeter_ != nullptr) {
+  if (handshakes_ != nullptr) {
     scheduler_.Every(election_timeout, [this] {
-      greeter_->Tick();
+      handshakes_->Tick();
       if (member_.status().is_leader) member_.health().PollSoon();
     });
   }
@@ -98,7 +99,7 @@ void Maintenance::Start(absl::AnyInvocable<void()> ready) {
 void Maintenance::StartMember(absl::AnyInvocable<void()> ready) {
   if (stopped_) return;
   scheduler_.Start();
-  if (greeter_ != nullptr) greeter_->Start();
+  if (handshakes_ != nullptr) handshakes_->Start();
   member_.Start([this, alarms = InheritedAlarms(), ready = std::move(ready)]() mutable {
     for (const health::Alarm& alarm : health().alarms) {
       if (ports_.is_being_repaired && alarm.member == member_.id() && alarm.name == "CORRUPT")
@@ -144,7 +145,7 @@ void Maintenance::Stop(absl::AnyInvocable<void()> done) {
   ports_.executor->Post([this, done = std::move(done)]() mutable {
     stopped_ = true;
     scheduler_.Stop();
-    if (greeter_ != nullptr) greeter_->Stop();
+    if (handshakes_ != nullptr) handshakes_->Stop();
     serving_.Set(false);
     PublishAges();
     done();
@@ -218,7 +219,7 @@ void Maintenance::UpdateVersion(Done done) {
 void Maintenance::UpdateCapabilities(Done done) {
   const health::ClusterHealth now = health();
   const std::optional<apply::AbilitySwitch> change =
-      HasOutdatedAnswer(now) ? std::nullopt : DecideAbilities(now);
+      HasOutdatedAnswer(now) ? std::nullopt : DecideCapabilities(now);
   change ? actions_.Command(*change, std::move(done)) : done();
 }
 
@@ -285,7 +286,7 @@ void Maintenance::ReplaceStalledLeader(Done done) {
 
 void Maintenance::WarnOfReleases(Done done) {
   for (const health::MemberHealth& member : health().members) {
-    if (!member.answers && member.asked_at_index != 0) {
+    if (!member.answers && member.polled_at_index != 0) {
       KVORUM_LOG(*ports_.logger, kWarn, "failed to get version",
                  LogField::Id("remote-member-id", member.id.value()), {"error", member.error});
     } else if (member::ReleaseOf(member) > cluster::ParseVersion(kApiVersion)) {

@@ -34,9 +34,9 @@ class Maintenance {
     std::function<void()> on_polled;                   ///< called after each health poll; may be null
     bool is_being_repaired = false;                    ///< the member is resyncing its data from the others
     metrics::Registry* metrics = nullptr;              ///< may be null
-    std::optional<Greeter::Options> greeter{};         ///< with --join
-    std::function<uint64_t()> entropy = nullptr;       ///< for a history ID; null: the cluster gets none
-    health::RevisionAges revision_ages{};              ///< as the previous process has saved them
+    std::optional<JoinHandshakes::Options> handshakes{};  ///< with --join
+    std::function<uint64_t()> entropy = nullptr;          ///< for a history ID; null: the cluster gets none
+    health::RevisionAges revision_ages{};                 ///< as the previous process has saved them
   };
   Maintenance(const Options& options, Ports ports);
 
@@ -51,8 +51,8 @@ class Maintenance {
   /// For tasks that need more than the member's interfaces.
   Scheduler& scheduler() { return scheduler_; }
   void NoteConflict(member::Conflict conflict) { conflicts_.Note(std::move(conflict)); }
-  /// See Greeter::Answer. REQUIRES: Ports::greeter
-  member::Greeting Answer(const member::Greeting& other) { return greeter_->Answer(other); }
+  /// See JoinHandshakes::Answer. REQUIRES: Ports::handshakes
+  member::Greeting Answer(const member::Greeting& other) { return handshakes_->Answer(other); }
 
  private:
   using Done = Scheduler::Done;
@@ -87,7 +87,7 @@ class Maintenance {
 
   // Owned by the executor.
   Scheduler scheduler_;
-  const std::unique_ptr<Greeter> greeter_;  // null without --join
+  const std::unique_ptr<JoinHandshakes> handshakes_;  // null without --join
   Autopilot autopilot_;
   ConflictReporter conflicts_{&member_, ports_.calls, ports_.executor, ports_.logger};
   SpaceKeeper space_;

@@ -49,7 +49,7 @@ class MembershipPolicy {
     for (const MemberHealth& member : health_.members) {
       const bool has_failed = !WhyFailed(member).empty();
       available += has_failed ? 0 : 1;
-      if (member.votes() && member.is_well() && !member.profile().is_replica) healthy_.push_back(&member);
+      if (member.votes() && member.is_healthy() && !member.profile().is_replica) healthy_.push_back(&member);
       if (member.votes() && has_failed) failed_.push_back(&member);
       if (member.votes() || member.profile().is_replica || member.profile().voters == 0) continue;
       (TrackOf(member).steady >= situation_.options.promote_after ? ready_ : catching_up_).push_back(&member);
@@ -69,7 +69,7 @@ class MembershipPolicy {
     for (const auto rule : {&MembershipPolicy::Grow, &MembershipPolicy::Demote, &MembershipPolicy::Swap,
                             &MembershipPolicy::Remove, &MembershipPolicy::Admit}) {
       if (Decision decision = (this->*rule)();
-          decision.step && IsSafe(health_, *decision.step, health::kOfLate))
+          decision.step && IsSafe(health_, *decision.step, health::kAnyLag))
         return decision;
     }
     return {.waits_for = DescribeWait()};
@@ -81,7 +81,7 @@ class MembershipPolicy {
   /// The number of healthy voters that `member` cannot reach.
   size_t CountApart(const MemberHealth& member) const {
     return std::ranges::count_if(healthy_,
-                                 [&](const MemberHealth* voter) { return member.IsApartFrom(*voter); });
+                                 [&](const MemberHealth* voter) { return member.IsPartitionedFrom(*voter); });
   }
 
   /// Whether the member's machine lost its data directory and has rejoined as a new member. A voter at
@@ -112,7 +112,7 @@ class MembershipPolicy {
       }
     }
     for (const MemberHealth* member : failed_) {
-      const bool is_spare = member->is_well()
+      const bool is_spare = member->is_healthy()
                                 ? is_even && voters > wanted_
                                 : voters > wanted_ || (is_even && voters < wanted_) || !ready_.empty();
       if (is_spare) return DemoteOrTransfer(*member, "it " + WhyFailed(*member));
@@ -195,7 +195,7 @@ class MembershipPolicy {
         return Take(Kind::kRemove, member, "its machine has rejoined as a new member");
       const bool is_in_the_way = health_.members.size() >= kMaxMembers && !situation_.applicants.empty();
       if (*unreachable >= (is_in_the_way ? situation_.options.promote_after
-                                         : kForgetAfter * situation_.options.replace_after))
+                                         : kRemoveAfterFactor * situation_.options.replace_after))
         return Take(Kind::kRemove, member,
                     fmt::format("it has been unreachable for {} s", Seconds(*unreachable)));
     }
@@ -208,7 +208,7 @@ class MembershipPolicy {
   }
 
   std::string DescribeWait() const {
-    const auto catching_up = std::ranges::find_if(catching_up_, &MemberHealth::is_well);
+    const auto catching_up = std::ranges::find_if(catching_up_, &MemberHealth::is_healthy);
     const std::string standby =
         catching_up == catching_up_.end() ? "another machine" : (*catching_up)->label() + " to catch up";
     if (!failed_.empty())
@@ -249,7 +249,7 @@ bool IsSafe(const health::ClusterHealth& health, const Step& step, std::chrono::
   if (step.kind != Kind::kPromote) return true;
   const std::optional<health::Progress>& newcomer = health.Find(step.member.id)->progress;
   return health::KeepsQuorumWithOneMore(health, time) &&
-         (time == health::kOfLate || (newcomer && newcomer->behind_for <= time));
+         (time == health::kAnyLag || (newcomer && newcomer->behind_for <= time));
 }
 
 std::string WhyManual(const health::ClusterHealth& health) {

@@ -22,7 +22,7 @@ namespace kvorum::maintenance {
 inline constexpr size_t kMaxMembers = 64;
 /// An unreachable standby is removed after this multiple of Options::replace_after. Until then, returning is
 /// cheap.
-inline constexpr int kForgetAfter = 12;
+inline constexpr int kRemoveAfterFactor = 12;
 
 struct Step {
   enum class Kind : uint8_t { kAdmit, kReaddress, kPromote, kDemote, kRemove, kTransferLeadership };

@@ -2,21 +2,21 @@
 
 #include "base/random.h"
 #include "gtest/gtest.h"
-#include "health/testing/picture.h"
+#include "health/testing/cluster_from_letters.h"
 
 namespace kvorum::maintenance {
 namespace {
 
 using namespace std::chrono_literals;  // NOLINT(google-build-using-namespace)
 
-/// A Picture, with more letters:
+/// A ClusterFromLetters, with more letters:
 ///
 ///     D  a voter that has been dead for long     l  a learner that has just come     R  a replica
 struct AutopilotCluster {
   AutopilotCluster(std::string_view letters, uint32_t voters, std::string_view zones = "") {
     std::string plain(letters);
     for (char& letter : plain) letter = letter == 'D' ? 'd' : letter == 'l' || letter == 'R' ? 'L' : letter;
-    health = health::testing::Picture(plain);
+    health = health::testing::ClusterFromLetters(plain);
     health.abilities_in_use = cluster::KnownAbilities();
     health.settings.Set(settings::kVoters, {.number = voters});
     for (size_t i = 0; i < letters.size(); ++i) {
@@ -126,7 +126,7 @@ TEST(MembershipPolicy, StepsEndAndNeverLowerTheTolerance) {
       zones += "abc"[random.Below(3)];
     }
     const auto voters = static_cast<uint32_t>(
-        health::testing::Picture(letters).voters() -
+        health::testing::ClusterFromLetters(letters).voters() -
         static_cast<size_t>(std::ranges::count(letters, 'l') + std::ranges::count(letters, 'R')));
     AutopilotCluster cluster(letters, voters + static_cast<uint32_t>(random.Below(3)), zones);
     for (health::MemberHealth& member : cluster.health.members) {

@@ -62,7 +62,7 @@ std::optional<Version> DecideDowngradeEnd(const ClusterHealth& health) {
   return health.downgrade.enabled && std::ranges::all_of(health.members, has_arrived) ? target : std::nullopt;
 }
 
-std::optional<apply::AbilitySwitch> DecideAbilities(const ClusterHealth& health) {
+std::optional<apply::AbilitySwitch> DecideCapabilities(const ClusterHealth& health) {
   apply::AbilitySwitch change{.abilities = cluster::KnownAbilities(),
                               .found_at = health.local.report.applied_index};
   for (const MemberHealth& member : health.members) {
@@ -74,7 +74,7 @@ std::optional<apply::AbilitySwitch> DecideAbilities(const ClusterHealth& health)
     const bool by_answer = member.answers && member.versions && has_published;
     change.abilities =
         cluster::Common(change.abilities, by_answer ? member.versions->abilities : member.abilities);
-    if (by_answer) change.found_at = std::min(change.found_at, member.asked_at_index);
+    if (by_answer) change.found_at = std::min(change.found_at, member.polled_at_index);
   }
   if (std::ranges::includes(health.abilities_in_use, change.abilities)) return std::nullopt;
   return change;
@@ -92,7 +92,7 @@ std::optional<identity::HistoryId> DecideHistory(const health::ClusterHealth& he
     } else if (!member.report->history->is_committed()) {
       history = identity::Adopt(history, *member.report->history);
       is_lacking = is_lacking ||
-                   (!member.report->is_starting && member.report->applied_index >= member.asked_at_index);
+                   (!member.report->is_starting && member.report->applied_index >= member.polled_at_index);
     } else if (member.report->leader == health.local.id) {
       history = identity::Adopt(history, *member.report->history);
     } else {
@@ -107,7 +107,7 @@ std::optional<identity::HistoryId> DecideHistory(const health::ClusterHealth& he
 
 std::optional<MemberId> DecideSuccessor(const ClusterHealth& health) {
   const auto rank = [](const MemberHealth& member) {
-    return std::tuple(!member.report || member.is_well(), member.profile().leader_priority,
+    return std::tuple(!member.report || member.is_healthy(), member.profile().leader_priority,
                       member.connected_for);
   };
   const MemberHealth* best = nullptr;
@@ -127,16 +127,16 @@ std::optional<MemberId> DecideStalledLeaderSuccessor(const ClusterHealth& health
   if (IsPlanted(PlantedBug::kStalledLeaderStays)) return std::nullopt;
   // Voting requires a write to the WAL.
   const auto can_vote = [&](const MemberHealth& member) {
-    return member.id == health.local.id ? own.part != health::Stall::Part::kLog : member.is_well();
+    return member.id == health.local.id ? own.part != health::Stall::Part::kLog : member.is_healthy();
   };
   if (!health.IsQuorum(can_vote)) return std::nullopt;
   // Members that run etcd or an earlier release do not report stalls.
   const auto slowness = [election_timeout](const MemberHealth& member) {
-    return member.report && member.report->log ? member.report->stall.longest_of_late : election_timeout;
+    return member.report && member.report->log ? member.report->stall.recent_max : election_timeout;
   };
   const MemberHealth* best = nullptr;
   for (const MemberHealth& member : health.members) {
-    if (member.id == health.local.id || !member.votes() || !member.is_well() || !member.connected_for)
+    if (member.id == health.local.id || !member.votes() || !member.is_healthy() || !member.connected_for)
       continue;
     // A starting member is idle and so only looks fast. A transfer to such a member would block writes in
     // vain.
@@ -152,14 +152,14 @@ bool ShouldResign(const ClusterHealth& health, std::chrono::nanoseconds election
   return health.local.leading_for && health.IsQuorum([&](const MemberHealth& member) {
     const bool is_starved = member.progress && member.progress->is_heard &&
                             member.progress->behind_for > kTimeoutsToWait * election_timeout;
-    const bool is_quick = member.report && member.report->log && !member.report->is_sick() &&
+    const bool is_quick = member.report && member.report->log && !member.report->is_stalled_or_resyncing() &&
                           member.report->stall.time < election_timeout / 2;
     return member.id != health.local.id && is_starved && is_quick;
   });
 }
 
 std::optional<health::Alarm> DecideDisarm(const ClusterHealth& health) {
-  const auto found = std::ranges::find(health.alarms, true, &health::Alarm::is_of_removed);
+  const auto found = std::ranges::find(health.alarms, true, &health::Alarm::is_member_removed);
   return found == health.alarms.end() ? std::nullopt : std::optional(*found);
 }
 

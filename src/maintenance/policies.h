@@ -31,7 +31,7 @@ std::optional<cluster::Version> DecideDowngradeEnd(const health::ClusterHealth& 
 
 /// Returns the capabilities that all members support, unless they are all enabled already. Disabling needs no
 /// decision: a capability ends with the log entry that publishes a member without it.
-std::optional<apply::AbilitySwitch> DecideAbilities(const health::ClusterHealth& health);
+std::optional<apply::AbilitySwitch> DecideCapabilities(const health::ClusterHealth& health);
 
 /// Returns the history ID to write to the Raft log, unless the log and all members have it. A cluster without
 /// an ID gets `unused_id`, but only when no member can have an ID that the leader does not know.

@@ -1,19 +1,19 @@
 #include "maintenance/policies.h"
 
 #include "gtest/gtest.h"
-#include "health/testing/picture.h"
+#include "health/testing/cluster_from_letters.h"
 
 namespace kvorum::maintenance {
 namespace {
 
 using health::ClusterHealth;
-using health::testing::Picture;
+using health::testing::ClusterFromLetters;
 using std::chrono::seconds;
 
 /// A member with an empty release does not answer.
 ClusterHealth OfReleases(const std::string& version, const std::vector<std::string>& releases,
                          const std::string& downgrade_to = "") {
-  ClusterHealth health = Picture(std::string(releases.size(), 'V'));
+  ClusterHealth health = ClusterFromLetters(std::string(releases.size(), 'V'));
   health.version = version;
   health.downgrade = {.target_version = downgrade_to, .enabled = !downgrade_to.empty()};
   for (size_t i = 0; i < releases.size(); ++i) {
@@ -33,7 +33,7 @@ std::string VersionDecision(const ClusterHealth& health) {
 /// One entry for each member: its history ID, "old" for a release without IDs, "down", or "new" for a member
 /// that has never started.
 std::string HistoryDecision(const std::vector<std::string>& members, std::string_view replicated) {
-  ClusterHealth health = Picture(std::string(members.size(), 'V'));
+  ClusterHealth health = ClusterFromLetters(std::string(members.size(), 'V'));
   for (size_t i = 0; i < members.size(); ++i) {
     health::MemberHealth& member = health.members[i];
     if (members[i] != "new") member.client_urls = {"http://" + member.name};
@@ -112,14 +112,14 @@ TEST(Policies, Abilities) {
       {"VV", all, none, none, {}}, {"Vd", all, none, none, 9}, {"Vu", none, all, none, {}},
   };
   for (const Row& row : rows) {
-    ClusterHealth health = Picture(row.cluster);
+    ClusterHealth health = ClusterFromLetters(row.cluster);
     health.abilities_in_use = row.in_use;
-    health.local.report.applied_index = health.members[0].asked_at_index = 9;
+    health.local.report.applied_index = health.members[0].polled_at_index = 9;
     health.members[0].versions->abilities = all;
     health.members[1].abilities = row.published;
     health.members[1].versions = {.abilities = row.answered};
-    health.members[1].asked_at_index = 7;
-    const auto change = DecideAbilities(health);
+    health.members[1].polled_at_index = 7;
+    const auto change = DecideCapabilities(health);
     EXPECT_EQ(change ? std::optional(change->found_at) : std::nullopt, row.found_at) << &row - rows;
   }
 }
@@ -128,19 +128,20 @@ TEST(Policies, Successor) {
   const std::pair<std::string_view, uint64_t> rows[] = {{"V", 0},   {"VL", 0},  {"Vdu", 0}, {"VVV", 2},
                                                         {"VnV", 3}, {"VLn", 3}, {"VdV", 3}};
   for (const auto& [cluster, successor] : rows) {
-    EXPECT_EQ(DecideSuccessor(Picture(cluster)).value_or(MemberId(0)).value(), successor) << cluster;
+    EXPECT_EQ(DecideSuccessor(ClusterFromLetters(cluster)).value_or(MemberId(0)).value(), successor)
+        << cluster;
   }
-  ClusterHealth follower = Picture("VVV");
+  ClusterHealth follower = ClusterFromLetters("VVV");
   follower.local.leading_for.reset();
   EXPECT_FALSE(DecideSuccessor(follower));
 }
 
 TEST(Policies, NoReliefFromAMemberThatIsCatchingUp) {
   using std::chrono::seconds;
-  ClusterHealth health = Picture("VVV");
+  ClusterHealth health = ClusterFromLetters("VVV");
   health.local.report.stall = {.part = health::Stall::Part::kDatabase, .time = seconds(9)};
   health.members[1].report = {.log = health::LogReach(), .is_starting = true};
-  health.members[2].report = {.log = health::LogReach(), .stall = {.longest_of_late = seconds(1)}};
+  health.members[2].report = {.log = health::LogReach(), .stall = {.recent_max = seconds(1)}};
   EXPECT_EQ(DecideStalledLeaderSuccessor(health, seconds(1)), MemberId(3));
 }
 
@@ -166,11 +167,11 @@ TEST(Policies, Relief) {
       {"VL", Part::kApply, 9000, {0}, 0},
   };
   for (const auto& row : cases) {
-    health::ClusterHealth health = health::testing::Picture(row.picture);
+    health::ClusterHealth health = health::testing::ClusterFromLetters(row.picture);
     health.local.report.stall = {.part = row.part, .time = milliseconds(row.own)};
     for (size_t i = 0; i < row.others.size(); ++i) {
       health.members[i + 1].report = {.log = health::LogReach(),
-                                      .stall = {.longest_of_late = milliseconds(row.others[i])}};
+                                      .stall = {.recent_max = milliseconds(row.others[i])}};
       if (row.others[i] == kNoReport) health.members[i + 1].report.reset();
     }
     EXPECT_EQ(DecideStalledLeaderSuccessor(health, milliseconds(1000)).value_or(MemberId(0)),

@@ -53,8 +53,8 @@ void SpaceKeeper::Tick(const health::ClusterHealth& health) {
     space_ = {.may_compact = false};
     member_.health().SetActivity(health::HealthPoller::Topic::kSpace, "");
   }
-  member_.health().SetMakesRoom(space_.may_compact && !space_.is_paused && !space_.held &&
-                                !space_.IsLiveDataLarge());
+  member_.health().SetReclaimsSpace(space_.may_compact && !space_.is_paused && !space_.held &&
+                                    !space_.IsLiveDataLarge());
   if (live_bytes_ != nullptr) live_bytes_->Set(space_.live.value_or(0));
 }
 
@@ -76,7 +76,7 @@ void SpaceKeeper::Lead(const health::ClusterHealth& health) {
   }
   // A call to a machine that has lost power would block the lane until kDefragmentationTimeout expires.
   if (const health::MemberHealth* member = health.Find(defragmenting_);
-      member == nullptr || !(member->answers || member->is_well()))
+      member == nullptr || !(member->answers || member->is_healthy()))
     EndDefragmentation(absl::UnavailableError("the member is unreachable"));
   if (!health.is_paused()) {
     if (const std::optional<int64_t> revision = DecideCompaction(space_);

@@ -63,7 +63,7 @@ const health::MemberHealth* DecideDefragmentation(const health::ClusterHealth& h
   for (const health::MemberHealth& member : health.members) {
     const health::Report* const report = ReportOf(health, &member);
     const Defragmented before = last.contains(member.id) ? last.at(member.id) : Defragmented{};
-    if (report == nullptr || !member.is_well() || now < before.not_before) continue;
+    if (report == nullptr || !member.is_healthy() || now < before.not_before) continue;
     const int64_t quota = report->quota_bytes;
     const int64_t size = report->database_bytes;
     const int64_t free = size - report->database_bytes_in_use;

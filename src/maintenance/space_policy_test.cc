@@ -1,7 +1,7 @@
 #include "maintenance/space_policy.h"
 
 #include "gtest/gtest.h"
-#include "health/testing/picture.h"
+#include "health/testing/cluster_from_letters.h"
 
 namespace kvorum::maintenance {
 namespace {
@@ -54,7 +54,7 @@ TEST(SpacePolicy, SparesWhatIsHeld) {
 }
 
 TEST(SpacePolicy, ClearsTheAlarmOfAMemberThatGoesAlongWithTheOthers) {
-  health::ClusterHealth health = health::testing::Picture("VVV");
+  health::ClusterHealth health = health::testing::ClusterFromLetters("VVV");
   health.members[1].report = {.quota_bytes = 1000, .profile = {.is_after_0_2 = true}};
   health.alarms.push_back({.member = MemberId(2), .name = "NOSPACE"});
   EXPECT_TRUE(DecideNoSpaceDisarm(health, {.quota = 1000, .live = 100}));
@@ -62,7 +62,7 @@ TEST(SpacePolicy, ClearsTheAlarmOfAMemberThatGoesAlongWithTheOthers) {
 }
 
 TEST(SpacePolicy, AFailedDefragmentationDelaysOnlyItsMember) {
-  health::ClusterHealth health = health::testing::Picture("VV");
+  health::ClusterHealth health = health::testing::ClusterFromLetters("VV");
   for (health::MemberHealth& member : health.members) {
     member.report = {.database_bytes = 1100,
                      .database_bytes_in_use = 1090,
@@ -77,7 +77,7 @@ TEST(SpacePolicy, AFailedDefragmentationDelaysOnlyItsMember) {
 }
 
 TEST(SpacePolicy, DefragmentsOneAtATimeAndClearsTheAlarmAfterwards) {
-  health::ClusterHealth health = health::testing::Picture("VVV");
+  health::ClusterHealth health = health::testing::ClusterFromLetters("VVV");
   for (health::MemberHealth& member : health.members) {
     member.report = {.database_bytes = 750,
                      .database_bytes_in_use = 550,

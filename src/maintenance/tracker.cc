@@ -10,7 +10,7 @@ namespace kvorum::maintenance {
 constexpr int kCrashLoop = 3;
 
 bool Tracker::KeepsUp(const health::MemberHealth& member, Since& since) const {
-  if (!member.is_well() || !member.report || member.report->is_starting ||
+  if (!member.is_healthy() || !member.report || member.report->is_starting ||
       member.report->leader == MemberId(0))
     return false;
   if (member.report->applied_index >= since.owed_index) {
@@ -37,7 +37,7 @@ Tracks Tracker::Update(const health::ClusterHealth& health, MonotonicTime now) {
     const bool has_restarted = member.report && since.started && since.started != member.report->started;
     if (member.report) since.started = member.report->started;
     since.restarts += has_restarted ? 1 : 0;
-    const Track::Span healthy = follow(since.healthy, member.is_well() && !has_restarted);
+    const Track::Span healthy = follow(since.healthy, member.is_healthy() && !has_restarted);
     // Only a recent report proves that the member has not restarted again.
     if (healthy >= recovery_ &&
         (since.restarts == 0 || (member.report && member.asked_at - *since.healthy >= recovery_))) {

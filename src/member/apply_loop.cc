@@ -222,7 +222,7 @@ void ApplyLoop::WithData(SnapshotPoint point, absl::AnyInvocable<void(SnapshotPo
 
 void ApplyLoop::SendSnapshot(raft::Message message) {
   const MemberId to(message.to.value());
-  if (parts_.shared->integrity.load().is_disputed) {
+  if (parts_.shared->integrity.load().has_hash_mismatch) {
     KVORUM_LOG(*ports_.logger, kWarn,
                "not sending a snapshot while there is a hash mismatch with another voter",
                LogField::Id("remote-peer-id", to.value()));

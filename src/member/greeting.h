@@ -52,8 +52,8 @@ struct Greeting {
   std::optional<Terms> terms{};  ///< missing from release 0.2
 
   // Only from an empty machine.
-  ClusterId proposal{};                      ///< the cluster that the machine has agreed to bootstrap
-  std::vector<std::string> founding_list{};  ///< after `kvorumctl init`
+  ClusterId proposal{};                       ///< the cluster that the machine has agreed to bootstrap
+  std::vector<std::string> bootstrap_list{};  ///< after `kvorumctl init`
 
   // Only from a running member.
   std::vector<cluster::Member> members{};
@@ -69,7 +69,7 @@ struct Greeting {
     return found == members.end() ? nullptr : &*found;
   }
   /// Whether `other` has the same cluster ID and a matching history ID.
-  bool Heeds(const Greeting& other) const {
+  bool SharesHistoryWith(const Greeting& other) const {
     return other.cluster == cluster && identity::Match(other.history, history);
   }
   /// Whether `member` is the only voter in `members`. The only voter knows every member ever added.
@@ -78,7 +78,7 @@ struct Greeting {
     return entry != nullptr && entry->votes() && std::ranges::count_if(members, &cluster::Member::votes) == 1;
   }
   Standing StandingWith(const Greeting& other) const {
-    return Heeds(other) ? other.standing : Standing::kUnknown;
+    return SharesHistoryWith(other) ? other.standing : Standing::kUnknown;
   }
   /// Whether `other` is a different process with the same member ID, and takes precedence.
   bool IsDisplacedBy(const Greeting& other) const {
@@ -87,7 +87,7 @@ struct Greeting {
                         process.profile.peer_urls, process.incarnation);
     };
     return id != MemberId(0) && other.id == id && other.incarnation != incarnation &&
-           (stage == Stage::kEmpty || Heeds(other)) && precedence(other) > precedence(*this);
+           (stage == Stage::kEmpty || SharesHistoryWith(other)) && precedence(other) > precedence(*this);
   }
   cluster::Member AsMember(cluster::Role role) const {
     return {.id = id,

@@ -89,7 +89,7 @@ health::ClusterHealth Observe(Member& member, const PeerTransport* transport, co
     health.alarms.push_back({.member = alarm.member,
                              .name = named ? apply::AlarmName(alarm.type) : "UNKNOWN",
                              .type = static_cast<int32_t>(alarm.type),
-                             .is_of_removed = cluster.IsRemoved(alarm.member)});
+                             .is_member_removed = cluster.IsRemoved(alarm.member)});
   }
   for (cluster::Member& entry : cluster.members()) {
     health::MemberHealth& other = health.members.emplace_back(health::MemberHealth{std::move(entry)});
@@ -97,7 +97,7 @@ health::ClusterHealth Observe(Member& member, const PeerTransport* transport, co
       other.connected_for = std::chrono::nanoseconds::max();
       other.answers = true;
       other.versions = VersionsOf(member);
-      other.asked_at_index = health.local.report.applied_index;
+      other.polled_at_index = health.local.report.applied_index;
       other.report = health.local.report;
     } else if (transport != nullptr) {
       if (const auto since = transport->ActiveSince(raft::NodeId(other.id.value())))

@@ -48,7 +48,7 @@ struct MemberOptions : replication::Options {
   health::Profile profile;
   /// Whether this member asks for compression in a new cluster, and ever writes compressed WAL entries.
   bool allows_compression = false;
-  uint64_t first_dictionary_bytes = compression::kUsualFirstBytes;
+  uint64_t first_dictionary_bytes = compression::kDefaultFirstIntervalBytes;
 };
 
 }  // namespace kvorum::member

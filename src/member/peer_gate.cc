@@ -54,7 +54,8 @@ void PeerGate::OnRefused(const Refusal& refusal) {
       .is_in_quorum =
           state_.cluster().local_role() == cluster::Role::kVoter && shared_.FollowsWorkingLeader(),
       .is_backed_by_leader = refusal.remote.value() == shared_.leader.load(std::memory_order_acquire)};
-  if (recovery::Judge(recovery::Claim::kRemoved, position) == recovery::Reaction::kLeave) return OnRemoved();
+  if (recovery::JudgeClaim(recovery::Claim::kRemoved, position) == recovery::Reaction::kLeave)
+    return OnRemoved();
   OnConflict({.other = MemberId(refusal.remote.value()), .evidence = std::string(kClaimsRemoval)});
 }
 

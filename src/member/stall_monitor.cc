@@ -64,7 +64,7 @@ void StallMonitor::Check() {
   }
   if (++checks_ % kChecksPerPeriod == 0) longest_ = {{{}, longest_[0]}};
   longest_[0] = std::max(longest_[0], worst.time);
-  worst.longest_of_late = std::max(longest_[0], longest_[1]);
+  worst.recent_max = std::max(longest_[0], longest_[1]);
   Publish(worst);
 }
 

@@ -89,7 +89,7 @@ std::string EncodeGreeting(const Greeting& greeting) {
   *encoded.mutable_profile() = health::EncodeProfile(greeting.profile);
   for (const std::string& ability : greeting.abilities) encoded.add_abilities(ability);
   encoded.set_proposal(greeting.proposal.value());
-  for (const std::string& url : greeting.founding_list) encoded.add_founding_list(ToUtf8(url));
+  for (const std::string& url : greeting.bootstrap_list) encoded.add_founding_list(ToUtf8(url));
   encoded.set_members(cluster::MembersToJson(greeting.members));
   encoded.set_leader(greeting.leader.value());
   encoded.set_standing(static_cast<uint32_t>(greeting.standing));
@@ -127,7 +127,7 @@ absl::StatusOr<Greeting> DecodeGreeting(const std::string& encoded) {
                     .profile = health::DecodeProfile(read.profile()),
                     .abilities = {read.abilities().begin(), read.abilities().end()},
                     .proposal = ClusterId(read.proposal()),
-                    .founding_list = {read.founding_list().begin(), read.founding_list().end()},
+                    .bootstrap_list = {read.founding_list().begin(), read.founding_list().end()},
                     .members = *std::move(members),
                     .applied_index = raft::Index(read.applied_index()),
                     .leader = MemberId(read.leader()),

@@ -4,7 +4,7 @@
 #include <utility>
 #include <vector>
 
-#include "health/ask_others.h"
+#include "health/query_members.h"
 
 namespace kvorum::peer {
 namespace {
@@ -34,12 +34,12 @@ void StopTurn::Request(absl::AnyInvocable<void(bool is_granted)> done) {
   std::erase_if(others, [this](const cluster::Member& member) {
     return member.id == member_.id() || !member.votes() || member.peer_urls.empty();
   });
-  health::AskOthers<bool>(
+  health::QueryMembers<bool>(
       others, &executor_,
       [this](const cluster::Member& other, auto answered) { FetchClaim(other, std::move(answered)); },
       [this, done = std::move(done)](health::Answers<bool> claims) mutable {
         // The view must be newer than the claims: a member that has restarted has no claim any more.
-        member_.health().Look(
+        member_.health().Refresh(
             [this, claims = std::move(claims), done = std::move(done)](health::ClusterHealth health) mutable {
               const bool is_granted = LeavesQuorum(std::move(health), claims);
               Finish(is_granted);

@@ -3,7 +3,7 @@
 #include <string_view>
 
 #include "gtest/gtest.h"
-#include "health/testing/picture.h"
+#include "health/testing/cluster_from_letters.h"
 
 namespace kvorum::recovery {
 namespace {
@@ -18,7 +18,7 @@ Bounds At(uint64_t index) {
 health::ClusterHealth Others(std::string_view letters, uint64_t leader = 0) {
   std::string picture = "d";
   for (const char letter : letters) picture += letter == 'd' || letter == 'L' ? letter : 'V';
-  health::ClusterHealth health = health::testing::Picture(picture);
+  health::ClusterHealth health = health::testing::ClusterFromLetters(picture);
   for (size_t i = 0; i < letters.size(); ++i) {
     std::optional<health::Report>& report = health.members[i + 1].report;
     if (letters[i] == 'e') report.reset();

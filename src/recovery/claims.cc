@@ -4,7 +4,7 @@
 
 namespace kvorum::recovery {
 
-Reaction Judge(Claim claim, const Position& position) {
+Reaction JudgeClaim(Claim claim, const Position& position) {
   // The only voter is a quorum even before it has elected itself.
   const bool is_outranked =
       (position.is_in_quorum || position.is_only_voter) && !position.is_backed_by_leader;

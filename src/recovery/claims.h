@@ -33,7 +33,7 @@ enum class Reaction : uint8_t {
   kLeave,   ///< record the removal, and stop
 };
 
-Reaction Judge(Claim claim, const Position& position);
+Reaction JudgeClaim(Claim claim, const Position& position);
 
 struct MemberPast {
   bool knows_membership = false;  ///< false while the member is replaying old memberships from its Raft log

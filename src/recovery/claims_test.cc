@@ -30,15 +30,16 @@ TEST(Claims, AWorkingQuorumBelievesOnlyItsLeader) {
   // clang-format on
   for (const auto& [claim, reactions] : table) {
     for (size_t column = 0; column < positions.size(); ++column) {
-      EXPECT_EQ(Judge(claim, positions[column]), reactions[column])
+      EXPECT_EQ(JudgeClaim(claim, positions[column]), reactions[column])
           << "claim " << static_cast<int>(claim) << ", column " << column;
     }
   }
 }
 
 TEST(Claims, ARestoreIsNotUndone) {
-  EXPECT_EQ(Judge(Claim::kLogWasLonger, {.is_restored = true, .is_backed_by_leader = true}), Reaction::kStop);
-  EXPECT_EQ(Judge(Claim::kLogWasLonger, {.is_in_quorum = true, .is_restored = true}), Reaction::kReport);
+  EXPECT_EQ(JudgeClaim(Claim::kLogWasLonger, {.is_restored = true, .is_backed_by_leader = true}),
+            Reaction::kStop);
+  EXPECT_EQ(JudgeClaim(Claim::kLogWasLonger, {.is_in_quorum = true, .is_restored = true}), Reaction::kReport);
 }
 
 TEST(Claims, AnEmptyStartYieldsExceptToItsOwnCopy) {

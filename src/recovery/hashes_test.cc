@@ -2,7 +2,7 @@
 
 #include "absl/strings/ascii.h"
 #include "gtest/gtest.h"
-#include "health/testing/picture.h"
+#include "health/testing/cluster_from_letters.h"
 
 namespace kvorum::recovery {
 namespace {
@@ -20,7 +20,7 @@ TEST(Verdicts, OnlyAMajorityOfVotersWithDataOfTheirOwnDecides) {
       {"LV", "ab", ""},     {"LLV", "aab", ""},      {"LLV", "abb", "o"},
   };
   for (const auto& row : cases) {
-    health::ClusterHealth health = health::testing::Picture(row.picture);
+    health::ClusterHealth health = health::testing::ClusterFromLetters(row.picture);
     for (size_t i = 0; i < row.hashes.size(); ++i) {
       health::Report& report = *health.members[i].report;
       report.digests = {{6, 'x'}, {7, static_cast<uint8_t>(absl::ascii_tolower(row.hashes[i]))}, {8, 'y'}};
@@ -54,7 +54,7 @@ TEST(KvVerdict, NeedsAQuorumToBlameAMember) {
       if (letters[i] != '?') hashes[MemberId(i + 1)] = static_cast<unsigned char>(letters[i]);
     }
     const KvVerdict verdict =
-        JudgeKvHashes(health::testing::Picture(std::string(letters.size(), 'V')), hashes);
+        JudgeKvHashes(health::testing::ClusterFromLetters(std::string(letters.size(), 'V')), hashes);
     std::string text = verdict.is_undecided ? "undecided" : "";
     for (const MemberId id : verdict.outvoted) text += std::to_string(id.value());
     return text;

@@ -16,7 +16,7 @@ Turn JudgeTurn(health::ClusterHealth health, MonotonicTime asked_at) {
   const absl::Status possible = JudgeRecovery(health, std::nullopt, true).status();
   if (possible == OnlyVoterError()) return {Turn::Kind::kOnlyVoter};
   if (!possible.ok()) return {.why = std::string(possible.message())};
-  if (health.local.report.integrity.is_disputed)
+  if (health.local.report.integrity.has_hash_mismatch)
     return {.why = "hash mismatch with another voter, and neither hash has a majority"};
 
   bool is_contested = false;
@@ -28,7 +28,7 @@ Turn JudgeTurn(health::ClusterHealth health, MonotonicTime asked_at) {
     is_contested = is_contested || claims;
   }
   const auto remains = [&](const health::MemberHealth& member) {
-    return member.id != health.local.id && member.answers && member.is_well() &&
+    return member.id != health.local.id && member.answers && member.is_healthy() &&
            !(member.report && member.report->is_starting);
   };
   // A cluster of two voters can never spare one, so waiting is useless. With --join, a third voter is
@@ -70,14 +70,14 @@ bool NeedsRecheck(const Repair& repair, bool has_waited) {
 RecheckVerdict JudgeRecheck(const Repair& repair, FileState state, bool has_waited) {
   using enum RecheckVerdict;
   switch (state) {
-    case FileState::kSound:
+    case FileState::kIntact:
       return repair.evidence == Repair::Evidence::kReported ? kRepair : kNoRepair;
     case FileState::kUnreadable:
       return has_waited ? kRepair : kWait;
     case FileState::kAbsent:
       // The start decides whether there should be a database and a log yet.
       return repair.evidence == Repair::Evidence::kUnreadable ? kNoRepair : kRepair;
-    case FileState::kDamaged:
+    case FileState::kCorrupt:
       return kRepair;
     case FileState::kForeign:
     case FileState::kUnknown:
@@ -121,7 +121,7 @@ bool HasSpaceForBoth(const DiskSpace& space, const health::ClusterHealth& health
 const health::MemberHealth* FindSource(const health::ClusterHealth& health) {
   const health::MemberHealth* source = nullptr;
   std::tuple<bool, uint64_t> best;
-  bool is_disputed = false;
+  bool has_hash_mismatch = false;
   for (const health::MemberHealth& member : health.members) {
     if (!member.votes() || !member.report || !member.report->log || member.report->log->is_waiting ||
         member.report->log->is_refilling)
@@ -130,9 +130,9 @@ const health::MemberHealth* FindSource(const health::ClusterHealth& health) {
     if (source != nullptr && rank <= best) continue;
     source = &member;
     best = rank;
-    is_disputed = member.report->integrity.is_disputed;
+    has_hash_mismatch = member.report->integrity.has_hash_mismatch;
   }
-  return is_disputed ? nullptr : source;
+  return has_hash_mismatch ? nullptr : source;
 }
 
 Erasure JudgeErasure(const Repair& repair) {

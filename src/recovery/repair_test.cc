@@ -3,7 +3,7 @@
 #include <tuple>
 
 #include "gtest/gtest.h"
-#include "health/testing/picture.h"
+#include "health/testing/cluster_from_letters.h"
 
 namespace kvorum::recovery {
 namespace {
@@ -34,7 +34,7 @@ TEST(Verdicts, OneMemberAtATimeStopsForARepair) {
       {"VVVL", ".*.r", Kind::kGranted},
   };
   for (const auto& row : cases) {
-    health::ClusterHealth health = health::testing::Picture(row.picture);
+    health::ClusterHealth health = health::testing::ClusterFromLetters(row.picture);
     for (size_t i = 0; i < row.states.size(); ++i) {
       health::MemberHealth& member = health.members[i];
       const char state = row.states[i];
@@ -46,15 +46,15 @@ TEST(Verdicts, OneMemberAtATimeStopsForARepair) {
       member.report->integrity.claims_repair = state == 'c';
     }
     EXPECT_EQ(JudgeTurn(health, now).kind, row.kind) << row.picture << " " << row.states;
-    health.local.report.integrity.is_disputed = true;
+    health.local.report.integrity.has_hash_mismatch = true;
     EXPECT_NE(JudgeTurn(health, now).kind, Kind::kGranted);
   }
 }
 
 TEST(RepairPlan, FilesThatAreIntactOnASecondLookAreKept) {
   using enum RecheckVerdict;
-  EXPECT_EQ(JudgeRecheck({.evidence = Repair::Evidence::kInFiles}, FileState::kSound, false), kNoRepair);
-  EXPECT_EQ(JudgeRecheck({.evidence = Repair::Evidence::kReported}, FileState::kSound, false), kRepair);
+  EXPECT_EQ(JudgeRecheck({.evidence = Repair::Evidence::kInFiles}, FileState::kIntact, false), kNoRepair);
+  EXPECT_EQ(JudgeRecheck({.evidence = Repair::Evidence::kReported}, FileState::kIntact, false), kRepair);
   EXPECT_EQ(JudgeRecheck({.evidence = Repair::Evidence::kUnreadable}, FileState::kUnreadable, false), kWait);
   EXPECT_EQ(JudgeRecheck({.evidence = Repair::Evidence::kUnreadable}, FileState::kUnreadable, true), kRepair);
   EXPECT_EQ(JudgeRecheck({.evidence = Repair::Evidence::kInFiles}, FileState::kUnknown, true), kFail);

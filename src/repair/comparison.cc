@@ -71,7 +71,7 @@ void Comparison::ReviewMismatches() {
   for (const health::MemberHealth& member : health.members) {
     // This member may have been the other side of that mismatch before restarting.
     if (judged_index_ != 0 || member.id == member_.id() || !member.report ||
-        !member.report->integrity.is_disputed)
+        !member.report->integrity.has_hash_mismatch)
       continue;
     mismatched_voters_[member.id] = member.report->repair.count;
   }
@@ -179,7 +179,7 @@ void Comparison::Judge(const health::ClusterHealth& health, const health::Digest
 
 void Comparison::PublishMismatch() {
   mismatch_gauge_.Set(mismatched_voters_.empty() ? 0 : 1);
-  parts_.Publish(&health::Integrity::is_disputed, !mismatched_voters_.empty());
+  parts_.Publish(&health::Integrity::has_hash_mismatch, !mismatched_voters_.empty());
 }
 
 void Comparison::End() {
@@ -189,11 +189,12 @@ void Comparison::End() {
   if (ready_ != nullptr && round_.is_inconclusive && ++inconclusive_rounds_ == kMaxInconclusiveRounds)
     KVORUM_LOG(*parts_.logger, kWarn,
                "no hash check completed; serving data that has not been compared with other members");
-  const bool is_disputed = !mismatched_voters_.empty();
+  const bool has_hash_mismatch = !mismatched_voters_.empty();
   if (ready_ != nullptr &&
-      (is_disputed || (round_.is_inconclusive && inconclusive_rounds_ < kMaxInconclusiveRounds))) {
-    parts_.scheduler->Pause(maintenance::Lane::kHashes, is_disputed ? member_.options().request_timeout()
-                                                                    : member_.options().heartbeat_interval);
+      (has_hash_mismatch || (round_.is_inconclusive && inconclusive_rounds_ < kMaxInconclusiveRounds))) {
+    parts_.scheduler->Pause(maintenance::Lane::kHashes, has_hash_mismatch
+                                                            ? member_.options().request_timeout()
+                                                            : member_.options().heartbeat_interval);
     is_requested_ = true;
     make_due_();
   }

@@ -111,7 +111,7 @@ void FileWatch::Record(Check check, absl::Status read) {
       return;
     }
     const bool was_intact = FirstCorruption().ok();
-    finding.corruption = AbsentIsDamaged(read);
+    finding.corruption = AbsentIsCorrupt(read);
     awaits_repair_.Set(FirstCorruption().ok() ? 0 : 1);
     if (check == kSnapshot && !read.ok() && parts_.member->health().Current().voters() == 1)
       parts_.member->RequestSnapshot();
@@ -146,7 +146,8 @@ void FileWatch::TakeTurn(Scheduler::Done done) {
           return health.local.report.integrity.claims_repair ? on_turn_(FirstCorruption())
                                                              : TakeTurn(std::move(done));
         } else if (turn.kind == Turn::Kind::kOnlyVoter) {
-          LogOnce(is_doomed ? health::kDoomed : "the snapshot file is corrupt or missing; writing a new one",
+          LogOnce(is_doomed ? health::kUnrepairableMessage
+                            : "the snapshot file is corrupt or missing; writing a new one",
                   "there is no other voter");
         } else if (turn.kind == Turn::Kind::kRefused) {
           LogOnce("a file that this member needs to restart is corrupt; the repair is postponed", turn.why);

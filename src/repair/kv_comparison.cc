@@ -5,7 +5,7 @@
 
 #include "base/status.h"
 #include "fmt/format.h"
-#include "health/ask_others.h"
+#include "health/query_members.h"
 
 namespace kvorum::repair {
 
@@ -58,15 +58,15 @@ void KvComparison::Compare(Done done) {
     return done({});
   member_.database().HashKv(0, [this, done = std::move(done)](absl::StatusOr<mvcc::HashResult> own) mutable {
     parts_.executor->Post([this, own = std::move(own), done = std::move(done)]() mutable {
-      own.ok() ? AskOthers(*own, std::move(done)) : done({});
+      own.ok() ? QueryMembers(*own, std::move(done)) : done({});
     });
   });
 }
 
-void KvComparison::AskOthers(const mvcc::HashResult& own, Done done) {
+void KvComparison::QueryMembers(const mvcc::HashResult& own, Done done) {
   std::vector<cluster::Member> others = member_.cluster().members();
   std::erase_if(others, [this](const cluster::Member& member) { return member.id == member_.id(); });
-  health::AskOthers<mvcc::HashResult>(
+  health::QueryMembers<mvcc::HashResult>(
       others, parts_.executor,
       [&](const cluster::Member& peer, auto answered) {
         parts_.calls->HashKv(peer.peer_urls, member_.cluster_id(), own.revision,

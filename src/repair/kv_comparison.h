@@ -21,7 +21,7 @@ class KvComparison {
  private:
   using Done = absl::AnyInvocable<void(const recovery::KvVerdict&)>;
   void Compare(Done done);
-  void AskOthers(const mvcc::HashResult& own, Done done);
+  void QueryMembers(const mvcc::HashResult& own, Done done);
   void RunOnLeader(maintenance::Scheduler::Done done);
 
   const Parts parts_;

@@ -9,7 +9,7 @@ namespace kvorum::repair {
 
 using recovery::Peers;
 
-PeerMemory::PeerMemory(const Parts& parts, bootstrap::RecordFile* record,
+PeerMemory::PeerMemory(const Parts& parts, bootstrap::IdentityFile* record,
                        std::chrono::nanoseconds save_interval)
     : member_(*parts.member),
       record_(*record),

@@ -5,7 +5,7 @@
 
 #include "absl/synchronization/mutex.h"
 #include "base/executor.h"
-#include "bootstrap/record_file.h"
+#include "bootstrap/identity_file.h"
 #include "repair/parts.h"
 
 namespace kvorum::repair {
@@ -16,7 +16,7 @@ namespace kvorum::repair {
 class PeerMemory {
  public:
   /// Borrows `record`.
-  PeerMemory(const Parts& parts, bootstrap::RecordFile* record, std::chrono::nanoseconds save_interval);
+  PeerMemory(const Parts& parts, bootstrap::IdentityFile* record, std::chrono::nanoseconds save_interval);
 
   /// Reads the current cluster health.
   void Update();
@@ -42,7 +42,7 @@ class PeerMemory {
   bool DiffersFromSaved() const;
 
   member::Member& member_;
-  bootstrap::RecordFile& record_;
+  bootstrap::IdentityFile& record_;
   const std::chrono::nanoseconds save_interval_;
   Executor& writer_;
   Logger& logger_;

@@ -51,7 +51,7 @@ class SelfRepair {
   const Options options_;
   const bootstrap::Options& bootstrap_;
   const bootstrap::Layout layout_;
-  const std::shared_ptr<bootstrap::RecordFile> record_;
+  const std::shared_ptr<bootstrap::IdentityFile> record_;
   const raft::Index first_snapshot_;
   const bool is_restart_;
   const bool is_being_repaired_;

@@ -270,7 +270,7 @@ void RaftLoop::Step(raft::Message&& message) {
 }
 
 void RaftLoop::OnClaim(const LogClaim& claim, raft::Message&& message) {
-  const recovery::Reaction reaction = recovery::Judge(
+  const recovery::Reaction reaction = recovery::JudgeClaim(
       claim.kind, {.is_in_quorum = ports_.state->FollowsWorkingLeader(),
                    .is_only_voter = core_->IsOnlyVoter() && !core_->node().raft().IsRefilling(),
                    .is_restored = ports_.state->is_restored.load(),

@@ -7,7 +7,7 @@
 #include "base/await_status.h"
 #include "base/crc32c.h"
 #include "base/status.h"
-#include "bootstrap/record_file.h"
+#include "bootstrap/identity_file.h"
 #include "cluster/stored_settings.h"
 #include "cluster/v2_store_json.h"
 #include "fmt/format.h"
@@ -47,7 +47,7 @@ absl::StatusOr<std::string> WithMembers(const std::string& v2_tree,
 
 }  // namespace
 
-NewCluster::NewCluster(const RestoreOptions* options, const Ports* ports, std::optional<Reached> rebuilt)
+NewCluster::NewCluster(const RestoreOptions* options, const Ports* ports, std::optional<RebuiltPoint> rebuilt)
     : options_(*options),
       env_(ports->env),
       logger_(ports->logger),

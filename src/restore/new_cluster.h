@@ -18,7 +18,7 @@ class NewCluster {
  public:
   /// Borrows `options` and `ports`. With `rebuilt`, the Raft log continues from that point. Otherwise the log
   /// starts with entries that add the members, as after etcd's restore.
-  NewCluster(const RestoreOptions* options, const Ports* ports, std::optional<Reached> rebuilt);
+  NewCluster(const RestoreOptions* options, const Ports* ports, std::optional<RebuiltPoint> rebuilt);
 
   backend::AppliedPosition position() const { return position_; }
   /// Turns `database` into the database of the new cluster.
@@ -40,7 +40,7 @@ class NewCluster {
   Env& env_;
   Logger& logger_;
   const Clock& clock_;
-  const std::optional<Reached> rebuilt_;
+  const std::optional<RebuiltPoint> rebuilt_;
   std::vector<cluster::Member> members_;  ///< sorted by ID
   ClusterId id_;
   raft::ConfState conf_state_;

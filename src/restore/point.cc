@@ -24,20 +24,21 @@ constexpr int kMaxListings = 3;
 
 class Rebuilder {
  public:
-  Rebuilder(const Source& source, const Wanted& wanted, const std::string& directory, const Ports& ports)
+  Rebuilder(const Source& source, const RebuildOptions& options, const std::string& directory,
+            const Ports& ports)
       : source_(source),
-        wanted_(wanted),
+        options_(options),
         directory_(directory),
         ports_(ports),
         logger_(ports.logger),
-        goal_(wanted.goal) {}
+        goal_(options.goal) {}
 
-  absl::Status Run(absl::FunctionRef<absl::Status(backend::Backend&, const Reached&)> use) {
+  absl::Status Run(absl::FunctionRef<absl::Status(backend::Backend&, const RebuiltPoint&)> use) {
     KVORUM_ASSIGN_OR_RETURN(const SourceKind kind, KindOf(ports_.env, source_.place));
-    if (wanted_.salvage && kind == SourceKind::kArchive)
+    if (options_.salvage && kind == SourceKind::kArchive)
       return absl::InvalidArgumentError(
           fmt::format("{} is neither a data directory nor a database file", source_.place));
-    KVORUM_ASSIGN_OR_RETURN(const Reached reached,
+    KVORUM_ASSIGN_OR_RETURN(const RebuiltPoint reached,
                             kind == SourceKind::kArchive ? FromArchive() : FromStored(kind));
     if (!reached.uncertain_v2_writes.empty()) KVORUM_LOG(logger_, kWarn, reached.uncertain_v2_writes);
     const std::chrono::seconds time(apply::TimeOf(reached.times, reached.revision).value_or(0));
@@ -51,20 +52,20 @@ class Rebuilder {
  private:
   int64_t NowSeconds() const { return ports_.clock.WallNow().time_since_epoch() / std::chrono::seconds(1); }
 
-  DatabaseMaker::Order OrderFor(backend::AppliedPosition position, uint64_t bytes,
-                                bool was_compressed) const {
+  DatabaseFactory::Order OrderFor(backend::AppliedPosition position, uint64_t bytes,
+                                  bool was_compressed) const {
     return {.directory = directory_,
             .position = position,
             .bytes = bytes,
-            .compression =
-                backend::ShouldCompress({.requested = wanted_.compression, .was_compressed = was_compressed}),
+            .compression = backend::ShouldCompress(
+                {.requested = options_.compression, .was_compressed = was_compressed}),
             .logger = &logger_};
   }
 
-  absl::StatusOr<Reached> Replay(archive::ReplayStart replay_start) {
-    Reached reached;
+  absl::StatusOr<RebuiltPoint> Replay(archive::ReplayStart replay_start) {
+    RebuiltPoint reached;
     reached.cluster = replay_start.cluster;
-    const auto history = wanted_.history_since ? archive::History::kKeep : archive::History::kCompact;
+    const auto history = options_.history_since ? archive::History::kKeep : archive::History::kCompact;
     KVORUM_ASSIGN_OR_RETURN(
         static_cast<archive::Rebuilt&>(reached),
         archive::Replay(*database_, std::move(replay_start), goal_, history, source_.flags));
@@ -73,11 +74,11 @@ class Rebuilder {
 
   // ---- An archive.
 
-  absl::StatusOr<Reached> FromArchive() {
+  absl::StatusOr<RebuiltPoint> FromArchive() {
     KVORUM_ASSIGN_OR_RETURN(target_, ports_.open_archive(source_.place, source_.key_file, &ports_.env));
     for (int listings = 1;; ++listings) {
       KVORUM_ASSIGN_OR_RETURN(const archive::Point point, FindPoint());
-      absl::StatusOr<Reached> reached = FromPoint(point);
+      absl::StatusOr<RebuiltPoint> reached = FromPoint(point);
       if (!archive::IsLost(reached.status()) || listings == kMaxListings ||
           !archive::WasPruned(*target_, point.timeline.catalog, point.bases.front().at.index).value_or(false))
         return reached;
@@ -86,11 +87,11 @@ class Rebuilder {
 
   /// Returns the name of the timeline to read; empty for the default.
   std::string TimelineAmong(const std::vector<archive::Catalog>& timelines) {
-    if (!source_.timeline.empty() || !wanted_.timeline_at || timelines.size() == 1) return source_.timeline;
+    if (!source_.timeline.empty() || !options_.timeline_at || timelines.size() == 1) return source_.timeline;
     KVORUM_LOG(logger_, kWarn,
                "the archive has several timelines, and only one is read; `kvorumutl list` shows them all");
     const auto point =
-        archive::FindPoint(*target_, timelines, "", {.unix_seconds = wanted_.timeline_at}, NowSeconds());
+        archive::FindPoint(*target_, timelines, "", {.unix_seconds = options_.timeline_at}, NowSeconds());
     return point.ok() ? point->timeline.catalog.timeline.Name() : "";
   }
 
@@ -101,7 +102,7 @@ class Rebuilder {
                               archive::FindCluster(*target_, source_.cluster, source_.flags));
       if (!name) name = TimelineAmong(timelines);
       absl::StatusOr<archive::Point> point = archive::FindPoint(*target_, std::move(timelines), *name,
-                                                                wanted_.goal, NowSeconds(), source_.flags);
+                                                                options_.goal, NowSeconds(), source_.flags);
       if (absl::IsAborted(point.status()) && ports_.may_wait) {
         if (waits++ == 0) KVORUM_LOG(logger_, kInfo, "waiting for the archive to reach the requested time");
         absl::SleepFor(absl::Seconds(1));
@@ -111,11 +112,11 @@ class Rebuilder {
     }
   }
 
-  absl::StatusOr<Reached> FromPoint(archive::Point point) {
+  absl::StatusOr<RebuiltPoint> FromPoint(archive::Point point) {
     const archive::Catalog& catalog = point.timeline.catalog;
     KVORUM_LOG(logger_, kInfo, "reading the archive", LogField::Id("cluster-id", catalog.cluster.value()),
                {"timeline", catalog.timeline.Name()});
-    if (point.needs_choice && wanted_.needs_clear_intent) return absl::InvalidArgumentError(point.warning);
+    if (point.needs_choice && options_.needs_clear_intent) return absl::InvalidArgumentError(point.warning);
     if (!point.warning.empty()) KVORUM_LOG(logger_, kWarn, point.warning);
     if (point.has_old_times) {
       KVORUM_LOG(logger_, kWarn,
@@ -123,8 +124,8 @@ class Rebuilder {
                  "change, which is too late if that member lagged. Check the result, or specify a revision");
     }
     goal_ = point.goal;
-    if (const std::optional<archive::Goal>& since = wanted_.history_since) {
-      const auto is_earlier = [&since](const archive::BaseCopy& base) {
+    if (const std::optional<archive::Goal>& since = options_.history_since) {
+      const auto is_earlier = [&since](const archive::BaseBackup& base) {
         return since->revision ? base.at.revision < since->revision
                                : base.at.unix_ms / 1000 < since->unix_seconds;
       };
@@ -143,7 +144,7 @@ class Rebuilder {
     database_.reset();
     KVORUM_ASSIGN_OR_RETURN(
         const bool was_compressed,
-        wanted_.compression ? false : archive::IsOfCompressedDatabase(*target_, base.copy));
+        options_.compression ? false : archive::IsOfCompressedDatabase(*target_, base.copy));
     KVORUM_ASSIGN_OR_RETURN(
         database_,
         ports_.databases.OfRecords(OrderFor({.index = base.tip.link.index, .term = base.tip.link.term},
@@ -161,7 +162,7 @@ class Rebuilder {
     if (!source_.timeline.empty() || !source_.key_file.empty())
       return absl::InvalidArgumentError(
           fmt::format("{} is not an archive, so a timeline or a key file cannot be used with it", place));
-    if (wanted_.salvage) {
+    if (options_.salvage) {
       if (kind == SourceKind::kFile) return salvage_.emplace().Open(place, /*has_wal=*/false, ports_);
       absl::StatusOr<Stored> stored = OpenDirectory(place, ports_, [this](const std::string& path) {
         return salvage_.emplace().Open(path, /*has_wal=*/true, ports_);
@@ -206,7 +207,7 @@ class Rebuilder {
                                                     start.cluster.value(), source_.cluster));
   }
 
-  absl::StatusOr<Reached> FromStored(SourceKind kind) {
+  absl::StatusOr<RebuiltPoint> FromStored(SourceKind kind) {
     KVORUM_ASSIGN_OR_RETURN(Stored start, Open(kind));
     KVORUM_RETURN_IF_ERROR(CheckCluster(start));
     if (goal_.index && *goal_.index < start.position.index) {
@@ -246,12 +247,12 @@ class Rebuilder {
       return std::exchange(rest, {});
     };
     KVORUM_ASSIGN_OR_RETURN(
-        Reached reached,
+        RebuiltPoint reached,
         Replay(
             {.cluster = start.cluster, .member = start.member, .log = std::move(start.log), .next = next}));
     if (salvage_) {
       KVORUM_ASSIGN_OR_RETURN(
-          reached.losses, salvage_->AfterReplay(*database_, wanted_.salvage.value_or(Uncertain::kLeaveOut)));
+          reached.losses, salvage_->AfterReplay(*database_, options_.salvage.value_or(Uncertain::kLeaveOut)));
       if (kind == SourceKind::kFile) {
         reached.losses.affects_current_keys = true;
         reached.losses.others.push_back(fmt::format(
@@ -304,7 +305,7 @@ class Rebuilder {
   }
 
   const Source& source_;
-  const Wanted& wanted_;
+  const RebuildOptions& options_;
   const std::string& directory_;
   const Ports& ports_;
   Logger& logger_;
@@ -316,10 +317,10 @@ class Rebuilder {
 
 }  // namespace
 
-absl::Status RebuildPoint(const Source& source, const Wanted& wanted, const std::string& directory,
+absl::Status RebuildPoint(const Source& source, const RebuildOptions& options, const std::string& directory,
                           const Ports& ports,
-                          absl::FunctionRef<absl::Status(backend::Backend&, const Reached&)> use) {
-  return Rebuilder(source, wanted, directory, ports).Run(use);
+                          absl::FunctionRef<absl::Status(backend::Backend&, const RebuiltPoint&)> use) {
+  return Rebuilder(source, options, directory, ports).Run(use);
 }
 
 }  // namespace kvorum::restore

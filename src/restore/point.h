@@ -14,7 +14,7 @@
 
 namespace kvorum::restore {
 
-struct Wanted {
+struct RebuildOptions {
   archive::Goal goal{};
   /// If set, the database is only for reading, and keeps the changes since this revision or time if possible.
   std::optional<archive::Goal> history_since{};
@@ -28,7 +28,7 @@ struct Wanted {
   std::optional<Uncertain> salvage{};
 };
 
-struct Reached : archive::Rebuilt {
+struct RebuiltPoint : archive::Rebuilt {
   ClusterId cluster;  ///< 0 for a snapshot file, which contains no cluster ID
   Losses losses;      ///< of a salvage
 };
@@ -36,8 +36,8 @@ struct Reached : archive::Rebuilt {
 /// Builds the database for a point in time in `directory`, logs the point that was reached, and calls `use`
 /// to read or change the database. Errors: OutOfRange for a point that the source does not cover, Unavailable
 /// for a data directory in use, DataLoss, and any error of `use`.
-absl::Status RebuildPoint(const Source& source, const Wanted& wanted, const std::string& directory,
+absl::Status RebuildPoint(const Source& source, const RebuildOptions& options, const std::string& directory,
                           const Ports& ports,
-                          absl::FunctionRef<absl::Status(backend::Backend&, const Reached&)> use);
+                          absl::FunctionRef<absl::Status(backend::Backend&, const RebuiltPoint&)> use);
 
 }  // namespace kvorum::restore

@@ -15,7 +15,7 @@ using backend::LmdbOptions;
 /// How much data may wait to be written to disk while more is decompressed.
 constexpr uint64_t kBufferBytes = 16 << 20;
 
-class InFiles final : public DatabaseMaker {
+class InFiles final : public DatabaseFactory {
  public:
   Made OfRecords(const Order& order,
                  absl::FunctionRef<absl::Status(backend::RecordDecoder::Take)> read) override {
@@ -57,7 +57,7 @@ class InFiles final : public DatabaseMaker {
 
 }  // namespace
 
-DatabaseMaker& DatabasesInFiles() {
+DatabaseFactory& DatabasesInFiles() {
   static InFiles databases;
   return databases;
 }

@@ -17,9 +17,9 @@
 namespace kvorum::restore {
 
 /// Creates the database that a restore fills. The database is durable once it is closed.
-class DatabaseMaker {
+class DatabaseFactory {
  public:
-  virtual ~DatabaseMaker() = default;
+  virtual ~DatabaseFactory() = default;
 
   struct Order {
     std::string directory;  ///< existing content is removed
@@ -36,14 +36,14 @@ class DatabaseMaker {
 };
 
 /// Returns the on-disk implementation, which lives as long as the process.
-DatabaseMaker& DatabasesInFiles();
+DatabaseFactory& DatabasesInFiles();
 
 /// The external dependencies of a restore. The simulator supplies its own.
 struct Ports {
   Env& env;
   Logger& logger;
   const Clock& clock = SystemClock();
-  DatabaseMaker& databases = DatabasesInFiles();
+  DatabaseFactory& databases = DatabasesInFiles();
   std::function<absl::StatusOr<std::unique_ptr<archive::Target>>(const std::string& place,
                                                                  const std::string& key_file, Env*)>
       open_archive = &archive::OpenTarget;

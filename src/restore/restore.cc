@@ -267,7 +267,7 @@ class Restorer {
                          .needs_clear_intent = true,
                          .salvage = options_.salvage},
                         layout_.backend_dir, ports_,
-                        [this](backend::Backend& database, const Reached& reached) {
+                        [this](backend::Backend& database, const RebuiltPoint& reached) {
                           if (options_.on_salvaged) options_.on_salvaged(reached.losses);
                           return cluster_.emplace(&options_, &ports_, reached).Adapt(database);
                         });

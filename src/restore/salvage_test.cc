@@ -26,7 +26,7 @@ using backend::Bucket;
 using Keys = std::map<std::string, std::string>;
 
 /// Keeps the salvaged database in memory, which is much faster than a file.
-class InMemory final : public DatabaseMaker {
+class InMemory final : public DatabaseFactory {
  public:
   Made OfRecords(const Order&, absl::FunctionRef<absl::Status(backend::RecordDecoder::Take)>) override {
     return absl::UnimplementedError("");
@@ -139,7 +139,7 @@ class SalvageTest : public ::testing::TestWithParam<bool> {
     std::ofstream(path, std::ios::binary) << content;
     InMemory databases;
     Salvaged result;
-    const auto read = [&result](backend::Backend& database, const Reached& reached) {
+    const auto read = [&result](backend::Backend& database, const RebuiltPoint& reached) {
       result.losses = reached.losses;
       return database.NewReadView()->Scan(
           Bucket::kKey, "", "", [&](std::string_view, std::string_view value) {

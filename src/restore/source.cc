@@ -12,9 +12,9 @@
 #include "base/status.h"
 #include "bbolt/bbolt.h"
 #include "bootstrap/bootstrap.h"
+#include "bootstrap/identity_file.h"
 #include "bootstrap/import.h"
 #include "bootstrap/received_database.h"
-#include "bootstrap/record_file.h"
 #include "fmt/format.h"
 #include "snap/snapshotter.h"
 #include "wal/segments.h"
@@ -66,7 +66,7 @@ class DirectoryOpener {
     bootstrap::Options options;
     options.data_dir = layout_.data_dir;
     options.wal = wal_;
-    KVORUM_ASSIGN_OR_RETURN(const auto record, bootstrap::RecordFile::Open(options));
+    KVORUM_ASSIGN_OR_RETURN(const auto record, bootstrap::IdentityFile::Open(options));
     identity_file_ = record->Get();
     KVORUM_RETURN_IF_ERROR(ReadLog(noted, stored));
     KVORUM_RETURN_IF_ERROR(CheckOwner(stored));
@@ -122,7 +122,7 @@ class DirectoryOpener {
           fmt::format("{}/{}", layout_.snap_dir, snap::FileName(record->term, record->index));
       const absl::StatusOr<std::string> content = env_.ReadFile(path);
       absl::StatusOr<raft::Snapshot> snapshot = content.ok() ? snap::DecodeFile(*content) : content.status();
-      if (!CallsForRepair(AbsentIsDamaged(snapshot.status()))) return snapshot;
+      if (!CallsForRepair(AbsentIsCorrupt(snapshot.status()))) return snapshot;
       lost.Update(absl::DataLossError(bootstrap::Annotated(snapshot.status(), path).message()));
     }
     if (lost.ok()) return raft::Snapshot();

@@ -31,7 +31,7 @@ class InitHandler final : public http::Handler {
     if (request.method != "POST" || request.Find("origin") != nullptr) {
       writer.ReplyError(403, "use kvorumctl init");
     } else {
-      greetings_.TellToFound();
+      greetings_.RequestInit();
       writer.Reply(202, {}, "");
     }
     return http::CollectBody(writer, 0, [](const std::string&) {});
@@ -46,7 +46,7 @@ member::Terms TermsOf(const config::Config& config) {
   if (config.initial_cluster_token != config::Defaults().initial_cluster_token)
     terms.token = config.initial_cluster_token;
   if (config.restore_from.empty()) return terms;
-  if (const absl::StatusOr<archive::Place> place = archive::ParsePlace(config.restore_from); place.ok())
+  if (const absl::StatusOr<archive::Location> place = archive::ParseLocation(config.restore_from); place.ok())
     terms.restore_place = place->Text();
   terms.restore_goal = fmt::format("{:x} {} {} {}", ParseHex(config.restore_cluster).value_or(0),
                                    config.restore_timeline, config.restore_to, config.restore_to_index);

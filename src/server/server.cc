@@ -103,7 +103,7 @@ absl::Status Server::OpenParts() {
                       .on_damage = host_.on_reopen,
                       .on_removed = host_.on_removed,
                       .on_serving = [this](bool serving) { apis_->SetServing(serving); },
-                      .on_unwanted = host_.on_reopen,
+                      .on_displaced = host_.on_reopen,
                       .stage_times = tracing_ == nullptr ? nullptr : &tracing_->stage_times});
   KVORUM_RETURN_IF_ERROR(assembly_->Open(bootstrap, std::move(prepared)));
   if (!root_password.empty()) {

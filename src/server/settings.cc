@@ -119,7 +119,7 @@ absl::StatusOr<Assembly::Options> AssemblyOptions(const config::Config& config) 
       .archive_keep = config.archive_keep,
       .archive_keep_bytes = config.archive_keep_bytes,
       .archive_in_zstd = config.compression,
-      .archive_place = archive::ParsePlace(config.archive).value_or(archive::Place()).Text()};
+      .archive_place = archive::ParseLocation(config.archive).value_or(archive::Location()).Text()};
 }
 
 bootstrap::Options BootstrapOptions(const config::Config& config, Logger* logger,

@@ -249,7 +249,7 @@ absl::Status Node::Open(bootstrap::Prepared prepared) {
                                   [this](int64_t revision) {
                                     if (options_.on_compact) options_.on_compact(*this, revision);
                                   },
-                              .on_unwanted = [this](bool can_stop) { Reopen(can_stop); }});
+                              .on_displaced = [this](bool can_stop) { Reopen(can_stop); }});
   KVORUM_RETURN_IF_ERROR(assembly_->Open(*bootstrap_, std::move(prepared)));
   member_ = &assembly_->member();
   threads_[kApply]->AfterEachTask([this] { CheckState(); });
@@ -263,7 +263,7 @@ absl::Status Node::Open(bootstrap::Prepared prepared) {
 }
 
 void Node::Init() {
-  if (greetings_ != nullptr) greetings_->TellToFound();
+  if (greetings_ != nullptr) greetings_->RequestInit();
 }
 
 void Node::Reopen(bool can_stop) {
@@ -448,7 +448,7 @@ void Node::PutImage(Image image) {
 uint64_t Node::SavedAckedIndexOf(MemberId id) {
   const std::string path = bootstrap::LayoutOf(kDataDirectory, "").member_dir + "/identity";
   const recovery::IdentityRecord record =
-      bootstrap::DecodeRecord(env().ReadFile(path).value_or("")).value_or(recovery::IdentityRecord());
+      bootstrap::DecodeIdentity(env().ReadFile(path).value_or("")).value_or(recovery::IdentityRecord());
   return record.peers.value_or(recovery::Peers()).others[id].acked_index;
 }
 

@@ -29,7 +29,7 @@ raft::Index IndexOf(const Record& record) {
 absl::StatusOr<bool> Scrub::Step(size_t bytes) {
   absl::StatusOr<bool> more = Continue(bytes);
   if (!more.value_or(false)) round_.reset();
-  return more.ok() ? more : AbsentIsDamaged(more.status());
+  return more.ok() ? more : AbsentIsCorrupt(more.status());
 }
 
 absl::StatusOr<bool> Scrub::Continue(size_t bytes) {

@@ -12,7 +12,7 @@ absl::StatusOr<std::vector<raft::Entry>> StoredLog::Entries(raft::Index low, raf
   if (low >= high || !locations_.Has(low)) return MemoryStorage::Entries(low, high, max_bytes);
   absl::StatusOr<std::vector<raft::Entry>> read =
       locations_.Read(env_, low, std::min(high, locations_.end()), max_bytes);
-  if (!read.ok()) return AbsentIsDamaged(read.status());
+  if (!read.ok()) return AbsentIsCorrupt(read.status());
   const bool reaches_end = read->back().index + 1 == locations_.end();
   KVORUM_ASSIGN_OR_RETURN(
       std::vector<raft::Entry> entries,

@@ -30,10 +30,10 @@ void Campaign(grpc::Server* server, Call call) {
   if (!Parse(call.request(), &request)) return call.FailWith(MalformedRequestError());
   if (!call.Reserve(kWaiterBytes + 2 * call.request().size())) return call.Refuse();
   auto place = std::make_shared<QueuePlace>(std::make_unique<InnerKeyCalls>(server, call),
-                                            QueuePlace::Wanted{.name = request.name(),
-                                                               .lease = request.lease(),
-                                                               .value = request.value(),
-                                                               .lost_error = kNotLeader});
+                                            QueuePlace::Options{.name = request.name(),
+                                                                .lease = request.lease(),
+                                                                .value = request.value(),
+                                                                .lost_error = kNotLeader});
   call.OnCancel([place] { place->Leave(); });
   QueuePlace& entering = *place;
   entering.Enter([place = std::move(place), call = std::move(call),
@@ -51,7 +51,7 @@ void Campaign(grpc::Server* server, Call call) {
 }
 
 /// A transaction that succeeds only if `leader` is still the leader.
-TxnRequest IfLeading(const LeaderKey& leader) { return lock::IfMadeAt(leader.key(), leader.rev()); }
+TxnRequest IfLeading(const LeaderKey& leader) { return lock::IfCreatedAt(leader.key(), leader.rev()); }
 
 void Proclaim(grpc::Server* server, Call call) {
   v3electionpb::ProclaimRequest request;

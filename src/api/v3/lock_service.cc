@@ -22,10 +22,10 @@ void Lock(grpc::Server* server, Call call) {
   if (!Parse(call.request(), &request)) return call.FailWith(MalformedRequestError());
   if (!call.Reserve(kWaiterBytes + 2 * call.request().size())) return call.Refuse();
   auto place = std::make_shared<QueuePlace>(std::make_unique<InnerKeyCalls>(server, call),
-                                            QueuePlace::Wanted{.name = request.name(),
-                                                               .lease = request.lease(),
-                                                               .value = "",
-                                                               .lost_error = "mutex: session is expired"});
+                                            QueuePlace::Options{.name = request.name(),
+                                                                .lease = request.lease(),
+                                                                .value = "",
+                                                                .lost_error = "mutex: session is expired"});
   call.OnCancel([place] { place->Leave(); });
   QueuePlace& entering = *place;
   entering.Enter([place = std::move(place), call = std::move(call)](const absl::Status& status) mutable {

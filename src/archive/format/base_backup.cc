@@ -19,11 +19,11 @@ constexpr size_t kPartsAhead = 4;
 
 }  // namespace
 
-absl::StatusOr<BaseCopy> WriteBase(Target& target, const Catalog& timeline, member::StateCopy copy,
-                                   const Link& link, int64_t unix_ms, Codec codec,
-                                   absl::FunctionRef<absl::Status()> between) {
+absl::StatusOr<BaseBackup> WriteBase(Target& target, const Catalog& timeline, member::StateCopy copy,
+                                     const Link& link, int64_t unix_ms, Codec codec,
+                                     absl::FunctionRef<absl::Status()> between) {
   const Position at{.index = link.index, .revision = copy.revision, .unix_ms = unix_ms};
-  BaseCopy base{.at = at, .folder = FolderOfBase(timeline.folder(), at)};
+  BaseBackup base{.at = at, .folder = FolderOfBase(timeline.folder(), at)};
   kvorumpb::BaseInfo info;
   backend::RecordEncoder encoder(std::move(copy.database));
   std::string part;
@@ -60,7 +60,7 @@ absl::Status RemoveBase(Target& target, const std::string& folder) {
   return absl::OkStatus();
 }
 
-absl::StatusOr<BaseInfo> ReadBaseInfo(Target& target, ClusterId cluster, const BaseCopy& base) {
+absl::StatusOr<BaseInfo> ReadBaseInfo(Target& target, ClusterId cluster, const BaseBackup& base) {
   KVORUM_ASSIGN_OR_RETURN(const std::string object, target.Read(base.folder + "info"));
   KVORUM_ASSIGN_OR_RETURN(const Unpacked unpacked, Unpack(object));
   kvorumpb::BaseInfo info;
@@ -82,12 +82,12 @@ absl::StatusOr<BaseInfo> ReadBaseInfo(Target& target, ClusterId cluster, const B
                   .has_v2_index = info.has_v2_index()};
 }
 
-absl::StatusOr<bool> IsOfCompressedDatabase(Target& target, const BaseCopy& base) {
+absl::StatusOr<bool> IsOfCompressedDatabase(Target& target, const BaseBackup& base) {
   KVORUM_ASSIGN_OR_RETURN(const std::string part, target.Read(PartName(base.folder, 0)));
   return CodecOf(part) == Codec::kZstd;
 }
 
-absl::Status ReadRecords(Target& target, const BaseCopy& base, backend::RecordDecoder::Take take) {
+absl::Status ReadRecords(Target& target, const BaseBackup& base, backend::RecordDecoder::Take take) {
   SharedTarget shared(&target);
   ReadAhead<Unpacked> parts(base.parts, kPartsAhead, [&](size_t part) -> absl::StatusOr<Unpacked> {
     KVORUM_ASSIGN_OR_RETURN(const std::string packed,

@@ -128,7 +128,7 @@ class Sorter {
 
  private:
   struct Base {
-    BaseCopy copy;
+    BaseBackup copy;
     bool has_info = false;
   };
   struct Found {
@@ -214,8 +214,8 @@ absl::StatusOr<bool> WasPruned(Target& target, const Catalog& listed, uint64_t i
 
 uint64_t Catalog::bytes() const {
   uint64_t bytes = 0;
-  for (const BaseCopy& base : bases) bytes += base.bytes;
-  for (const BaseCopy& base : unfinished) bytes += base.bytes;
+  for (const BaseBackup& base : bases) bytes += base.bytes;
+  for (const BaseBackup& base : unfinished) bytes += base.bytes;
   for (const LogPiece& piece : log) bytes += piece.bytes;
   return bytes;
 }
@@ -236,17 +236,17 @@ std::vector<LogPiece> Catalog::After(uint64_t index) const {
   return chain;
 }
 
-std::vector<Catalog::Stretch> Catalog::Stretches() const {
-  std::vector<Stretch> stretches;
-  for (const BaseCopy& base : bases) {
-    if (!stretches.empty() && base.at.index <= stretches.back().to.index) continue;
+std::vector<Catalog::RestorableRange> Catalog::RestorableRanges() const {
+  std::vector<RestorableRange> ranges;
+  for (const BaseBackup& base : bases) {
+    if (!ranges.empty() && base.at.index <= ranges.back().to.index) continue;
     const std::vector<LogPiece> chain = After(base.at.index);
-    stretches.push_back({.from = base.at, .to = chain.empty() ? base.at : chain.back().last});
+    ranges.push_back({.from = base.at, .to = chain.empty() ? base.at : chain.back().last});
   }
-  return stretches;
+  return ranges;
 }
 
-Position Catalog::End() const { return bases.empty() ? Position() : Stretches().back().to; }
+Position Catalog::End() const { return bases.empty() ? Position() : RestorableRanges().back().to; }
 
 uint64_t Catalog::LastIndex() const {
   uint64_t last = bases.empty() ? 0 : bases.back().at.index;
@@ -255,13 +255,14 @@ uint64_t Catalog::LastIndex() const {
 }
 
 bool Catalog::Has(std::string_view name) const {
-  return std::ranges::count(log, name, &LogPiece::name) + std::ranges::count(bases, name, &BaseCopy::folder) >
+  return std::ranges::count(log, name, &LogPiece::name) +
+             std::ranges::count(bases, name, &BaseBackup::folder) >
          0;
 }
 
 void Catalog::Erase(std::string_view name) {
   std::erase_if(log, [name](const LogPiece& piece) { return piece.name == name; });
-  std::erase_if(bases, [name](const BaseCopy& base) { return base.folder == name; });
+  std::erase_if(bases, [name](const BaseBackup& base) { return base.folder == name; });
 }
 
 absl::StatusOr<std::optional<ClusterId>> FindCluster(Target& target) {

@@ -29,7 +29,7 @@ struct LogPiece {
 };
 
 /// A base backup: the whole state at one position.
-struct BaseCopy {
+struct BaseBackup {
   Position at;         ///< has the time at which the backup was written
   std::string folder;  ///< holds the backup's objects: "info" and the parts
   uint64_t bytes = 0;  ///< total size of those objects
@@ -62,14 +62,14 @@ inline constexpr std::string_view kUnfinishedSuffix = ".part";
 struct Catalog {
   ClusterId cluster;
   TimelineId timeline;
-  std::vector<BaseCopy> bases{};         ///< complete backups, oldest first
+  std::vector<BaseBackup> bases{};       ///< complete backups, oldest first
   std::vector<LogPiece> log{};           ///< sorted by `first`; pieces from different writers may overlap
-  std::vector<BaseCopy> unfinished{};    ///< backups in progress or abandoned
+  std::vector<BaseBackup> unfinished{};  ///< backups in progress or abandoned
   std::vector<std::string> leftovers{};  ///< files with kUnfinishedSuffix
   bool has_head = false;
 
   /// A range in which every point can be restored.
-  struct Stretch {
+  struct RestorableRange {
     Position from;
     Position to;
   };
@@ -80,7 +80,7 @@ struct Catalog {
   /// Returns a contiguous chain of pieces that follows the entry `index`, up to the first gap.
   std::vector<LogPiece> After(uint64_t index) const;
   /// Returns the restorable ranges, oldest first. Gaps separate them.
-  std::vector<Stretch> Stretches() const;
+  std::vector<RestorableRange> RestorableRanges() const;
   /// The last entry that can be restored; 0 if there is no base backup.
   Position End() const;
   /// The last entry that any object has.

@@ -47,7 +47,7 @@ void Timeline::Discard(const std::string& name) {
   head.add_damaged(name);
 }
 
-void Timeline::EraseDamaged() {
+void Timeline::EraseCorrupt() {
   for (const std::string& name : head.damaged()) catalog.Erase(name);
 }
 
@@ -59,9 +59,9 @@ void Timeline::NoteTime(int64_t now_ms, int64_t last_written) {
 }
 
 std::optional<Position> Timeline::RestorableFrom(uint64_t index) const {
-  const std::vector<Catalog::Stretch> stretches = catalog.Stretches();
-  if (stretches.empty() || stretches.back().to.index < index) return std::nullopt;
-  return stretches.back().from;
+  const std::vector<Catalog::RestorableRange> ranges = catalog.RestorableRanges();
+  if (ranges.empty() || ranges.back().to.index < index) return std::nullopt;
+  return ranges.back().from;
 }
 
 int64_t Timeline::LastWritten() const {

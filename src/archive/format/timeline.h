@@ -22,7 +22,7 @@ struct Timeline {
   /// the head.
   void Discard(const std::string& name);
   /// Removes the objects that the head lists as corrupt from the catalog.
-  void EraseDamaged();
+  void EraseCorrupt();
   /// For a writer. If the clock is more than an hour past `last_written`, the clock may be wrong, so pruning
   /// by age is suspended for a day.
   void NoteTime(int64_t now_ms, int64_t last_written);

@@ -21,7 +21,7 @@ constexpr int64_t kLiveSeconds = 45;
 /// Times in a head are ignored if they are further in the future than this.
 constexpr int64_t kSkewSeconds = 300;
 
-/// Finds the last entry of a given second in one stretch of a timeline. The names of the pieces give the
+/// Finds the last entry of a given second in one range of a timeline. The names of the pieces give the
 /// approximate position, and only the pieces near that position are read.
 class TimeSearch {
  public:
@@ -93,21 +93,21 @@ class TimeSearch {
   bool has_old_times_ = false;
 };
 
-/// Checks that no entry up to `unix_seconds` is missing, given that no entry of `stretch` is later than that
-/// time. `last` is the time of the stretch's last entry.
-absl::Status CheckComplete(const Timeline& timeline, const Catalog::Stretch& stretch, int64_t last,
+/// Checks that no entry up to `unix_seconds` is missing, given that no entry of `range` is later than that
+/// time. `last` is the time of the range's last entry.
+absl::Status CheckComplete(const Timeline& timeline, const Catalog::RestorableRange& range, int64_t last,
                            int64_t unix_seconds, int64_t now, const FlagNames& flags) {
   const kvorumpb::TimelineHead& head = timeline.head;
   // The missing entries may be from the same second.
-  if (stretch.to.index < timeline.LastIndex()) {
+  if (range.to.index < timeline.LastIndex()) {
     return absl::OutOfRangeError(
         fmt::format("the archive has a gap after log entry {0}, {1}. To restore the last state before the "
                     "gap, use {2} {0}",
-                    stretch.to.index, UtcText(last), flags.index));
+                    range.to.index, UtcText(last), flags.index));
   }
   int64_t complete = std::max(last, head.complete_unix_ms() / 1000);
-  for (const BaseCopy& base : timeline.catalog.bases) {
-    if (base.at.index == stretch.to.index) complete = std::max(complete, base.at.unix_ms / 1000);
+  for (const BaseBackup& base : timeline.catalog.bases) {
+    if (base.at.index == range.to.index) complete = std::max(complete, base.at.unix_ms / 1000);
   }
   const bool is_live = !head.is_closed() && now < complete + kLiveSeconds && complete < now + kSkewSeconds;
   // More entries from the last second may still arrive.
@@ -115,7 +115,7 @@ absl::Status CheckComplete(const Timeline& timeline, const Catalog::Stretch& str
   const std::string text = fmt::format(
       "timeline {0} is complete up to {1}, revision {2}; later changes may be missing. To restore its latest "
       "state, use {3} {0} and omit the time",
-      timeline.catalog.timeline.Name(), UtcText(complete), stretch.to.revision, flags.timeline);
+      timeline.catalog.timeline.Name(), UtcText(complete), range.to.revision, flags.timeline);
   return is_live ? absl::AbortedError(text) : absl::OutOfRangeError(text);
 }
 
@@ -123,21 +123,21 @@ absl::Status CheckComplete(const Timeline& timeline, const Catalog::Stretch& str
 absl::StatusOr<std::optional<uint64_t>> IndexAt(Target& target, const Timeline& timeline,
                                                 int64_t unix_seconds, int64_t now, const FlagNames& flags,
                                                 bool* has_old_times) {
-  std::vector<Catalog::Stretch> stretches = timeline.catalog.Stretches();
-  std::ranges::reverse(stretches);
-  for (const Catalog::Stretch& stretch : stretches) {
-    TimeSearch search(&target, timeline.catalog, stretch.from);
+  std::vector<Catalog::RestorableRange> ranges = timeline.catalog.RestorableRanges();
+  std::ranges::reverse(ranges);
+  for (const Catalog::RestorableRange& range : ranges) {
+    TimeSearch search(&target, timeline.catalog, range.from);
     KVORUM_ASSIGN_OR_RETURN(TimeSearch::Found found, search.Run(unix_seconds, now, flags));
     if (!found.index) {
       // Use the time of the base backup itself. Its content may be older than the timeline, and the cluster
       // may have had other data in between.
-      found.unix_seconds = stretch.from.unix_ms / 1000;
+      found.unix_seconds = range.from.unix_ms / 1000;
       if (unix_seconds < found.unix_seconds) continue;
-      found.index = stretch.from.index;
+      found.index = range.from.index;
     }
     *has_old_times = search.has_old_times();
     if (found.is_end)
-      KVORUM_RETURN_IF_ERROR(CheckComplete(timeline, stretch, found.unix_seconds, unix_seconds, now, flags));
+      KVORUM_RETURN_IF_ERROR(CheckComplete(timeline, range, found.unix_seconds, unix_seconds, now, flags));
     return found.index;
   }
   return std::nullopt;
@@ -158,7 +158,7 @@ absl::StatusOr<std::optional<Point>> FindIn(Target& target, const Timeline& time
               .last = std::min(last, goal.index.value_or(last)),
               .bases = {},
               .has_old_times = has_old_times};
-  for (const BaseCopy& base : timeline.catalog.bases) {
+  for (const BaseBackup& base : timeline.catalog.bases) {
     if (base.at.index <= point.last && (goal.index || base.at.revision <= *goal.revision))
       point.bases.insert(point.bases.begin(), base);
   }

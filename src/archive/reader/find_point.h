@@ -29,12 +29,12 @@ struct FlagNames {
 /// Where a goal lies in an archive.
 struct Point {
   Timeline timeline;
-  Goal goal;                    ///< by index or revision
-  uint64_t last = 0;            ///< later entries are not needed, or belong to a different history
-  std::vector<BaseCopy> bases;  ///< base backups that lead to the goal, newest first; not empty
-  std::string warning{};        ///< why this point may not be the one that the user meant
-  bool needs_choice = false;    ///< a restore must not go on despite the warning
-  bool has_old_times = false;   ///< the point was found by times that an earlier release recorded
+  Goal goal;                      ///< by index or revision
+  uint64_t last = 0;              ///< later entries are not needed, or belong to a different history
+  std::vector<BaseBackup> bases;  ///< base backups that lead to the goal, newest first; not empty
+  std::string warning{};          ///< why this point may not be the one that the user meant
+  bool needs_choice = false;      ///< a restore must not go on despite the warning
+  bool has_old_times = false;     ///< the point was found by times that an earlier release recorded
 };
 
 /// Returns the timelines of one cluster, oldest first. `cluster` is the hexadecimal ID, or "" if the archive

@@ -88,7 +88,7 @@ absl::Status LogReader::GapError() const {
   for (const LogPiece& piece : catalog_.log) {
     if (piece.first > end_.index + 1) next = std::min(next, piece.first);
   }
-  for (const BaseCopy& base : catalog_.bases) {
+  for (const BaseBackup& base : catalog_.bases) {
     if (base.at.index > end_.index) next = std::min(next, base.at.index);
   }
   return absl::DataLossError(fmt::format("gap: the changes between log entries {} and {} are missing{}{}",

@@ -143,7 +143,7 @@ absl::StatusOr<ReplayStart> PrepareReplay(Target& target, const Point& point, Lo
                                           absl::FunctionRef<absl::Status(const BaseInfo&)> fill) {
   const Catalog& catalog = point.timeline.catalog;
   absl::Status status;
-  for (const BaseCopy& copy : point.bases) {
+  for (const BaseBackup& copy : point.bases) {
     absl::StatusOr<BaseInfo> base = ReadBaseInfo(target, catalog.cluster, copy);
     status = base.ok() ? fill(*base) : base.status();
     if (IsLost(status)) {

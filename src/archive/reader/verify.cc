@@ -26,7 +26,7 @@ class Verifier {
         ConditionOf(target_.Read(NameOfHead(catalog_)).status()) != Condition::kMissing)
       problems_.emplace_back(
           "the timeline's head object is corrupt, so the timeline's branch point and end are unknown");
-    for (const BaseCopy& base : std::vector<BaseCopy>(catalog_.bases))
+    for (const BaseBackup& base : std::vector<BaseBackup>(catalog_.bases))
       KVORUM_RETURN_IF_ERROR(CheckBase(base));
     if (bases_.empty()) problems_.emplace_back("there is no complete base backup");
     for (const LogPiece& piece : catalog_.log) wanted_.insert(piece.last.index);
@@ -46,7 +46,7 @@ class Verifier {
 
  private:
   /// Records a problem, unless `base` has been pruned since the listing.
-  absl::Status ReportProblem(const BaseCopy& base, const absl::Status& status, std::string_view subject) {
+  absl::Status ReportProblem(const BaseBackup& base, const absl::Status& status, std::string_view subject) {
     if (!IsLost(status)) return status;
     KVORUM_ASSIGN_OR_RETURN(const bool is_pruned, WasPruned(target_, catalog_, base.at.index));
     if (is_pruned) {
@@ -57,7 +57,7 @@ class Verifier {
     return absl::OkStatus();
   }
 
-  absl::Status CheckBase(const BaseCopy& copy) {
+  absl::Status CheckBase(const BaseBackup& copy) {
     absl::StatusOr<BaseInfo> base = ReadBaseInfo(target_, catalog_.cluster, copy);
     const auto take = [](backend::Bucket, std::string_view, std::string_view) { return absl::OkStatus(); };
     const absl::Status status = base.ok() ? ReadRecords(target_, copy, take) : base.status();

@@ -42,9 +42,9 @@ std::string Variable(const char* name) {
 
 }  // namespace
 
-std::unique_ptr<Target> NewBucketTarget(const Place& place, Env* env) {
-  return std::make_unique<S3Target>(std::make_unique<s3::Bucket>(place.bucket, s3::Settings(&Variable, env)),
-                                    place.path);
+std::unique_ptr<Target> NewBucketTarget(const Location& location, Env* env) {
+  return std::make_unique<S3Target>(
+      std::make_unique<s3::Bucket>(location.bucket, s3::Settings(&Variable, env)), location.path);
 }
 
 }  // namespace kvorum::archive

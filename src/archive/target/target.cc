@@ -18,7 +18,7 @@ constexpr absl::string_view kS3 = "s3://";
 constexpr absl::string_view kFile = "file://";
 
 /// ".." is kept, because the component before it may be a symbolic link.
-absl::StatusOr<Place> DirectoryOf(const std::string& text) {
+absl::StatusOr<Location> DirectoryOf(const std::string& text) {
   std::error_code error;
   std::filesystem::path path;
   for (const std::filesystem::path& part : std::filesystem::absolute(text, error)) {
@@ -26,26 +26,27 @@ absl::StatusOr<Place> DirectoryOf(const std::string& text) {
   }
   if (error)
     return absl::InvalidArgumentError(fmt::format("\"{}\" is not a valid path: {}", text, error.message()));
-  return Place{.path = path};
+  return Location{.path = path};
 }
 
 /// Two slashes in a row stay, because they are part of an object's name.
-absl::StatusOr<Place> BucketOf(const std::string& text) {
+absl::StatusOr<Location> BucketOf(const std::string& text) {
   const std::vector<std::string> parts = absl::StrSplit(text.substr(kS3.size()), '/');
-  Place place{.bucket = parts.front()};
-  if (place.bucket.empty()) return absl::InvalidArgumentError(fmt::format("\"{}\" has no bucket name", text));
+  Location location{.bucket = parts.front()};
+  if (location.bucket.empty())
+    return absl::InvalidArgumentError(fmt::format("\"{}\" has no bucket name", text));
   for (size_t i = 1; i < parts.size(); ++i) {
     if (parts[i] == "..")
       return absl::InvalidArgumentError(fmt::format("\"{}\": the prefix must not contain \"..\"", text));
-    if (parts[i] != ".") place.path += parts[i] + "/";
+    if (parts[i] != ".") location.path += parts[i] + "/";
   }
-  while (place.path.ends_with("//") || place.path == "/") place.path.pop_back();
-  return place;
+  while (location.path.ends_with("//") || location.path == "/") location.path.pop_back();
+  return location;
 }
 
 }  // namespace
 
-absl::StatusOr<Place> ParsePlace(const std::string& text) {
+absl::StatusOr<Location> ParseLocation(const std::string& text) {
   if (absl::StartsWithIgnoreCase(text, kS3)) return BucketOf(text);
   if (absl::StartsWithIgnoreCase(text, kFile)) return DirectoryOf(text.substr(kFile.size()));
   // "s3:/bucket" is a typing error, not a directory.
@@ -56,9 +57,9 @@ absl::StatusOr<Place> ParsePlace(const std::string& text) {
   return DirectoryOf(text);
 }
 
-absl::StatusOr<std::unique_ptr<Target>> OpenTarget(const std::string& place, const std::string& key_file,
+absl::StatusOr<std::unique_ptr<Target>> OpenTarget(const std::string& location, const std::string& key_file,
                                                    Env* env) {
-  KVORUM_ASSIGN_OR_RETURN(const Place parsed, ParsePlace(place));
+  KVORUM_ASSIGN_OR_RETURN(const Location parsed, ParseLocation(location));
   std::unique_ptr<Target> target =
       parsed.bucket.empty()
           ? NewTimeoutTarget(NewDirectoryTarget(parsed.path, env, SystemEntropy()), std::chrono::minutes(5))

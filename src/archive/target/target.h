@@ -34,24 +34,24 @@ class Target {
 };
 
 /// The location of an archive, in normalized form.
-struct Place {
+struct Location {
   std::string bucket{};  ///< empty: a directory
   std::string path{};    ///< absolute for a directory; in a bucket, empty or with a trailing slash
 
   std::string Text() const { return bucket.empty() ? path : "s3://" + bucket + "/" + path; }
 };
 /// "s3://bucket/prefix", or a path, also as "file:///…". Errors: InvalidArgument.
-absl::StatusOr<Place> ParsePlace(const std::string& text);
+absl::StatusOr<Location> ParseLocation(const std::string& text);
 
 /// With a `key_file`, objects are encrypted. `env` must live as long as the process. Errors: those of
-/// ParsePlace. The storage is not accessed before the first call, so its failure cannot keep a member from
+/// ParseLocation. The storage is not accessed before the first call, so its failure cannot keep a member from
 /// starting.
-absl::StatusOr<std::unique_ptr<Target>> OpenTarget(const std::string& place, const std::string& key_file,
+absl::StatusOr<std::unique_ptr<Target>> OpenTarget(const std::string& location, const std::string& key_file,
                                                    Env* env);
 
 /// `writer` becomes part of temporary file names, because several members may write the same object at once.
 std::unique_ptr<Target> NewDirectoryTarget(std::string directory, Env* env, uint64_t writer = 0);
-std::unique_ptr<Target> NewBucketTarget(const Place& place, Env* env);
+std::unique_ptr<Target> NewBucketTarget(const Location& location, Env* env);
 
 /// Runs each call on its own thread, and abandons the call after `timeout`, because a network file system
 /// can hang forever. Further calls fail while an abandoned call is still running.

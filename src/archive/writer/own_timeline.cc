@@ -179,8 +179,8 @@ absl::Status OwnTimeline::AddBase(member::StateCopy copy, const Link& link, std:
   upkeep_.unfinished = FolderOfBase(timeline.catalog.folder(), at);
   KVORUM_LOG(*options_.logger, kInfo, "writing a base backup to the archive", {"index", at.index},
              {"revision", at.revision}, {"timeline", timeline.catalog.timeline.Name()});
-  KVORUM_ASSIGN_OR_RETURN(BaseCopy base, WriteBase(target_, timeline.catalog, std::move(copy), link,
-                                                   at.unix_ms, options_.codec(), between));
+  KVORUM_ASSIGN_OR_RETURN(BaseBackup base, WriteBase(target_, timeline.catalog, std::move(copy), link,
+                                                     at.unix_ms, options_.codec(), between));
   timeline.catalog.bases.push_back(std::move(base));
   upkeep_.unfinished.clear();
   upkeep_.next_cleanup = {};
@@ -256,7 +256,7 @@ absl::Status OwnTimeline::PruneAndMerge(Target& target) {
       .keep_bytes = options_.keep_bytes,
       .silent_ms = options_.silent_ms()};
   KVORUM_RETURN_IF_ERROR(Prune(target, &timeline_, retention, *options_.logger));
-  const std::vector<BaseCopy> bases = timeline_.catalog.bases;
+  const std::vector<BaseBackup> bases = timeline_.catalog.bases;
   // The previous writer may have been interrupted while merging. Looking further back would cost more than it
   // saves.
   if (!upkeep_.merged_base && !bases.empty())

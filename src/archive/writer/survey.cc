@@ -26,7 +26,7 @@ absl::Status Survey::CheckExists(std::string_view place) const {
   for (const Catalog& catalog : catalogs_) {
     std::vector<std::string> names;
     if (catalog.has_head) names.push_back(NameOfHead(catalog));
-    for (const BaseCopy& base : catalog.bases) names.push_back(base.folder + "info");
+    for (const BaseBackup& base : catalog.bases) names.push_back(base.folder + "info");
     for (const std::string& name : names) {
       is_listed = true;
       const absl::StatusOr<std::string> object = target_->Read(name);
@@ -45,7 +45,7 @@ absl::Status Survey::CheckExists(std::string_view place) const {
 absl::StatusOr<bool> Survey::Open(const Catalog& catalog) {
   const auto read = [&]() -> absl::StatusOr<bool> {
     KVORUM_ASSIGN_OR_RETURN(timeline_, ReadTimeline(*target_, catalog));
-    timeline_.EraseDamaged();
+    timeline_.EraseCorrupt();
     seen_ms_ = std::max(seen_ms_, timeline_.head.complete_unix_ms());
     KVORUM_ASSIGN_OR_RETURN(const std::optional<Tip> end, ReadEnd(*target_, &timeline_));
     end_ = end.value_or(Tip());
@@ -127,7 +127,7 @@ size_t Survey::objects() const {
   size_t objects = 0;
   for (const Catalog& catalog : catalogs_) {
     objects += catalog.log.size();
-    for (const BaseCopy& base : catalog.bases) objects += base.parts + 1;
+    for (const BaseBackup& base : catalog.bases) objects += base.parts + 1;
   }
   return objects;
 }

@@ -93,7 +93,7 @@ class Pruner {
     for (const Catalog& catalog : all) bytes_ += catalog.bytes();
     for (Catalog& catalog : all) {
       for (const std::string& name : catalog.leftovers) KVORUM_RETURN_IF_ERROR(target_.Remove(name));
-      for (const BaseCopy& base : catalog.unfinished) {
+      for (const BaseBackup& base : catalog.unfinished) {
         if (base.at.unix_ms < retention_.now_ms - kMaxBackupDuration.count())
           KVORUM_RETURN_IF_ERROR(Remove(base));
       }
@@ -110,13 +110,13 @@ class Pruner {
   }
   bool IsTooLarge() const { return retention_.keep_bytes > 0 && bytes_ > retention_.keep_bytes; }
 
-  absl::Status Remove(const BaseCopy& base) {
+  absl::Status Remove(const BaseBackup& base) {
     bytes_ -= std::min(bytes_, base.bytes);
     return RemoveBase(target_, base.folder);
   }
 
   /// Returns whether all of `base` is readable, and discards `base` if not.
-  absl::StatusOr<bool> VerifyBase(Timeline* timeline, const BaseCopy& base) {
+  absl::StatusOr<bool> VerifyBase(Timeline* timeline, const BaseBackup& base) {
     absl::Status status = ReadBaseInfo(target_, timeline->catalog.cluster, base).status();
     for (uint32_t part = 0; part < base.parts && status.ok(); ++part) {
       const absl::StatusOr<std::string> object = target_.Read(PartName(base.folder, part));
@@ -133,7 +133,7 @@ class Pruner {
     Catalog* const usable = &timeline->catalog;
     KVORUM_RETURN_IF_ERROR(FinishRemoving(listed));
     while (usable->bases.size() > 1) {
-      const BaseCopy next = usable->bases[1];
+      const BaseBackup next = usable->bases[1];
       if (!IsTooOld(std::max(usable->bases[0].at.unix_ms, next.at.unix_ms)) && !IsTooLarge()) break;
       KVORUM_ASSIGN_OR_RETURN(const bool is_good,
                               listed->Has(next.folder) ? VerifyBase(timeline, next) : false);
@@ -149,14 +149,14 @@ class Pruner {
   /// Removes what an interrupted removal has left behind.
   absl::Status FinishRemoving(Catalog* listed) {
     if (listed->bases.empty() || listed->log.empty()) return absl::OkStatus();
-    const BaseCopy first = listed->bases.front();
+    const BaseBackup first = listed->bases.front();
     const bool is_due = IsTooOld(first.at.unix_ms) || IsTooLarge();
     return is_due && listed->log.front().last.index <= first.at.index ? RemoveBefore(listed, &first)
                                                                       : absl::OkStatus();
   }
 
   /// Removes everything before `kept`, or the whole timeline if `kept` is null.
-  absl::Status RemoveBefore(Catalog* listed, const BaseCopy* kept) {
+  absl::Status RemoveBefore(Catalog* listed, const BaseBackup* kept) {
     const uint64_t index = kept == nullptr ? listed->LastIndex() : kept->at.index;
     while (!listed->bases.empty() && (kept == nullptr || listed->bases.front().folder != kept->folder)) {
       KVORUM_RETURN_IF_ERROR(Remove(listed->bases.front()));
@@ -176,7 +176,7 @@ class Pruner {
   /// Prunes an earlier timeline, which may hold the last copy of data that was wiped by mistake. The timeline
   /// is therefore removed entirely only once `own` has existed for long enough.
   absl::Status PruneEarlier(Catalog* listed, Timeline* own) {
-    const std::vector<BaseCopy> bases = own->catalog.bases;
+    const std::vector<BaseBackup> bases = own->catalog.bases;
     absl::StatusOr<Timeline> timeline = ReadTimeline(target_, *listed);
     if (IsLocked(timeline.status()))
       timeline = Timeline{.catalog = *listed, .head = {}};  // written with another key, or none
@@ -208,13 +208,13 @@ struct Object {
   std::string name;
   std::string owner;
   const LogPiece* piece = nullptr;
-  const BaseCopy* info_of = nullptr;
+  const BaseBackup* info_of = nullptr;
 };
 
 /// Returns the objects that are needed to restore the entries from `first` up to `end`, sorted by name.
 std::vector<Object> ObjectsBetween(const Catalog& catalog, uint64_t first, uint64_t end) {
   std::vector<Object> objects;
-  for (const BaseCopy& base : catalog.bases) {
+  for (const BaseBackup& base : catalog.bases) {
     if (base.at.index < first || base.at.index >= end) continue;
     objects.push_back({.name = base.folder + "info", .owner = base.folder, .info_of = &base});
     for (uint32_t part = 0; part < base.parts; ++part)
@@ -285,7 +285,7 @@ absl::Status Prune(Target& target, Timeline* own, const Retention& retention, Lo
 absl::StatusOr<uint64_t> Scrub::Step(Target& target, Timeline* timeline, Logger& logger) {
   const Catalog& catalog = timeline->catalog;
   if (catalog.bases.empty() || IsPlanted(PlantedBug::kDamageUnmended)) return 0;
-  const uint64_t oldest = catalog.Stretches().back().from.index;
+  const uint64_t oldest = catalog.RestorableRanges().back().from.index;
   const uint64_t newest = catalog.bases.back().at.index;
   is_newest_ = !is_newest_ || oldest == newest;
   const std::vector<Object> objects =

@@ -45,7 +45,7 @@ class MemberProcess {
     ReportBusErrors(&logger_, [this](const absl::Status& corruption) {
       if (server::Server* const server = serving_.load()) return server->ReportFault(corruption);
       const bootstrap::Options options = server::BootstrapOptions(config_, &logger_, nullptr);
-      const auto record = bootstrap::RecordFile::Open(options);
+      const auto record = bootstrap::IdentityFile::Open(options);
       if (record.ok() &&
           bootstrap::RecordCorruption(options, **record, recovery::Repair::Cause::kDatabase, corruption).ok())
         Reopen(false);

@@ -25,7 +25,7 @@ constexpr std::chrono::seconds kInitTimeout(30);
 using health::ClusterHealth;
 using health::MemberHealth;
 
-bool Works(const ClusterHealth& health) { return health.service() == ClusterHealth::Service::kWorks; }
+bool Works(const ClusterHealth& health) { return health.service() == ClusterHealth::Service::kAvailable; }
 
 cli::JsonObject JsonOf(const ClusterHealth& health, const MemberHealth& member) {
   cli::JsonObject object;

@@ -38,7 +38,7 @@ void ExamineOwnCertificates(const cli::Settings& settings, std::vector<Problem>&
        {std::tuple(own.certificate, "server", "--cert"), std::tuple(own.authority, "ca", "--cacert")}) {
     if (!end) continue;
     if (std::optional<Problem> problem =
-            health::JudgeCertificate(kind, {TimeUntil(end->end).count(), end->lifetime.count()}, flag))
+            health::FindCertificateProblem(kind, {TimeUntil(end->end).count(), end->lifetime.count()}, flag))
       problems.push_back(*std::move(problem));
   }
 }
@@ -128,7 +128,7 @@ void PrintFindings(Session& session, const std::vector<Problem>& findings) {
 void PrintReport(Session& session, const health::ClusterHealth& health,
                  const absl::StatusOr<KeyCount>& count) {
   // Otherwise the first finding says what is wrong.
-  if (health.service() == health::ClusterHealth::Service::kWorks)
+  if (health.service() == health::ClusterHealth::Service::kAvailable)
     fmt::print(session.out, "The cluster {}.\n", health::DescribeTolerance(health.FailureTolerance()));
   session.out << MemberTable(health);
   if (count.ok()) {
@@ -185,7 +185,7 @@ absl::Status Doctor(Session& session) {
     return public_status ? ShowPublicStatus(session, *public_status) : view.status();
   }
   KVORUM_RETURN_IF_ERROR(RefuseProxy(*view));
-  const bool works = view->health.service() == health::ClusterHealth::Service::kWorks;
+  const bool works = view->health.service() == health::ClusterHealth::Service::kAvailable;
   KVORUM_ASSIGN_OR_RETURN(const auto connection, session.ConnectTo(view->endpoint));
   KVORUM_ASSIGN_OR_RETURN(std::vector<MemberProbe> probes, ProbeMembers(session, *connection));
   for (MemberProbe& probe : probes) AddCertificates(&probe);

@@ -119,7 +119,7 @@ absl::Status CompareWithView(Session& session, std::vector<Health>& all) {
       line = std::next(found);
       // etcd has no cluster view that could overrule a successful check.
       const bool is_known = member.progress || found->answered_by != member.id;
-      if (found->error.empty() && is_known && !view.health.IsWell(member))
+      if (found->error.empty() && is_known && !view.health.IsHealthy(member))
         found->error =
             fmt::format("{} is {}", member.label(), health::Describe(health::StateOf(view.health, member)));
     }

@@ -159,7 +159,7 @@ std::vector<Problem> Examine(const health::ClusterHealth& health, const std::vec
     if (seen == nullptr) continue;
     if (probe.error.empty()) {
       ProbeFindings(probe, &problems).Reached(*seen);
-    } else if (health.IsWell(*seen)) {
+    } else if (health.IsHealthy(*seen)) {
       ProbeFindings(probe, &problems).Unreached(are_others_reached);
     }
   }

@@ -2,16 +2,16 @@
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "health/testing/picture.h"
+#include "health/testing/cluster_from_letters.h"
 
 namespace kvorum::ctl {
 namespace {
 
-using health::testing::Picture;
+using health::testing::ClusterFromLetters;
 using ::testing::ContainsRegex;
 
 TEST(KvorumctlMemberTable, SortsByNameAndShowsEachState) {
-  health::ClusterHealth health = Picture("VVd");
+  health::ClusterHealth health = ClusterFromLetters("VVd");
   health.members[0].name = "m4";
   health.members[1].progress = {.is_heard = true};
   EXPECT_THAT(MemberTable(health), ContainsRegex("m2 .* unhealthy .*m3 .* unreachable .*m4 .* healthy "));

@@ -75,7 +75,7 @@ absl::StatusOr<Archive> Open(const restore::Source& source, Env& env) {
 
 void Print(const Timeline& timeline, std::ostream& out) {
   const Catalog& catalog = timeline.catalog;
-  for (const archive::BaseCopy& base : catalog.bases)
+  for (const archive::BaseBackup& base : catalog.bases)
     fmt::print(out, "  base backup  {}  {}\n", Text(base.at), cli::HumanBytes(base.bytes));
   if (catalog.bases.empty()) {
     out << "  no complete base backup: nothing can be restored yet\n";
@@ -83,7 +83,7 @@ void Print(const Timeline& timeline, std::ostream& out) {
   }
   uint64_t log_bytes = 0;
   for (const archive::LogPiece& piece : catalog.log) log_bytes += piece.bytes;
-  for (const Catalog::Stretch& stretch : catalog.Stretches()) {
+  for (const Catalog::RestorableRange& stretch : catalog.RestorableRanges()) {
     if (stretch.to.index < timeline.LastIndex()) fmt::print(out, "  gap after    {}\n", Text(stretch.to));
   }
   fmt::print(out, "  log up to    {}  {} in {} pieces\n", Text(catalog.End()), cli::HumanBytes(log_bytes),
@@ -113,7 +113,7 @@ absl::Status ListArchive(const restore::Source& source, Env& env, std::ostream& 
     const bool lacks_key = archive::IsLocked(read.status());
     if (!read.ok() && !lacks_key) return read.status();
     Timeline timeline = read.value_or(Timeline{.catalog = catalog, .head = {}});
-    timeline.EraseDamaged();
+    timeline.EraseCorrupt();
     if (opened.HasSeveral(catalog.cluster) || catalog.timeline.number > 1)
       fmt::print(out, " {}\n", TitleOf(timeline));
     if (lacks_key) fmt::print(out, "  ({})\n", std::string(read.status().message()));

@@ -21,42 +21,45 @@
 
 namespace kvorum::utl {
 
-using restore::Reached;
+using restore::RebuildOptions;
+using restore::RebuiltPoint;
 using restore::Source;
-using restore::Wanted;
 
 namespace {
 
 /// How much of a value a list of changes shows.
 constexpr size_t kShownBytes = 100;
 
-using Use = absl::FunctionRef<absl::Status(backend::ReadView&, const Reached&)>;
+using Use = absl::FunctionRef<absl::Status(backend::ReadView&, const restore::RebuiltPoint&)>;
 
-absl::Status WithDatabase(const Source& source, const Wanted& wanted, const Context& context,
-                          absl::FunctionRef<absl::Status(backend::Backend&, const Reached&)> use) {
+absl::Status WithDatabase(
+    const Source& source, const restore::RebuildOptions& wanted, const Context& context,
+    absl::FunctionRef<absl::Status(backend::Backend&, const restore::RebuiltPoint&)> use) {
   KVORUM_ASSIGN_OR_RETURN(const auto directory, ScratchDirectory::Make());
   return restore::RebuildPoint(source, wanted, directory->path() + "/backend",
                                {.env = context.env, .logger = context.logger}, use);
 }
 
-absl::Status WithView(const Source& source, const Wanted& wanted, const Context& context, Use use) {
-  return WithDatabase(source, wanted, context, [&](backend::Backend& database, const Reached& reached) {
-    return use(*database.NewReadView(), reached);
-  });
+absl::Status WithView(const Source& source, const restore::RebuildOptions& wanted, const Context& context,
+                      Use use) {
+  return WithDatabase(source, wanted, context,
+                      [&](backend::Backend& database, const restore::RebuiltPoint& reached) {
+                        return use(*database.NewReadView(), reached);
+                      });
 }
 
 /// Corruption that affects no current key does not keep the current keys from being read.
 absl::Status WithKeys(const Source& source, const archive::Goal& goal, const Context& context, Use use) {
   bool is_used = false;
-  absl::Status status =
-      WithView(source, {.goal = goal}, context, [&](backend::ReadView& view, const Reached& reached) {
-        is_used = true;
-        return use(view, reached);
-      });
+  absl::Status status = WithView(source, {.goal = goal}, context,
+                                 [&](backend::ReadView& view, const restore::RebuiltPoint& reached) {
+                                   is_used = true;
+                                   return use(view, reached);
+                                 });
   if (is_used || !absl::IsDataLoss(status) || goal.index || goal.revision || goal.unix_seconds) return status;
   const absl::Status salvaged =
       WithView(source, {.salvage = restore::Uncertain::kLeaveOut}, context,
-               [&](backend::ReadView& view, const Reached& reached) {
+               [&](backend::ReadView& view, const restore::RebuiltPoint& reached) {
                  is_used = true;
                  if (reached.losses.affects_current_keys) {
                    return absl::DataLossError(fmt::format(
@@ -126,8 +129,9 @@ std::pair<int64_t, int64_t> RevisionsBetween(const std::vector<apply::Stamp>& ti
   return {earlier ? before(*earlier + 1) : 0, before(apply::FindTime(times, last, NowSeconds()).next)};
 }
 
-absl::Status PrintBetween(backend::ReadView& view, const Reached& reached, const archive::Goal& first,
-                          const archive::Goal& last, const std::string& prefix, const Context& context) {
+absl::Status PrintBetween(backend::ReadView& view, const restore::RebuiltPoint& reached,
+                          const archive::Goal& first, const archive::Goal& last, const std::string& prefix,
+                          const Context& context) {
   std::ostream& out = context.out;
   int64_t before = first.revision.value_or(1) - 1;
   int64_t end = last.revision.value_or(INT64_MAX);
@@ -161,41 +165,42 @@ absl::Status PrintBetween(backend::ReadView& view, const Reached& reached, const
 
 absl::Status PrintValue(const Source& source, const archive::Goal& goal, const std::string& key,
                         const Context& context) {
-  return WithKeys(
-      source, goal, context, [&](backend::ReadView& view, const Reached& reached) -> absl::Status {
-        KVORUM_ASSIGN_OR_RETURN(const auto records, RecordsOf(view, key));
-        const auto found = records.find(key);
-        if (found == records.end())
-          return absl::NotFoundError(
-              fmt::format("there was no key {} at revision {}", cli::ReadableKey(key), reached.revision));
-        context.out << (cli::IsTerminal(STDOUT_FILENO)
-                            ? cli::ReadableValue(found->second.value, cli::Colors::kNo) + "\n"
-                            : std::string(found->second.value));
-        return absl::OkStatus();
-      });
+  return WithKeys(source, goal, context,
+                  [&](backend::ReadView& view, const restore::RebuiltPoint& reached) -> absl::Status {
+                    KVORUM_ASSIGN_OR_RETURN(const auto records, RecordsOf(view, key));
+                    const auto found = records.find(key);
+                    if (found == records.end())
+                      return absl::NotFoundError(fmt::format("there was no key {} at revision {}",
+                                                             cli::ReadableKey(key), reached.revision));
+                    context.out << (cli::IsTerminal(STDOUT_FILENO)
+                                        ? cli::ReadableValue(found->second.value, cli::Colors::kNo) + "\n"
+                                        : std::string(found->second.value));
+                    return absl::OkStatus();
+                  });
 }
 
 absl::Status ExportKeys(const Source& source, const archive::Goal& goal, const std::string& prefix,
                         Leased leased, const Context& context) {
-  return WithKeys(source, goal, context, [&](backend::ReadView& view, const Reached&) -> absl::Status {
-    KVORUM_ASSIGN_OR_RETURN(const auto records, RecordsOf(view, prefix));
-    for (const auto& [key, record] : records) {
-      if (record.lease != LeaseId(0) && leased == Leased::kLeaveOut) {
-        context.error << fmt::format(
-            "~ {}: skipped, because the key had a lease; use --with-leased to include it\n",
-            cli::ReadableKey(key));
-      } else {
-        context.out << cli::PairJson({std::string(key), std::string(record.value)});
-      }
-    }
-    return absl::OkStatus();
-  });
+  return WithKeys(source, goal, context,
+                  [&](backend::ReadView& view, const restore::RebuiltPoint&) -> absl::Status {
+                    KVORUM_ASSIGN_OR_RETURN(const auto records, RecordsOf(view, prefix));
+                    for (const auto& [key, record] : records) {
+                      if (record.lease != LeaseId(0) && leased == Leased::kLeaveOut) {
+                        context.error << fmt::format(
+                            "~ {}: skipped, because the key had a lease; use --with-leased to include it\n",
+                            cli::ReadableKey(key));
+                      } else {
+                        context.out << cli::PairJson({std::string(key), std::string(record.value)});
+                      }
+                    }
+                    return absl::OkStatus();
+                  });
 }
 
 absl::StatusOr<mvcc::HashResult> HashKeys(const Source& source, int64_t revision, const Context& context) {
   mvcc::HashResult hash;
-  KVORUM_RETURN_IF_ERROR(
-      WithDatabase(source, {}, context, [&](backend::Backend& database, const Reached&) -> absl::Status {
+  KVORUM_RETURN_IF_ERROR(WithDatabase(
+      source, {}, context, [&](backend::Backend& database, const restore::RebuiltPoint&) -> absl::Status {
         KVORUM_ASSIGN_OR_RETURN(const auto store, mvcc::Store::Open({.backend = &database}));
         KVORUM_ASSIGN_OR_RETURN(hash, store->Hash(revision));
         return absl::OkStatus();
@@ -212,7 +217,7 @@ absl::Status PrintChanges(const Source& source, const archive::Goal& first, cons
           : std::nullopt;
   const auto print = [&](const archive::Goal& goal) {
     return WithView(source, {.goal = goal, .history_since = first, .timeline_at = middle}, context,
-                    [&](backend::ReadView& view, const Reached& reached) {
+                    [&](backend::ReadView& view, const restore::RebuiltPoint& reached) {
                       has_point = true;
                       return PrintBetween(view, reached, first, last, prefix, context);
                     });

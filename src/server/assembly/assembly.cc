@@ -34,7 +34,7 @@ absl::Status Assembly::Open(const bootstrap::Options& bootstrap, bootstrap::Prep
     repair_->Report(Cause::kLog, status, /*can_stop=*/false);
   if (status == apply::RemovedError() && bootstrap.join && !bootstrap.force_new_cluster) {
     KVORUM_RETURN_IF_ERROR(RecordRemoval());
-    owner_.on_unwanted(/*can_stop=*/false);
+    owner_.on_displaced(/*can_stop=*/false);
   }
   return status;
 }
@@ -82,17 +82,18 @@ void Assembly::OnRemoved() {
   platform_.threads().background->Post([this] {
     const absl::Status recorded = RecordRemoval();
     if (!recorded.ok()) return owner_.on_fatal(recorded);
-    bootstrap_.join ? owner_.on_unwanted(/*can_stop=*/true) : owner_.on_removed();
+    bootstrap_.join ? owner_.on_displaced(/*can_stop=*/true) : owner_.on_removed();
   });
 }
 
-std::optional<maintenance::Greeter::Options> Assembly::GreeterOptions(const bootstrap::Prepared& prepared) {
+std::optional<maintenance::JoinHandshakes::Options> Assembly::HandshakeOptions(
+    const bootstrap::Prepared& prepared) {
   if (!bootstrap_.join || !prepared.greeting) return std::nullopt;
-  return maintenance::Greeter::Options{
+  return maintenance::JoinHandshakes::Options{
       .own = *prepared.greeting,
       .addresses = [list = bootstrap_.join->list] { return list().all(); },
-      .on_unwanted =
-          [this](bool is_removed) { is_removed ? OnRemoved() : owner_.on_unwanted(/*can_stop=*/false); }};
+      .on_displaced =
+          [this](bool is_removed) { is_removed ? OnRemoved() : owner_.on_displaced(/*can_stop=*/false); }};
 }
 
 uint64_t Assembly::FreeWalBytes() const {
@@ -157,7 +158,7 @@ absl::Status Assembly::OpenParts(bootstrap::Prepared prepared) {
                                       .on_polled = [this] { repair_->peer_memory().Update(); },
                                       .is_being_repaired = prepared.is_being_repaired,
                                       .metrics = owner_.metrics,
-                                      .greeter = GreeterOptions(prepared),
+                                      .handshakes = HandshakeOptions(prepared),
                                       .entropy = bootstrap_.entropy,
                                       .revision_ages = record_->Get().revision_ages});
   repair_->Watch({.member = member_.get(),

@@ -49,7 +49,7 @@ class Assembly {
     std::function<void(int64_t revision)> on_compact;  ///< likewise
     /// Replaces `on_removed` with --join, and is also called for a clone. The next start decides what to do.
     /// `can_stop` is as for `on_damage`.
-    std::function<void(bool can_stop)> on_unwanted = nullptr;
+    std::function<void(bool can_stop)> on_displaced = nullptr;
     replication::StageTimes* stage_times = nullptr;  ///< with tracing
   };
 
@@ -80,7 +80,7 @@ class Assembly {
   void OnFatal(absl::Status status);
   void OnConflict(member::Conflict conflict);
   void OnRemoved();
-  std::optional<maintenance::Greeter::Options> GreeterOptions(const bootstrap::Prepared& prepared);
+  std::optional<maintenance::JoinHandshakes::Options> HandshakeOptions(const bootstrap::Prepared& prepared);
   absl::Status RecordRemoval();
   void WatchFreeDisk();
   void OpenRecorder(const bootstrap::Prepared& prepared, std::unique_ptr<archive::Target> target,
@@ -96,7 +96,7 @@ class Assembly {
   // Constant after Open.
   bool bootstraps_alone_ = false;
   bootstrap::Options bootstrap_;
-  std::shared_ptr<bootstrap::RecordFile> record_;
+  std::shared_ptr<bootstrap::IdentityFile> record_;
 
   // Each field uses the fields above.
   std::unique_ptr<archive::Recorder> recorder_;

@@ -164,7 +164,7 @@ void Fleet::LoadSlowly() {
   if (node == nullptr) return;
   stage_.Say("{} applies nothing for a long time", node->name());
   node->HangApply(true);
-  scheduler_.After(maintenance::kForgetAfter * stage_.plan().autopilot.replace_after + 10 * kOneSecond,
+  scheduler_.After(maintenance::kRemoveAfterFactor * stage_.plan().autopilot.replace_after + 10 * kOneSecond,
                    [node, start = node->starts()] {
                      if (node->starts() == start && node->up()) node->HangApply(false);
                    });

@@ -144,10 +144,10 @@ void Outages::StopTemporarily(Node& node) {
 void Outages::CheckStatus() {
   status_.Query([this, victim = victim_](const health::ClusterHealth& view) {
     if (is_over_) return;
-    if (view.service() != health::ClusterHealth::Service::kWorks)
+    if (view.service() != health::ClusterHealth::Service::kAvailable)
       stage_.violations().push_back(health::Summary(view));
     for (const health::MemberHealth& member : view.members) {
-      if (view.IsWell(member) == (member.id != victim->id())) continue;
+      if (view.IsHealthy(member) == (member.id != victim->id())) continue;
       stage_.violations().push_back(fmt::format("the status calls {} {}", member.label(),
                                                 health::Describe(health::StateOf(view, member))));
     }

@@ -36,7 +36,7 @@ void StatusCheck::Query(Done done) {
   const auto views = std::make_shared<std::vector<health::ClusterHealth>>();
   for (Node* node : stage_.present()) {
     if (!node->published()) continue;
-    node->member()->health().Look(
+    node->member()->health().Refresh(
         [this, node, views, asked_at = stage_.scheduler().now()](health::ClusterHealth view) {
           Check(*node, views->emplace_back(std::move(view)), asked_at);
         });
@@ -44,7 +44,7 @@ void StatusCheck::Query(Done done) {
   stage_.scheduler().After(kQueryTimeout, [this, views, done = std::move(done)] {
     if (views->empty()) return;
     const health::ClusterHealth& first = views->at(stage_.scheduler().chance().Below(views->size()));
-    const bool is_available = first.service() == health::ClusterHealth::Service::kWorks;
+    const bool is_available = first.service() == health::ClusterHealth::Service::kAvailable;
     done(is_available ? first : *std::ranges::min_element(*views, &health::IsBetterView));
   });
 }
@@ -53,7 +53,7 @@ void StatusCheck::Check(const Node& observer, const health::ClusterHealth& view,
   NoteRunning();  // a paused node may have resumed and responded since the last check
   for (const health::MemberHealth& member : view.members) {
     const auto ran = ran_at_.find(member.id);
-    if (is_over_ || !view.IsWell(member) || ran == ran_at_.end() ||
+    if (is_over_ || !view.IsHealthy(member) || ran == ran_at_.end() ||
         ran->second + kCertainlyDownAfter > asked_at)
       continue;
     if (member.id != observer.id())

@@ -225,7 +225,7 @@ void Locker::Acquire() {
 void Locker::Enter(int64_t lease) {
   place_ = std::make_shared<lock::QueuePlace>(
       std::make_unique<Calls>(this),
-      lock::QueuePlace::Wanted{.name = name_, .lease = lease, .value = "", .lost_error = "the lease ended"});
+      lock::QueuePlace::Options{.name = name_, .lease = lease, .value = "", .lost_error = "the lease ended"});
   waiting_ = true;
   const auto is_awaited = [this, weak = std::weak_ptr(place_)] { return waiting_ && weak.lock() == place_; };
   place_->Enter([this, is_awaited](const absl::Status& status) {

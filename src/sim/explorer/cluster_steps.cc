@@ -157,7 +157,7 @@ void Lead(Model& model, const World& world, size_t leader, size_t i, Visit visit
 
 void Stop(Machine& machine) { machine.runs = machine.leads = 0; }
 
-/// Models how maintenance::Greeter handles a response.
+/// Models how maintenance::JoinHandshakes handles a response.
 void Handshake(Model& model, const World& world, size_t i, size_t other, Visit visit) {
   const Machine& machine = world.machines[i];
   const Machine& answers = world.machines[other];
@@ -175,7 +175,7 @@ void Handshake(Model& model, const World& world, size_t i, size_t other, Visit v
   const recovery::Position position{.is_in_quorum = leader != MemberId(0) && self != nullptr && self->votes(),
                                     .is_backed_by_leader = leader == of_other.id && leader != record.id};
   if (own.StandingWith(answer) >= Greeting::Standing::kReplaced &&
-      recovery::Judge(recovery::Claim::kRemoved, position) == recovery::Reaction::kLeave) {
+      recovery::JudgeClaim(recovery::Claim::kRemoved, position) == recovery::Reaction::kLeave) {
     record.stage = IdentityRecord::Stage::kRemoved;
     model.Set(next.machines[i], record);
   }

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "bootstrap/record_file.h"
+#include "bootstrap/identity_file.h"
 #include "fmt/format.h"
 
 namespace kvorum::explorer {
@@ -56,7 +56,8 @@ void Model::Set(Machine& machine, IdentityRecord record) {
     record.initial_members.clear();
   }
   if (!records_.empty() && record == RecordOf(machine)) return;
-  const auto [found, is_new] = record_numbers_.try_emplace(bootstrap::EncodeRecord(record), records_.size());
+  const auto [found, is_new] =
+      record_numbers_.try_emplace(bootstrap::EncodeIdentity(record), records_.size());
   if (is_new) records_.push_back(std::move(record));
   machine.disk.record = found->second;
 }

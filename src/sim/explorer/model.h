@@ -118,7 +118,7 @@ class Model {
   static std::string UrlOf(int machine);
   bootstrap::LocalState LocalStateOf(const Machine& machine) const;
   bootstrap::Flags FlagsOf(size_t i, const Machine& machine) const;
-  /// For a running machine, models `maintenance::Greeter`.
+  /// For a running machine, models `maintenance::JoinHandshakes`.
   member::Greeting GreetingOf(size_t i, const Machine& machine, MemberId leader, MemberId caller) const;
   MemberId LeaderKnownTo(const World& world, size_t i) const;
 

@@ -438,7 +438,7 @@ void ExpectRepairOf(Scene& scene, Node& node) {
     EXPECT_EQ(scene.Get(*each, "k"), "right");
     EXPECT_EQ(Repairs(*each), each == &node ? 1u : 0u);
     EXPECT_TRUE(each->member()->alarms().empty());
-    EXPECT_FALSE(each->member()->condition().integrity.is_disputed);
+    EXPECT_FALSE(each->member()->condition().integrity.has_hash_mismatch);
   }
 }
 
@@ -551,13 +551,14 @@ TEST(ComparisonScenario, ACopyIsNoSecondOpinion) {
   ASSERT_EQ(scene.Get(cluster.behind, "k"), "wrong");
   Supervise(scene, scene.nodes(), 60 * kSecond);
   EXPECT_EQ(scene.Get(cluster.intact, "k"), "right");
-  EXPECT_TRUE(cluster.intact.member()->condition().integrity.is_disputed);
+  EXPECT_TRUE(cluster.intact.member()->condition().integrity.has_hash_mismatch);
 }
 
 TEST(ComparisonScenario, NoCopyIsSpreadDuringADispute) {
   WrongLeader cluster;
   Scene& scene = cluster.scene;
-  ASSERT_TRUE(scene.Until([&cluster] { return cluster.wrong.member()->condition().integrity.is_disputed; }));
+  ASSERT_TRUE(
+      scene.Until([&cluster] { return cluster.wrong.member()->condition().integrity.has_hash_mismatch; }));
   scene.Let(2 * kSecond);
   scene.Restart(cluster.wrong);
   scene.Let(2 * kSecond);
@@ -642,11 +643,11 @@ TEST(StallScenario, AnswersThatWaitedForAPausedLeaderMakeNobodyWell) {
     scene.Let(3 * kSecond);  // less than the timeout of a stream
     leader.Slow(slow_thread, 10 * kMillisecond);
     leader.Resume();
-    const auto is_well = [&] {
+    const auto is_healthy = [&] {
       const health::ClusterHealth health = leader.member()->health().Current();
-      return health.IsWell(*health.Find(dead.id()));
+      return health.IsHealthy(*health.Find(dead.id()));
     };
-    EXPECT_FALSE(scene.Until(is_well, 3 * kSecond)) << slow_thread;
+    EXPECT_FALSE(scene.Until(is_healthy, 3 * kSecond)) << slow_thread;
   }
 }
 

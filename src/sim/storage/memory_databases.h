@@ -11,7 +11,7 @@
 namespace kvorum::sim {
 
 /// Lets the production restore code fill an in-memory database.
-class MemoryDatabases final : public restore::DatabaseMaker {
+class MemoryDatabases final : public restore::DatabaseFactory {
  public:
   Made OfRecords(const Order& order,
                  absl::FunctionRef<absl::Status(backend::RecordDecoder::Take)> read) override {

@@ -49,7 +49,7 @@ class Vault::View final : public archive::Target {
 
 std::unique_ptr<archive::Target> Vault::NewTarget() { return std::make_unique<View>(this); }
 
-restore::Ports Vault::PortsWith(Env& env, const Clock& clock, restore::DatabaseMaker& databases) {
+restore::Ports Vault::PortsWith(Env& env, const Clock& clock, restore::DatabaseFactory& databases) {
   return {.env = env,
           .logger = NullLogger(),
           .clock = clock,
@@ -77,7 +77,7 @@ Violations Vault::Check(const History& history, Losses losses) {
   const auto catalogs = archive::ReadCatalogs(view);
   if (!catalogs.ok()) return {"the archive cannot be listed in the end"};
   for (const archive::Catalog& catalog : *catalogs) {
-    const std::vector<archive::Catalog::Stretch> stretches = catalog.Stretches();
+    const std::vector<archive::Catalog::RestorableRange> stretches = catalog.RestorableRanges();
     if (stretches.size() > 1 && losses == Losses::kNone) {
       violations.push_back(fmt::format("the archive has a gap between entries {} and {}",
                                        stretches[0].to.index, stretches[1].from.index));

@@ -29,7 +29,7 @@ class Vault {
   void SetFate(std::function<Fate()> fate) { fate_ = std::move(fate); }
   std::unique_ptr<archive::Target> NewTarget();
   /// The ports for a restore from this archive.
-  restore::Ports PortsWith(Env& env, const Clock& clock, restore::DatabaseMaker& databases);
+  restore::Ports PortsWith(Env& env, const Clock& clock, restore::DatabaseFactory& databases);
   std::map<std::string, std::string>& objects() { return objects_; }
 
   /// Whether the only members with some entries may have left while the archive was unreachable.

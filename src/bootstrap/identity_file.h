@@ -15,12 +15,12 @@ namespace kvorum::bootstrap {
 
 /// The identity file (docs/formats.md, "The identity file"), which is replaced atomically. Thread-safe; all
 /// methods may wait for the disk.
-class RecordFile {
+class IdentityFile {
  public:
   /// Writes nothing. Side files of release 0.2 take precedence: each Update removes them, so any that exist
   /// are newer. Borrows what `options` borrows.
-  static absl::StatusOr<std::shared_ptr<RecordFile>> Open(const Options& options);
-  explicit RecordFile(const Options& options);
+  static absl::StatusOr<std::shared_ptr<IdentityFile>> Open(const Options& options);
+  explicit IdentityFile(const Options& options);
 
   const std::string& path() const { return path_; }
   IdentityRecord Get() const;
@@ -45,9 +45,9 @@ class RecordFile {
   bool has_side_files_ ABSL_GUARDED_BY(mutex_) = false;
 };
 
-std::string EncodeRecord(const IdentityRecord& record);
+std::string EncodeIdentity(const IdentityRecord& record);
 /// Returns nothing if `content` is corrupt.
-std::optional<IdentityRecord> DecodeRecord(std::string_view content);
+std::optional<IdentityRecord> DecodeIdentity(std::string_view content);
 
 /// Describes the point that this member was restored from; empty if there was no restore, or the file is
 /// corrupt.

@@ -219,10 +219,10 @@ std::optional<Plan> CheckNoEarlierCluster(const StartContext& start, const Machi
 std::vector<std::string> BootstrapList(const StartContext& start) {
   const JoinList& list = start.flags.list;
   if (!list.fixed.empty() && list.shared.empty()) return list.fixed;
-  if (!start.own.founding_list.empty()) return start.own.founding_list;
+  if (!start.own.bootstrap_list.empty()) return start.own.bootstrap_list;
   const Greeting* const initiator =
-      start.heard.Find([](const Greeting& peer) { return !peer.founding_list.empty(); });
-  return initiator != nullptr ? initiator->founding_list : list.fixed;
+      start.heard.Find([](const Greeting& peer) { return !peer.bootstrap_list.empty(); });
+  return initiator != nullptr ? initiator->bootstrap_list : list.fixed;
 }
 
 std::optional<Plan> Bootstrap(StartContext& start) {
@@ -318,7 +318,8 @@ std::optional<Plan> JoinOrBootstrap(StartContext& start) {
   for (const Heard::Reply& reply : start.heard.replies) {
     if (rank(reply) != rank(*best) || holder.stage != Greeting::Stage::kRunning) continue;
     // A member that was left out of a forced start or a restore is no rival while it has no leader.
-    if (holder.Heeds(*reply.greeting) || (reply.greeting->cluster == holder.cluster && !has_leader(reply)))
+    if (holder.SharesHistoryWith(*reply.greeting) ||
+        (reply.greeting->cluster == holder.cluster && !has_leader(reply)))
       continue;
     return start.Wait(fmt::format("because --join lists members of two different clusters, at {} and at {}",
                                   holder.url(), reply.greeting->url()),

@@ -14,19 +14,19 @@ namespace kvorum::maintenance {
 
 /// Performs the join handshakes (member::Greeting) of a running member that was started with --join. The
 /// handshakes find members whose address has changed, machines that want to join, and clones of this member.
-/// An incoming handshake is only a hint: Greeter trusts only the response from the address that the handshake
-/// advertises. Methods run on the executor unless they say otherwise.
-class Greeter {
+/// An incoming handshake is only a hint: JoinHandshakes trusts only the response from the address that the
+/// handshake advertises. Methods run on the executor unless they say otherwise.
+class JoinHandshakes {
  public:
   struct Options {
     member::Greeting own;
     std::function<std::vector<std::string>()> addresses;  ///< returns the addresses of --join; must not block
     /// Called when this member must shut down, because of a removal or because a clone takes precedence.
-    std::function<void(bool is_removed)> on_unwanted;
+    std::function<void(bool is_removed)> on_displaced;
   };
   /// Borrows the pointers.
-  Greeter(Options options, member::Member* member, member::PeerCalls* calls, Executor* executor,
-          Logger* logger);
+  JoinHandshakes(Options options, member::Member* member, member::PeerCalls* calls, Executor* executor,
+                 Logger* logger);
 
   void Start();
   void Stop() { is_running_ = false; }

@@ -1,4 +1,4 @@
-#include "maintenance/greeter.h"
+#include "maintenance/join_handshakes.h"
 
 #include <algorithm>
 #include <utility>
@@ -17,32 +17,32 @@ constexpr size_t kMaxOpenHandshakes = 4 * kMaxMembers;
 
 }  // namespace
 
-Greeter::Greeter(Options options, member::Member* member, member::PeerCalls* calls, Executor* executor,
-                 Logger* logger)
+JoinHandshakes::JoinHandshakes(Options options, member::Member* member, member::PeerCalls* calls,
+                               Executor* executor, Logger* logger)
     : options_(std::move(options)),
       member_(*member),
       calls_(*calls),
       executor_(*executor),
       logger_(*logger) {}
 
-void Greeter::Start() {
+void JoinHandshakes::Start() {
   is_running_ = true;
   Tick();
 }
 
-Greeting Greeter::Own() const {
+Greeting JoinHandshakes::Own() const {
   Greeting own = options_.own;
   own.id = member_.id();
   own.cluster = member_.cluster_id();
   own.stage = Greeting::Stage::kRunning;
   own.history = member_.history_id();
-  own.founding_list.clear();
+  own.bootstrap_list.clear();
   own.members = member_.cluster().members();
   own.applied_index = raft::Index(member_.applied_index());
   return own;
 }
 
-Greeting Greeter::Answer(const Greeting& other) {
+Greeting JoinHandshakes::Answer(const Greeting& other) {
   const cluster::Cluster& cluster = member_.cluster();
   const health::ClusterHealth health = member_.health().Current();
   Greeting own = Own();
@@ -63,7 +63,7 @@ Greeting Greeter::Answer(const Greeting& other) {
   return own;
 }
 
-void Greeter::OnHint(const Greeting& other) {
+void JoinHandshakes::OnHint(const Greeting& other) {
   if (other.incarnation == options_.own.incarnation) return;
   if (!identity::Match(other.history, member_.history_id())) return Report(other, member::kOtherHistory);
   bool is_update = other.stage == Greeting::Stage::kEmpty && member_.status().is_leader;
@@ -78,7 +78,7 @@ void Greeter::OnHint(const Greeting& other) {
   if (is_update) Send(other.url(), other.stage == Greeting::Stage::kEmpty ? other.id : MemberId(0));
 }
 
-void Greeter::Tick() {
+void JoinHandshakes::Tick() {
   hinted_.clear();
   // A call that hangs must not delay the next one, because an empty machine listens only briefly.
   in_flight_.clear();
@@ -89,7 +89,7 @@ void Greeter::Tick() {
   }
   const health::ClusterHealth health = member_.health().Current();
   const bool contacts_all = ticks_++ % kIdleHandshakeTicks == 0 || health.local.report.leader == MemberId(0);
-  // A machine without data must learn of this cluster before it bootstraps one (bootstrap/founding.cc).
+  // A machine without data must learn of this cluster before it bootstraps one (bootstrap/formation.cc).
   const auto is_present = [&health](MemberId id) {
     const health::MemberHealth* const member = health.Find(id);
     return member != nullptr && member->answers && member->connected_for;
@@ -107,7 +107,7 @@ void Greeter::Tick() {
   }
 }
 
-void Greeter::Send(const std::string& url, MemberId applicant) {
+void JoinHandshakes::Send(const std::string& url, MemberId applicant) {
   if (!is_running_ || in_flight_.size() >= kMaxOpenHandshakes || !in_flight_.insert(url).second) return;
   const MonotonicTime deadline = executor_.clock().Now() + 2 * member_.options().election_timeout;
   calls_.Greet(url, Own(), deadline, [this, url, applicant](absl::StatusOr<Greeting> answer) {
@@ -121,7 +121,7 @@ void Greeter::Send(const std::string& url, MemberId applicant) {
   });
 }
 
-void Greeter::RecordListed(const std::string& url, const absl::StatusOr<Greeting>& answer) {
+void JoinHandshakes::RecordListed(const std::string& url, const absl::StatusOr<Greeting>& answer) {
   const auto entry = listed_.find(url);
   if (entry == listed_.end()) return;
   const Responder before = std::exchange(entry->second, {});
@@ -135,8 +135,8 @@ void Greeter::RecordListed(const std::string& url, const absl::StatusOr<Greeting
                LogField::Id("remote-cluster-id", answer->cluster.value()));
 }
 
-void Greeter::RecordReachability(const std::string& url, MemberId applicant,
-                                 const absl::StatusOr<Greeting>& answer) {
+void JoinHandshakes::RecordReachability(const std::string& url, MemberId applicant,
+                                        const absl::StatusOr<Greeting>& answer) {
   const absl::MutexLock lock(&mutex_);
   const bool is_new = unreachable_.erase(applicant) == 0;
   if ((answer.ok() && answer->id == applicant) || unreachable_.size() >= kMaxMembers) return;
@@ -149,7 +149,7 @@ void Greeter::RecordReachability(const std::string& url, MemberId applicant,
     KVORUM_LOG(logger_, kWarn, "cannot reach a machine that wants to join", {"url", url}, {"error", error});
 }
 
-std::string Greeter::Warning() const {
+std::string JoinHandshakes::Warning() const {
   const absl::MutexLock lock(&mutex_);
   if (!unreachable_.empty()) return unreachable_.begin()->second.why;
   const auto foreign =
@@ -158,28 +158,28 @@ std::string Greeter::Warning() const {
                                   : "--join lists " + foreign->first + ", which belongs to another cluster";
 }
 
-void Greeter::Report(const Greeting& other, std::string_view evidence) {
+void JoinHandshakes::Report(const Greeting& other, std::string_view evidence) {
   member_.peers().OnConflict({.other = other.id, .url = other.url(), .evidence = std::string(evidence)});
 }
 
-void Greeter::OnClaim(recovery::Claim claim, const Greeting& other, std::string_view evidence) {
+void JoinHandshakes::OnClaim(recovery::Claim claim, const Greeting& other, std::string_view evidence) {
   const member::MemberStatus status = member_.status();
   const MemberId backer = claim == recovery::Claim::kSameId ? other.leader : other.id;
   const recovery::Reaction reaction =
-      recovery::Judge(claim, {.is_in_quorum = status.is_in_quorum,
-                              .is_backed_by_leader = !status.is_leader && backer == status.leader});
+      recovery::JudgeClaim(claim, {.is_in_quorum = status.is_in_quorum,
+                                   .is_backed_by_leader = !status.is_leader && backer == status.leader});
   if (reaction == recovery::Reaction::kReport) return Report(other, evidence);
   const bool is_removed = reaction == recovery::Reaction::kLeave;
   if (!is_removed) KVORUM_LOG(logger_, kError, evidence, {"peer-urls", other.profile.peer_urls});
   Stop();
-  options_.on_unwanted(is_removed);
+  options_.on_displaced(is_removed);
 }
 
-void Greeter::OnAnswer(const Greeting& other) {
+void JoinHandshakes::OnAnswer(const Greeting& other) {
   using recovery::Claim;
   Greeting own = Own();
   own.leader = member_.leader();
-  if (!own.Heeds(other)) return Report(other, member::kOtherHistory);
+  if (!own.SharesHistoryWith(other)) return Report(other, member::kOtherHistory);
   if (other.id == own.id) {
     constexpr std::string_view kSameId = "another process is running with this member's ID";
     if (other.incarnation == own.incarnation || other.stage != Greeting::Stage::kRunning) return;
@@ -205,7 +205,7 @@ void Greeter::OnAnswer(const Greeting& other) {
   member_.health().PollSoon();
 }
 
-std::vector<cluster::Member> Greeter::Applicants() {
+std::vector<cluster::Member> JoinHandshakes::Applicants() {
   const cluster::Cluster& cluster = member_.cluster();
   std::erase_if(applicants_, [&](const auto& entry) {
     return entry.second.until < executor_.clock().Now() || cluster.Find(entry.first) ||

@@ -1,4 +1,4 @@
-#include "bootstrap/record_file.h"
+#include "bootstrap/identity_file.h"
 
 #include "base/check.h"
 #include "base/testing/fault_env.h"
@@ -23,9 +23,9 @@ class RecordFileTest : public ::testing::Test {
       env_.Put("data/member/" + name, PosixEnv().ReadFile(KVORUM_RECORDS "/0.2-" + name).value());
     env_.Put("data/member/copy", "damaged");
   }
-  IdentityRecord Read() { return RecordFile::Open(options_).value()->Get(); }
+  IdentityRecord Read() { return IdentityFile::Open(options_).value()->Get(); }
   absl::Status Rewrite() {
-    return RecordFile::Open(options_).value()->Update([](IdentityRecord&) {});
+    return IdentityFile::Open(options_).value()->Update([](IdentityRecord&) {});
   }
 
   FaultEnv env_;
@@ -58,12 +58,12 @@ TEST_F(RecordFileTest, IsNotReadAfterAFlippedBit) {
   record.history = {.value = 2, .parent = 3, .source = "revision 4"};
   record.is_forcing = record.requires_tls = record.is_restore_pending = true;
   record.token = "\xff";
-  const std::string content = EncodeRecord(record);
-  EXPECT_EQ(DecodeRecord(content), record);
+  const std::string content = EncodeIdentity(record);
+  EXPECT_EQ(DecodeIdentity(content), record);
   for (size_t bit = 0; bit < 8 * content.size(); bit += 3) {
     std::string corrupt = content;
     corrupt[bit / 8] = static_cast<char>(corrupt[bit / 8] ^ 1 << bit % 8);
-    EXPECT_FALSE(DecodeRecord(corrupt)) << bit;
+    EXPECT_FALSE(DecodeIdentity(corrupt)) << bit;
   }
 }
 

@@ -12,7 +12,7 @@ namespace kvorum::health::testing {
 ///
 ///     V  a healthy voter             d  a voter that is down      u  a voter that has never started
 ///     L  a healthy learner           n  a voter whose connection is new
-inline ClusterHealth Picture(std::string_view letters) {
+inline ClusterHealth ClusterFromLetters(std::string_view letters) {
   ClusterHealth health{.version = "3.7.0"};
   health.local = {.id = MemberId(1), .report = {.leader = MemberId(1)}, .leading_for = std::chrono::hours(1)};
   for (const char letter : letters) {

@@ -1,4 +1,4 @@
-#include "bootstrap/record_file.h"
+#include "bootstrap/identity_file.h"
 
 #include <algorithm>
 
@@ -145,7 +145,7 @@ void TakeOwner(uint64_t id, uint64_t cluster, IdentityRecord& record) {
 
 }  // namespace
 
-std::string EncodeRecord(const IdentityRecord& record) {
+std::string EncodeIdentity(const IdentityRecord& record) {
   kvorumpb::Record out;
   const auto stage = static_cast<uint32_t>(record.stage);
   record.peer_urls.empty() ? out.set_stage_without_join(stage) : out.set_stage(stage);
@@ -172,7 +172,7 @@ std::string EncodeRecord(const IdentityRecord& record) {
   return Seal(out.SerializeAsString());
 }
 
-std::optional<IdentityRecord> DecodeRecord(std::string_view content) {
+std::optional<IdentityRecord> DecodeIdentity(std::string_view content) {
   const std::optional<kvorumpb::Record> in = Parse<kvorumpb::Record>(content);
   if (!in) return std::nullopt;
   const uint32_t stage = std::max(in->stage(), in->stage_without_join());
@@ -202,22 +202,22 @@ std::optional<IdentityRecord> DecodeRecord(std::string_view content) {
   return record;
 }
 
-RecordFile::RecordFile(const Options& options)
+IdentityFile::IdentityFile(const Options& options)
     : env_(*options.wal.env),
       layout_(LayoutOf(options.data_dir, options.wal_dir)),
       path_(layout_.member_dir + "/identity"),
       on_change_(options.on_record) {}
 
-absl::StatusOr<std::shared_ptr<RecordFile>> RecordFile::Open(const Options& options) {
-  auto file = std::make_shared<RecordFile>(options);
+absl::StatusOr<std::shared_ptr<IdentityFile>> IdentityFile::Open(const Options& options) {
+  auto file = std::make_shared<IdentityFile>(options);
   KVORUM_RETURN_IF_ERROR(file->Load());
   return file;
 }
 
-absl::Status RecordFile::Load() {
+absl::Status IdentityFile::Load() {
   const absl::MutexLock lock(&mutex_);
   KVORUM_ASSIGN_OR_RETURN(const auto content, ReadSmallFile(env_, path_));
-  const std::optional<IdentityRecord> record = content ? DecodeRecord(*content) : IdentityRecord();
+  const std::optional<IdentityRecord> record = content ? DecodeIdentity(*content) : IdentityRecord();
   record_ = record.value_or(IdentityRecord());
   KVORUM_RETURN_IF_ERROR(LoadSideFiles(record_));
   if (!record && !has_side_files_) {
@@ -230,7 +230,7 @@ absl::Status RecordFile::Load() {
   return absl::OkStatus();
 }
 
-absl::Status RecordFile::LoadSideFiles(IdentityRecord& record) {
+absl::Status IdentityFile::LoadSideFiles(IdentityRecord& record) {
   KVORUM_ASSIGN_OR_RETURN(const auto peers, ReadSmallFile(env_, layout_.member_dir + "/peers"));
   KVORUM_ASSIGN_OR_RETURN(const auto repair, ReadSmallFile(env_, layout_.member_dir + "/repair"));
   KVORUM_ASSIGN_OR_RETURN(const auto copy, ReadSmallFile(env_, layout_.member_dir + "/copy"));
@@ -252,17 +252,17 @@ absl::Status RecordFile::LoadSideFiles(IdentityRecord& record) {
   return absl::OkStatus();
 }
 
-IdentityRecord RecordFile::Get() const {
+IdentityRecord IdentityFile::Get() const {
   const absl::MutexLock lock(&mutex_);
   return record_;
 }
 
-absl::Status RecordFile::Update(absl::FunctionRef<void(IdentityRecord&)> change) {
+absl::Status IdentityFile::Update(absl::FunctionRef<void(IdentityRecord&)> change) {
   const absl::MutexLock lock(&mutex_);
   const IdentityRecord before = record_;
   change(record_);
   CheckStep(before, record_);
-  const std::string content = EncodeRecord(record_);
+  const std::string content = EncodeIdentity(record_);
   if (on_change_) on_change_(record_);
   if (!is_saved_ || env_.ReadFile(path_).value_or("") != content) {
     const absl::Status written = Replace(env_, path_, content);

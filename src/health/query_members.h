@@ -18,9 +18,9 @@ using Answers = std::map<MemberId, absl::StatusOr<T>>;
 
 /// Calls `ask(member, answered)` for each of `others`; `answered` takes a StatusOr<T>, on any thread. `done`
 /// runs on `executor`, never inside the call.
-template <typename T, typename AskOne>
-void AskOthers(const std::vector<cluster::Member>& others, Executor* executor, AskOne ask,
-               absl::AnyInvocable<void(Answers<T>)> done) {
+template <typename T, typename Query>
+void QueryMembers(const std::vector<cluster::Member>& others, Executor* executor, Query ask,
+                  absl::AnyInvocable<void(Answers<T>)> done) {
   struct Round {  // on the executor
     Answers<T> answers;
     size_t missing = 0;
