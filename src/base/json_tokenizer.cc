@@ -9,25 +9,6 @@
 namespace kvorum {
 namespace {
 
-void AppendUtf8(std::string& out, uint32_t rune) {
-  const auto tail = [&out](uint32_t bits) { out.push_back(static_cast<char>(0x80 | (bits & 0x3f))); };
-  if (rune < 0x80) {
-    out.push_back(static_cast<char>(rune));
-  } else if (rune < 0x800) {
-    out.push_back(static_cast<char>(0xc0 | rune >> 6));
-    tail(rune);
-  } else if (rune < 0x10000) {
-    out.push_back(static_cast<char>(0xe0 | rune >> 12));
-    tail(rune >> 6);
-    tail(rune);
-  } else {
-    out.push_back(static_cast<char>(0xf0 | rune >> 18));
-    tail(rune >> 12);
-    tail(rune >> 6);
-    tail(rune);
-  }
-}
-
 /// Quotes a byte as Go's errors do, which treat the byte as a Latin-1 character.
 std::string QuotedChar(char c) {
   const auto byte = static_cast<uint8_t>(c);

@@ -41,4 +41,11 @@ std::string ToUtf8(std::string_view text) {
   return out;
 }
 
+void AppendUtf8(std::string& text, uint32_t code) {
+  if (code < 0x80) return text.push_back(static_cast<char>(code));
+  int rest = 1 + static_cast<int>(code >= 0x800) + static_cast<int>(code >= 0x10000);
+  text.push_back(static_cast<char>(0xff80U >> rest | code >> 6 * rest));
+  while (rest-- > 0) text.push_back(static_cast<char>(0x80U | (code >> 6 * rest & 0x3fU)));
+}
+
 }  // namespace kvorum

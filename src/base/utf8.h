@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <string_view>
 
@@ -14,5 +15,8 @@ bool IsUtf8(std::string_view text);
 
 /// Replaces each byte of invalid UTF-8 with U+FFFD, as Go does.
 std::string ToUtf8(std::string_view text);
+
+/// REQUIRES: `code` is at most U+10FFFF
+void AppendUtf8(std::string& text, uint32_t code);
 
 }  // namespace kvorum

@@ -15,13 +15,6 @@ using namespace std::string_view_literals;
 /// Marks undecodable input, which Next reports with the line number.
 constexpr char kInvalidUtf8 = '\xff';
 
-void AppendUtf8(uint32_t code, std::string* text) {
-  if (code < 0x80) return text->push_back(static_cast<char>(code));
-  int rest = 1 + static_cast<int>(code >= 0x800) + static_cast<int>(code >= 0x10000);
-  text->push_back(static_cast<char>(0xff80U >> rest | code >> 6 * rest));
-  while (rest-- > 0) text->push_back(static_cast<char>(0x80U | (code >> 6 * rest & 0x3fU)));
-}
-
 }  // namespace
 
 absl::Status InvalidLine(int64_t line, std::string_view cause) {
@@ -74,7 +67,7 @@ void TextReader::DecodeUtf16() {
       at += 2;
       code = 0x10000 + ((code & 0x3ff) << 10 | (unit(at) & 0x3ff));
     }
-    AppendUtf8(code, &text_);  // a lone surrogate becomes invalid UTF-8
+    AppendUtf8(text_, code);  // a lone surrogate becomes invalid UTF-8
   }
   raw_.erase(0, at);
   if (has_ended_ && !raw_.empty()) text_ += kInvalidUtf8;
