@@ -393,6 +393,7 @@ void TransportCore::OnRefused(raft::NodeId remote, raft::NodeId sender, const st
   member::Refusal refusal = RefusalOf(response, sender);
   refusal.remote = remote;
   if (refusal.cluster == options_.cluster && !identity_.Accepts(HistoryIn(response))) {
+    client().CloseIdle(url);  // the host name may lead to the right member next time
     if (const std::shared_ptr<Peer> peer = Find(remote)) peer->PostNextHeartbeat();
     return receiver_->OnConflict(
         {.other = MemberId(remote.value()), .url = url, .evidence = std::string(member::kOtherHistory)});

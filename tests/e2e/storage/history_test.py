@@ -174,3 +174,21 @@ def test_the_directory_that_a_moved_member_left_behind_is_not_resynced(new_clust
     old.start()
     assert old.wait() == 1 and f"is already running at {moved.peer_url}" in cluster.tail(old.log_path, 1) and not was_repaired(old)
     assert moved.id() == own
+
+
+def test_the_conflict_ends_when_a_peer_url_no_longer_leads_to_another_history(new_cluster):
+    """Like a host name, the proxy redirects only new connections."""
+    members = new_cluster(["kvorum"] * 3, flags=cluster.STABLE_LEADER, proxied=True).start()
+    await_history(members.members)
+    leader, moved = members.leader(), members.followers()[0]
+    moved.terminate()
+    copy = new_cluster(["kvorum"]).members[0]
+    copy.name = moved.name
+    shutil.copytree(moved.directory, copy.directory)
+    copy.start(extra=["--force-new-cluster"])
+    wait_until(copy.serves, "the copy serves")
+    own_port, moved.listen_port = moved.listen_port, copy.listen_port
+    wait_until(lambda: gauge(leader, CONFLICTS) > 0, "the leader meets the copy")
+    moved.listen_port = own_port
+    moved.start()
+    wait_until(lambda: gauge(leader, CONFLICTS) == 0, "the conflict is over")
