@@ -1,4 +1,4 @@
-"""Backups and restores: what scripts/bench measures of them."""
+"""The backup and restore measurements of scripts/bench."""
 
 import contextlib
 import os
@@ -32,14 +32,14 @@ def fill(server: Server, keys: int = KEYS) -> None:
 
 
 def forget_files() -> None:
-    """What is read next comes from the disk, if root runs this."""
+    """Drops the page cache, if run as root, so that later reads come from the disk."""
     os.sync()
     with contextlib.suppress(OSError), open("/proc/sys/vm/drop_caches", "w", encoding="ascii") as caches:
         caches.write("3")
 
 
 def restore(server: Server, arguments: list[str]) -> Figures:
-    """Seconds, and how that compares with a copy of what came out, on the same disk."""
+    """Times a restore, and compares the time with that of copying the restored directory on the same disk."""
     directory = os.path.join(server.directory, "restored")
     command = [tool(server, "utl"), *arguments, f"--data-dir={directory}"]
     forget_files()
@@ -71,7 +71,7 @@ def snapshot_restored(server: Server, _: float) -> Figures:
 
 
 def archive_restored(server: Server, _: float) -> Figures:
-    """For etcd, which has no archive, the snapshot that its users have."""
+    """etcd has no archive, so etcd restores a snapshot instead."""
     if server.kind == "etcd":
         return snapshot_restored(server, _)
     archive = f"{server.directory}/archive"
@@ -84,7 +84,7 @@ def archive_restored(server: Server, _: float) -> Figures:
 
 
 def put_while_backed_up(server: Server, seconds: float) -> Figures:
-    """Kvorum keeps an archive of every change. etcd saves a snapshot, and the next when it is there."""
+    """Kvorum archives every change. etcd saves snapshots back to back."""
     fill(server, keys=100_000)
     load: dict[str, Any] = {"workload": "put", "connections": 16, "streams": 8, "keys": 100_000}
     usual = kvorum_bench(server, "run", **load, seconds=seconds)["per_second"]
@@ -92,7 +92,7 @@ def put_while_backed_up(server: Server, seconds: float) -> Figures:
         server.stop()
         server.cluster_flags.append(f"--archive={server.directory}/archive")
         server.start()
-        kvorum_bench(server, "run", **load, seconds=seconds)  # the first full copy, which is made once a day
+        kvorum_bench(server, "run", **load, seconds=seconds)  # the first base backup, which is made once a day
         return {"share of usual rate": kvorum_bench(server, "run", **load, seconds=seconds)["per_second"] / usual}
     path = os.path.join(server.directory, "snapshot")
     command = [tool(server, "ctl"), f"--endpoints={server.target}", "snapshot", "save", path]

@@ -1,4 +1,4 @@
-// 64 gets under way by etcd's Go client; prints what client_gets.cc prints. usage: client_gets ENDPOINT COUNT
+// Keeps 64 gets in flight with etcd's Go client. The output matches client_gets.cc. usage: client_gets ENDPOINT COUNT
 package main
 
 import (

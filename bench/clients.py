@@ -22,7 +22,7 @@ GETS = 100_000
 
 
 def grpc_client(folder: str) -> str | None:
-    """gets as the existing C++ client makes them; None where Debian's libgrpc++-dev is not installed."""
+    """A program that sends gets with gRPC's C++ library, or None if Debian's libgrpc++-dev is not installed."""
     found = subprocess.run(["pkg-config", "--cflags", "--libs", "grpc++"], capture_output=True, text=True, check=False)
     if found.returncode != 0:
         return None

@@ -1,4 +1,4 @@
-"""Loads by etcd's own `benchmark`, which users know: 64 clients over 16 connections."""
+"""Loads from etcd's own `benchmark` tool: 64 clients over 16 connections."""
 
 import re
 import subprocess
@@ -8,7 +8,7 @@ from harness import Server, fail
 
 Figures = dict[str, float]
 
-# Of the last summary that the tool prints.
+# Patterns for the last summary that the tool prints.
 FIGURES = {"per second": (r"Requests/sec:\s+([\d.]+)", 1.0), "p50 µs": (r"50% in ([\d.e-]+) secs", 1e6),
            "p99 µs": (r"99% in ([\d.e-]+) secs", 1e6)}
 PUT = ["put", "--key-size=32", "--val-size=256", "--key-space-size=100000"]
@@ -24,14 +24,14 @@ def run(server: Server, arguments: list[str]) -> str:
 
 
 def figures_of(output: str) -> Figures:
-    """The tool leaves out percentiles that are 0: an event that comes before the answer to its put takes no time."""
+    """The tool omits percentiles that are 0, as when an event arrives before the response to the put."""
     summary = output[output.rindex("Requests/sec:"):]
     return {name: float(found[1]) * unit if (found := re.search(pattern, summary)) else 0.0
             for name, (pattern, unit) in FIGURES.items()}
 
 
 class Load:
-    """A measurement: so many requests of one kind, of a server that has 20,000 keys."""
+    """A fixed number of requests of one kind, against a server with 20,000 keys."""
 
     def __init__(self, total: int, *arguments: str) -> None:
         self.total = total

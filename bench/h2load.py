@@ -1,4 +1,4 @@
-"""One request again and again, made by h2load, and TLS connections. nghttpd, which sends a file, shows the limit."""
+"""Measures repeated requests with h2load, and TLS connections. nghttpd, serving a static file, is the baseline."""
 
 from __future__ import annotations
 
@@ -83,7 +83,7 @@ def use_tls(server: Any) -> None:
 
 
 class Load:
-    """So many times the same request. With `same_frames`, nghttpd gets its body, too, and answers with a trailer."""
+    """Repeats one request. With `same_frames`, nghttpd also receives the request body, and responds with a trailer."""
 
     def __init__(self, request: tuple[str, bytes], connections: int, streams: int, *, requests: int = 200_000,
                  value_bytes: int = 256, tls: bool = False, same_frames: bool = False) -> None:
@@ -131,10 +131,10 @@ class Load:
 
 
 def tls_connections(server: Any, _: float, resume: bool = False) -> Figures:
-    """Each with one small request, so that the server has seen the end of the handshake."""
+    """Each connection sends one small request, so that the server completes the handshake."""
     use_tls(server)
     context = ssl.create_default_context(cafile=os.path.join(server.directory, "ca.pem"))
-    context.set_ecdh_curve("prime256v1")  # machines differ in what they prefer
+    context.set_ecdh_curve("prime256v1")  # the default curve differs between machines
     before = server.cpu_seconds()
     session = None
     for _ in range(CONNECTIONS):
@@ -168,7 +168,7 @@ MEASUREMENTS: dict[str, Callable[[Any, float], Figures]] = {
 
 
 def nothing_for(name: str, directory: str) -> FileServer | bool | None:
-    """A server that sends a file as long as the answer. Without a directory only whether there is one."""
+    """The baseline server, whose file has the size of the response. Without a directory, returns only whether a baseline exists."""
     load = LOADS.get(name)
     if load is None or load.request is PUT:
         return None

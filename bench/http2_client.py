@@ -1,4 +1,4 @@
-"""A blocking gRPC client whose flow-control window can be chosen. It counts the bytes of responses, and does not decode them."""
+"""A blocking gRPC client whose flow-control window can be chosen. The client counts the bytes of responses, and does not decode them."""
 
 from __future__ import annotations
 

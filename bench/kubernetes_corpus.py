@@ -1,4 +1,4 @@
-"""A history of Kubernetes objects, as a real API server wrote it. Run by itself, it makes the file and prints its path.
+"""A history of Kubernetes objects, written by a real API server. As a script, creates the file and prints the path.
 
 The file has a record for each put, in the order of revisions: the key's size, the key, the value's size, the value.
 Sizes are 4 bytes, little-endian.
@@ -67,7 +67,7 @@ def wait_for(api: http.client.HTTPSConnection, path: str) -> None:
 
 @contextlib.contextmanager
 def api_server(folder: Path, store_url: str) -> Iterator[http.client.HTTPSConnection]:
-    """One that encrypts secrets, and never compacts."""
+    """An API server that encrypts secrets and never compacts."""
     key, tokens, encryption, port = folder / "key.pem", folder / "tokens.csv", folder / "encryption.json", free_port()
     subprocess.run(["openssl", "genrsa", "-out", key], check=True, capture_output=True)
     tokens.write_text("token,admin,admin,system:masters\n", encoding="ascii")
@@ -104,7 +104,7 @@ def puts(target: str, last_revision: int) -> Iterator[tuple[bytes, bytes]]:
 
 
 def write(path: Path, records: Iterable[tuple[bytes, bytes]]) -> None:
-    """The file gets its name when it is whole."""
+    """Renames the file into place once complete."""
     with path.with_suffix(".new").open("wb") as file:
         file.writelines(struct.pack("<I", len(part)) + part for record in records for part in record)
     path.with_suffix(".new").rename(path)
@@ -151,7 +151,7 @@ def make(path: Path) -> None:
 
 
 def corpus() -> Path:
-    """Makes it unless it is in the cache, which takes some minutes."""
+    """Creates the corpus unless cached, which takes some minutes."""
     generator = hashlib.sha256(Path(kubernetes_objects.__file__).read_bytes()).hexdigest()[:12]
     path = CACHE / f"kubernetes-corpus-{VERSION}-{generator}.bin"
     if not path.exists():
@@ -163,7 +163,7 @@ def corpus() -> Path:
 
 
 def encrypted_corpus() -> Path:
-    """The same sizes, as an API server stores them that encrypts every object."""
+    """A corpus with the same sizes, as stored by an API server that encrypts every object."""
     path = corpus().with_suffix(".encrypted")
     if not path.exists():
         chance = random.Random(1)

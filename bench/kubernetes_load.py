@@ -23,7 +23,7 @@ import cluster
 
 Figures = dict[str, float]
 
-API_SERVERS, WRITES_UNDER_WAY = 2, 64  # the latter of each
+API_SERVERS, WRITES_UNDER_WAY = 2, 64  # the writes are per API server
 LEAST_SECONDS = 12  # two compactions, and several lists of each kind
 SETTLE_SECONDS = 1.5  # until the last writes are in every database
 WRITES_BEFORE_STEADY_RATE = 5000
@@ -38,7 +38,7 @@ def block_device(directory: str) -> Path:
 
 
 def require_journal(directory: str) -> None:
-    """Without one, syncs cost less than they do where people keep their data."""
+    """Without a file system journal, syncs are cheaper than in production."""
     name = block_device(directory).name
     if Path("/proc/fs/ext4", name).exists() and not any(Path("/proc/fs/jbd2").glob(f"{name}-*")):
         fail(f"{directory} is on a file system without a journal: set TMPDIR")
@@ -62,12 +62,12 @@ def uncompressed_cluster(program: str, directory: str) -> cluster.Cluster:
 
 
 def without_compression(measurement: str) -> str | None:
-    """The name of its rows with --compression=false, if it has any."""
+    """The name of the measurement's rows with --compression=false, if there are any."""
     return {"Kubernetes' history": "uncompressed: history", "Kubernetes at full speed": "uncompressed: at full speed"}.get(measurement)
 
 
 class Relay:
-    """Passes connections on to a port, and counts the bytes that go to it."""
+    """Forwards connections to a port, and counts the bytes sent to that port."""
 
     def __init__(self, port: int, target_port: int) -> None:
         self.sizes: list[int] = []
@@ -98,7 +98,7 @@ class Relay:
 
 
 def metric(member: Server, name: str) -> float:
-    """The sum over its labels."""
+    """The sum over all labels."""
     with contextlib.closing(cluster.connect(member, PATIENCE_SECONDS)) as connection:
         connection.request("GET", "/metrics")
         lines = connection.getresponse().read().decode().splitlines()
@@ -106,13 +106,13 @@ def metric(member: Server, name: str) -> float:
 
 
 def disk_bytes(directory: str) -> int:
-    """What was written to its device, by anybody. A process's own count has the whole of each large folio that it touches."""
+    """Bytes that all processes have written to the directory's device. Per-process counters include the whole of each touched large folio."""
     os.sync()
     return int((block_device(directory) / "stat").read_text(encoding="ascii").split()[6]) * 512
 
 
 def totals(three: cluster.Cluster) -> Figures:
-    """In the units of the figures, which are these divided by the number of writes."""
+    """Cumulative counters. Each figure is one of these divided by the number of writes."""
     return {"CPU ms per 1,000": three.cpu_seconds() * 1e6,
             "disk bytes per write": disk_bytes(three.directory) / len(three.members),
             "peer bytes per write": sum(metric(member, "etcd_network_peer_sent_bytes_total") for member in three.members)}
@@ -126,7 +126,7 @@ def costs(three: cluster.Cluster, before: Figures, load: Figures) -> Figures:
 
 @contextlib.contextmanager
 def api_servers(three: cluster.Cluster, corpus: Path | None = None, **options: int) -> Iterator[tuple[subprocess.Popen[str], Figures]]:
-    """The load generator, when it has written its first records, and their figures. It uses the leader and the first follower."""
+    """The load generator and the figures of the initial writes, once those are done. The generator uses the leader and the first follower."""
     three.target = f"{three.leader().target},{three.followers()[0].target}"
     process, figures = held(three, "kubernetes", corpus=corpus or kubernetes_corpus.corpus(), cacert=three.authority,
                             **{"connections": API_SERVERS, "streams": WRITES_UNDER_WAY} | options)
@@ -155,7 +155,7 @@ def add(three: cluster.Cluster, joiner: Server, leader: Server) -> None:
 
 
 def remove(three: cluster.Cluster, member: Server, leader: Server) -> float:
-    """The seconds of CPU that it has used."""
+    """Returns the CPU seconds that the removed member has used."""
     listed = cluster.ask(leader, "/v3/cluster/member/list", {}, PATIENCE_SECONDS)["members"]
     (own,) = (one["ID"] for one in listed if one["peerURLs"] == [member.peer_url])
     wait_for(lambda: cluster.ask(leader, "/v3/cluster/member/remove", {"ID": own}, 10), f"{three.kind} removes a member")
@@ -167,7 +167,7 @@ def remove(three: cluster.Cluster, member: Server, leader: Server) -> float:
 
 
 def snapshot_bytes(three: cluster.Cluster, leader: Server) -> int:
-    """What the peer port of a fourth member receives until it has the snapshot. It is then removed."""
+    """Adds a fourth member, counts the bytes to its peer port until the snapshot has arrived, and removes the member."""
     joiner = three.new_member("m4")
     joiner.peer_listen_port = free_port()
     with contextlib.closing(Relay(joiner.peer_port, joiner.peer_listen_port)) as relay:
@@ -189,14 +189,14 @@ def join(three: cluster.Cluster, leader: Server) -> float:
     index = int(cluster.ask(leader, "/v3/maintenance/status", {}, PATIENCE_SECONDS)["raftIndex"])
     with concurrent.futures.ThreadPoolExecutor() as pool:
         seconds = pool.submit(cluster.join, three.members[-1], index)
-        # A member of etcd does not serve before it has applied an entry behind its snapshot.
+        # An etcd member serves only after applying an entry that follows the snapshot.
         while concurrent.futures.wait([seconds], timeout=0.1).not_done:
             write_a_byte(leader)
     return float(seconds.result())
 
 
 def bytes_after_compaction(leader: Server) -> int:
-    """Of the pages that are in use when all history is gone."""
+    """The size of the pages in use after all history is compacted."""
     revision = cluster.status(leader)["header"]["revision"]
     if not cluster.ask(leader, "/v3/kv/compaction", {"revision": revision, "physical": True}, PATIENCE_SECONDS):
         fail(f"{leader.kind} did not compact")
@@ -208,7 +208,7 @@ def bytes_after_compaction(leader: Server) -> int:
 
 
 def history(three: cluster.Cluster, seconds: float) -> Figures:
-    """The writes of the corpus, and then one thing at a time."""
+    """Writes the corpus, and then measures one operation at a time."""
     before, leader = totals(three), three.leader()
     with api_servers(three, lists=1) as (process, written):
         figures = costs(three, before, written) | {"per second": written["requests"] / written["seconds"],

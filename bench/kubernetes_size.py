@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
-"""Fills a member with the history of Kubernetes, without and with compression, and times what an operator does with it.
+"""Fills a member with the history of Kubernetes, without and with compression, and times maintenance operations.
 
-The directory needs room for 3.5 times the history. The limit of memory, page cache included, needs root.
+The directory needs space for 3.5 times the history. The memory limit, page cache included, needs root.
 """
 
 from __future__ import annotations

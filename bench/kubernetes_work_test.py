@@ -33,7 +33,7 @@ class Work(unittest.TestCase):
         self.three.start()
 
     def check(self, prev_kv: int, **bounds: tuple[float, float]) -> None:
-        """How often each thing is done to a value is between its two bounds."""
+        """Checks that the count of each operation per value is within the given bounds."""
         with api_servers(self.three, self.corpus, streams=2, prev_kv=prev_kv) as (_, written):
             value_bytes = written["value_bytes"]
         for member in self.three.members:  # a hash must decompress nothing
@@ -44,7 +44,7 @@ class Work(unittest.TestCase):
             self.assertTrue(least <= times[name] <= most, f"{name}: {times}")
 
     def test_a_previous_value_is_decompressed_once_on_each_member_with_watchers(self) -> None:
-        # The member that receives a write verifies its frame, and each hop decodes it: half of the values go to the leader first.
+        # The receiving member verifies a write's frame, and each hop decodes the frame: half of the values go to the leader first.
         self.check(1, compressed=(1, 1.2), decompressed=(4, 3.8 + 2 * UPDATES), copied=(10, 41), compressed_by_raft=(0, 0))
 
     def test_a_comparison_of_revisions_decompresses_nothing(self) -> None:

@@ -1,11 +1,11 @@
 #!/usr/bin/env python3
-"""Fills a member with more data than it may have memory for, and measures it in turns with one that has 1 GB.
+"""Fills a member with more data than memory, and measures that member alternately with one that has 1 GB.
 
     bench/large.py [--gigabytes N] [--memory-gigabytes N] [--directory DIR] [--restores]
 
-Values have 15 KiB, like the pods of Kubernetes, and each key is written twice. The directory needs room for 2.3 times
-the data. The limit of memory, page cache included, needs root. Prints a table of requests, and one of what an operator
-does with the large member.
+Values have 15 KiB, like the pods of Kubernetes, and each key is written twice. The directory needs space for 2.3 times
+the data. The memory limit, page cache included, needs root. Prints a table of requests, and one of maintenance
+operations on the large member.
 """
 
 from __future__ import annotations
@@ -50,7 +50,7 @@ Figures = dict[str, float]
 
 @contextlib.contextmanager
 def limited(server: Server, gigabytes: float) -> Iterator[None]:
-    """Each start of the server is in a control group of its own, version 1 or 2. The server is stopped in the end."""
+    """Starts the server in a new control group (version 1 or 2) each time, and stops the server on exit."""
     with contextlib.ExitStack() as ends:
         if os.geteuid() == 0:
             group = ends.enter_context(cgroups.temporary(str(server.port)))
@@ -66,7 +66,7 @@ def limited(server: Server, gigabytes: float) -> Iterator[None]:
 
 
 def fill(server: Server, keys: int) -> Figures:
-    """Writes each key twice, however long it takes."""
+    """Writes each key twice, with no time limit."""
     load = {"keys": keys, "value_bytes": VALUE_BYTES, "connections": 16, "streams": 4}
     begin = time.monotonic()
     for _ in range(2):
@@ -75,7 +75,7 @@ def fill(server: Server, keys: int) -> Figures:
 
 
 def measure(server: Server, keys: int, load: dict[str, object]) -> Figures:
-    """What a request takes at p50 and p99, and of the server's processor."""
+    """The p50 and p99 latency, and the server's CPU time per request."""
     before = server.cpu_seconds()
     figures = kvorum_bench(server, "run", keys=keys, value_bytes=VALUE_BYTES, seconds=3, **load)
     return {"p50 µs": figures["p50_us"], "p99 µs": figures["p99_us"],
@@ -85,7 +85,7 @@ def measure(server: Server, keys: int, load: dict[str, object]) -> Figures:
 def bare_read(server: Server, values: int, times: int) -> float:
     """CPU µs for reading as many bytes as `values` have from a random place of the database's file, without a server.
 
-    The reads go past the page cache, which is the cheapest way. They are a millisecond apart, as the gets are: a
+    The reads bypass the page cache, which is the cheapest way. They are a millisecond apart, as the gets are: a
     processor that has slept is slower.
     """
     path = next(pathlib.Path(server.directory).rglob("data.mdb"))
@@ -107,7 +107,7 @@ def watch(server: Server, _: int) -> Figures:
     return {"p99 µs": etcd_tool.figures_of(printed)["p99 µs"]}
 
 
-# In this order: the first round of a load finds in memory what the load before it has left.
+# The order matters: the first round of a load sees the page cache that the previous load has left.
 LOADS: dict[str, Callable[[Server, int], Figures]] = {
     "get, 16 × 8": lambda server, keys: measure(server, keys, GETS),
     "get at 1,000 a second": lambda server, keys: measure(server, keys, GET),
@@ -156,7 +156,7 @@ def join(server: Server, memory: float) -> Iterator[tuple[str, float]]:
                 break
             time.sleep(1)  # until the two have a leader
     shutil.rmtree(joiner.directory)
-    os.sync()  # the disk is busy with freeing its files
+    os.sync()  # the disk is busy freeing the deleted files
 
 
 def seconds_of_command(server: Server, *arguments: str) -> float:
@@ -227,7 +227,7 @@ def main() -> None:
             members.append((server.start(), gigabytes * KEYS_IN_GIGABYTE // 2))
         print(f"| | {SMALL_GIGABYTES} GB | {options.gigabytes} GB | ratio |")
         compare("filling", [[fill(*member) for member in members]])
-        # Some systems take back what has not been used for some minutes.
+        # Some systems evict pages that have been unused for some minutes.
         measure(members[0][0], CACHED_KEYS, PAGE)
         for name, load in LOADS.items():
             compare(name, [[load(*member) for member in members] for _ in range(ROUNDS)])

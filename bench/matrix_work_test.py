@@ -25,7 +25,7 @@ class Work(unittest.TestCase):
         return client
 
     def fill(self, content: str, size: int) -> dict[str, float]:
-        """Returns how often the writes did each thing to a value."""
+        """Returns the count of each operation per written value."""
         folder = tempfile.TemporaryDirectory()
         self.addCleanup(folder.cleanup)
         self.size, self.counts, values = size, ByteCounts(folder.name), matrix.values_of(content, size)
@@ -40,7 +40,7 @@ class Work(unittest.TestCase):
         return written
 
     def check(self, requests: tuple[str, ...], work: str, values: int, responses: int = 1) -> None:
-        """Each request does the work for so many values."""
+        """Checks that each request does `work` for `values` values."""
         for request in requests:
             with self.subTest(request):
                 before, start = self.counts.per(self.size)[work], time.monotonic()

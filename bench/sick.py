@@ -1,4 +1,4 @@
-"""Three members, of which one is sick: what scripts/bench measures of that."""
+"""The measurements of scripts/bench for three members, one of which is unhealthy."""
 
 import glob
 import shutil
@@ -23,7 +23,7 @@ def wait_for(condition: Callable[[], object], what: str) -> None:
 
 
 def hanging_leader(cluster: Cluster, _: float) -> dict[str, float]:
-    """The longest time between two puts at a follower, while no sync of the leader ends."""
+    """The longest time between two puts at a follower, while the leader's syncs hang."""
     follower = cluster.followers()[0]
     hang = ["-e", "trace=fsync,fdatasync", "-e", "inject=fsync,fdatasync:delay_enter=600s"]
     with subprocess.Popen(["strace", "-f", "-o", "/dev/null", *hang, "-p", str(cluster.leader().process.pid)],
@@ -42,7 +42,7 @@ def hanging_leader(cluster: Cluster, _: float) -> dict[str, float]:
 
 
 def replace(cluster: Cluster, member: Server, member_id: str) -> None:
-    """What an operator has to do, without the time to notice it."""
+    """An operator's steps to replace a member, excluding the time to notice the failure."""
     leader = cluster.leader()
     wait_for(lambda: ask(leader, "/v3/cluster/member/remove", {"ID": member_id}), "the member is removed")
     shutil.rmtree(f"{member.directory}/data")
@@ -52,7 +52,7 @@ def replace(cluster: Cluster, member: Server, member_id: str) -> None:
 
 
 def damaged_member(cluster: Cluster, _: float) -> dict[str, float]:
-    """From the start of a follower whose log has a flipped bit until it answers a linearizable read."""
+    """The time from starting a follower with a flipped bit in the WAL to that follower's first linearizable read."""
     # A new member of etcd that is more than 5,000 entries behind can spin for minutes on "too many requests".
     kvorum_bench(cluster, "fill", keys=4_000, value_bytes=6_400, connections=16, streams=16)
     member = cluster.followers()[0]

@@ -28,7 +28,7 @@ import cluster
 
 @contextlib.contextmanager
 def running(kind: Any, program: str) -> Iterator[Any]:
-    """A server writes its profile when it is stopped."""
+    """A server writes the profile on exit."""
     with tempfile.TemporaryDirectory(prefix="kvorum-training-") as directory:
         server = kind("kvorum", program, directory).start()
         try:

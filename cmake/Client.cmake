@@ -1,8 +1,8 @@
-# The client library alone, for programs that take it from its sources:
+# Only the client library, for programs that build the library from source:
 #   FetchContent_Declare(kvorum GIT_REPOSITORY URL GIT_TAG main)
 #   FetchContent_MakeAvailable(kvorum)
 #   target_link_libraries(app PRIVATE Kvorum::client)
-# Nothing of the server is built, and none of the libraries is asked for that it alone needs.
+# The server is not built, and the server's own dependencies are not required.
 
 set(KVORUM_TESTS OFF)
 set(KVORUM_FUZZERS OFF)
@@ -11,7 +11,7 @@ foreach(library Threads absl fmt OpenSSL ZLIB PkgConfig)
   find_package(${library} REQUIRED)
 endforeach()
 include(Protobuf)
-find_package(Boost 1.81 CONFIG REQUIRED)  # headers alone
+find_package(Boost 1.81 CONFIG REQUIRED)  # headers only
 pkg_check_modules(NGHTTP2 REQUIRED IMPORTED_TARGET libnghttp2)
 find_library(KVORUM_LIB_isal isal REQUIRED)
 add_library(isal INTERFACE IMPORTED)
@@ -27,7 +27,7 @@ foreach(folder base admission http client)
   add_subdirectory(src/${folder} EXCLUDE_FROM_ALL)
 endforeach()
 
-# What programs see of it: the public headers, and what these include.
+# The library's interface: the public headers and their dependencies.
 add_library(kvorum_client_interface INTERFACE)
 target_include_directories(kvorum_client_interface INTERFACE include)
 target_compile_features(kvorum_client_interface INTERFACE cxx_std_20)

@@ -1,6 +1,6 @@
-# What `cmake --install` puts where: the programs with their man pages and completions (component `programs`), and the
+# `cmake --install` installs the programs with their man pages and completions (component `programs`), and the
 # client library as one archive with its headers, for find_package(Kvorum) and pkg-config (component `library`). The
-# target `installed` builds all of it.
+# target `installed` builds both components.
 
 include(GNUInstallDirs)
 include(CMakePackageConfigHelpers)

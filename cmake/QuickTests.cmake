@@ -17,7 +17,7 @@ set(KVORUM_QUICK_TESTS
   "cluster\\.watchers_miss_nothing"
   "cluster\\.leases_outlive_their_leader")
 
-# The target `quick_tests` builds what they need.
+# The target `quick_tests` builds these targets.
 set(KVORUM_QUICK_TARGETS ${KVORUM_QUICK_PROGRAMS} kvorum kvorum-sim)
 
 # Sets `result` to whether the test or GoogleTest program `name` is in the tier.

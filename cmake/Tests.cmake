@@ -1,4 +1,4 @@
-# Functions that make tests known to ctest. scripts/test chooses among them by their labels (tests/suite/README.md).
+# Functions that register tests with ctest. scripts/test chooses among them by their labels (tests/suite/README.md).
 
 include(QuickTests)
 
@@ -20,7 +20,7 @@ function(kvorum_runs_as_quick name result)
   set(${result} ${is_quick} PARENT_SCOPE)
 endfunction()
 
-# A sanitizer's report about a server would be lost in its log, and the test may well pass. scripts/test looks here.
+# A sanitizer's report would be lost in the server's log, and the test might pass. scripts/test checks these report files.
 function(kvorum_report_variables test result)
   set(path log_path=${PROJECT_BINARY_DIR}/reports/${test})
   set(${result} "" PARENT_SCOPE)
@@ -33,8 +33,8 @@ endfunction()
 
 # kvorum_add_test(NAME COMMAND … [TIMEOUT seconds] [WAITS | ALONE] [PART name] [PROVIDES fixture] [NEEDS fixture…]
 #                 [ENVIRONMENT NAME=value…] [COST seconds])
-# One that WAITS has real processes with timeouts, and leaves the processor idle most of the time. Any other gets a core,
-# and if it runs ALONE all of them. PART is a label by which tests/suite/tiers.py selects the test. The COSTly begin first.
+# A test that WAITS has real processes with timeouts, and leaves the processor idle most of the time. Other tests get one core,
+# or all cores with ALONE. PART is a label by which tests/suite/tiers.py selects the test. A higher COST starts earlier.
 function(kvorum_add_test name)
   cmake_parse_arguments(PARSE_ARGV 1 arg "WAITS;ALONE" "TIMEOUT;PART;PROVIDES;COST" "COMMAND;NEEDS;ENVIRONMENT")
   kvorum_runs_as_quick(${name} is_quick)
@@ -45,7 +45,7 @@ function(kvorum_add_test name)
     set(arg_TIMEOUT 180)
   endif()
   if(KVORUM_SANITIZE STREQUAL "thread")
-    math(EXPR arg_TIMEOUT "4 * ${arg_TIMEOUT}")  # what computes takes five times as long as with the address sanitizer
+    math(EXPR arg_TIMEOUT "4 * ${arg_TIMEOUT}")  # computation takes five times as long as with the address sanitizer
   endif()
   set(labels)
   if(is_quick)
@@ -69,8 +69,8 @@ function(kvorum_add_test name)
   endif()
 endfunction()
 
-# kvorum_test(NAME SRCS… LIBS… [WAITS] [UNIT] [UNSANITIZED] [PART name]): a GoogleTest program, each of its tests known to ctest.
-# With sanitizers a process takes longer to start than most tests take: there ctest knows the program in four shards, which try
+# kvorum_test(NAME SRCS… LIBS… [WAITS] [UNIT] [UNSANITIZED] [PART name]): a GoogleTest program whose tests are registered with ctest.
+# With sanitizers a process takes longer to start than most tests take, so ctest runs the program in four shards, which try
 # fewer cases of each rule. A program with a PART is also sharded, because gtest_discover_tests cannot set a second label.
 function(kvorum_test name)
   cmake_parse_arguments(ARG "UNIT;UNSANITIZED;WAITS" "PART" "SRCS;LIBS" ${ARGN})
@@ -113,11 +113,11 @@ endfunction()
 
 # kvorum_cluster_tests(PREFIX script [SANITIZED] [UNSANITIZED regex] [BUSY regex] [ETCD minor] [PART name]
 #                      [IN_CI regex] [EXCEPT test…])
-# A Python script over tests/support/cluster.py. Each of its tests, the functions without arguments, is known to ctest as
-# PREFIX.name. They run with Debian's etcd, or with a release that tests/support/etcd_release.py makes.
+# A Python script over tests/support/cluster.py. Each function without arguments is a test, registered as
+# PREFIX.name. The tests run with Debian's etcd, or with a release that tests/support/etcd_release.py makes.
 #
 # The tests of a SANITIZED script also run with the address sanitizer, unless their names match UNSANITIZED. All tests wait,
-# except the BUSY ones, which keep a core at work. Those IN_CI run in CI although the script has a PART.
+# except the BUSY ones, which keep a core busy. Tests that match IN_CI run in CI although the script has a PART.
 #
 # New test files use pytest instead: see Pytest.cmake.
 function(kvorum_cluster_tests prefix script)
@@ -152,8 +152,8 @@ function(kvorum_cluster_tests prefix script)
   endforeach()
 endfunction()
 
-# kvorum_fuzzer(NAME SRCS… LIBS… CORPUS folder): a libFuzzer program, which sees what its inputs reach in LIBS and in base,
-# and a test that runs its corpus and then searches from a new seed.
+# kvorum_fuzzer(NAME SRCS… LIBS… CORPUS folder): a libFuzzer program with coverage instrumentation in LIBS and in base,
+# and a test that runs the corpus and then searches from a new seed.
 function(kvorum_fuzzer name)
   if(NOT KVORUM_FUZZERS)
     return()
@@ -169,7 +169,7 @@ function(kvorum_fuzzer name)
   target_link_options(${name} PRIVATE -fsanitize=fuzzer)
   set_property(TARGET ${ARG_LIBS} kvorum_base PROPERTY KVORUM_FUZZED ON)
   file(MAKE_DIRECTORY ${PROJECT_BINARY_DIR}/fuzz/${name})
-  # libFuzzer's own status for a find is 77, which means "skipped" here.
+  # libFuzzer's exit status for a finding is 77, which means "skipped" here.
   set(fuzz ${name} -timeout=10 -rss_limit_mb=2048 -print_final_stats=0 -error_exitcode=1
            ${PROJECT_BINARY_DIR}/fuzz/${name} ${CMAKE_CURRENT_SOURCE_DIR}/${ARG_CORPUS})
   kvorum_add_test(fuzz.${name} COMMAND ${fuzz} -max_total_time=30 PART fuzzers)

@@ -1,10 +1,10 @@
 """Divides the sources of a target into groups that compile as one file each.
 
-A name that one file keeps to itself, in a namespace without a name, is declared by no other file of its group.
+A name in one file's anonymous namespace is declared by no other file of the same group.
 
-usage: unity_groups.py MOST FILE... [-- FILE...]...
+usage: unity_groups.py MAX_FILES FILE... [-- FILE...]...
 
-Prints a group's number for each file, separated by semicolons. The files of each list are divided by themselves.
+Prints a group's number for each file, separated by semicolons. The files of each list are grouped separately.
 """
 
 from __future__ import annotations
@@ -14,14 +14,14 @@ import re
 import sys
 from typing import NamedTuple
 
-# What a line at the left margin declares: the name before one of these signs. Members of classes and macros are none.
+# Matches the name that an unindented line declares. Class members and macros do not match.
 DECLARED = re.compile(r"^(?![\s#/}]|namespace|using namespace|(?:class|struct) \w+::)"
                       r"[^({=;\[]*?(?<![\w:])(?![A-Z_]+\b)(\w+)(?=\s*(?:[({=;\[]|final\b|: ))", re.MULTILINE)
 PRIVATE = re.compile(r"^namespace \{$.*?^\}  // namespace$", re.MULTILINE | re.DOTALL)
 
 
 class Names(NamedTuple):
-    """What files declare, and what of it is their own."""
+    """The names that files declare, and the file-local ones among them."""
 
     all: set[str]
     own: set[str]

@@ -1,5 +1,5 @@
 # shellcheck shell=sh
-# For scripts/package and scripts/tarball: sets `preset` to the one that builds for `architecture`, and builds it if `build`
+# For scripts/package and scripts/tarball: sets `preset` to the one that builds for `architecture`, and runs the build if `build`
 # is not empty.
 case ${architecture:?} in
   "$(dpkg --print-architecture)") preset=release ;;

@@ -1,8 +1,8 @@
-"""What the programs of a build are made of.
+"""Lists the dependencies of a build's programs.
 
 usage: contents.py libraries BUILD         the shared libraries that they need, one path a line
        contents.py copyrights BUILD        for each of those, Debian's package and the path of its copyright file
-       contents.py bill BUILD [--bundled]  the bill of materials, in CycloneDX; --bundled: the libraries come along
+       contents.py bill BUILD [--bundled]  the bill of materials, in CycloneDX; --bundled: the libraries are included
 """
 
 import json
@@ -37,7 +37,7 @@ def component(root: Path, package: str, *, is_shipped: bool) -> dict[str, object
 
 
 class Build:
-    """A folder below build/, and the system whose libraries it uses."""
+    """A folder below build/, and the system that provides the build's libraries."""
 
     def __init__(self, folder: Path) -> None:
         self.folder = folder
@@ -45,7 +45,7 @@ class Build:
         self.version: str = facts["version"]
         self.architecture = "arm64" if facts["processor"] == "aarch64" else "amd64"
         self.root = Path(facts["sysroot"] or "/")
-        self.boost_package = f"libboost{facts['boost']}-dev"  # its headers are compiled in
+        self.boost_package = f"libboost{facts['boost']}-dev"  # Boost's headers are compiled in
 
     def find(self, library: str) -> Path:
         for folder in ("usr/lib", "lib"):
@@ -64,7 +64,7 @@ class Build:
         return sorted(found)
 
     def packages(self) -> list[str]:
-        """Those that the libraries are from."""
+        """The packages that provide the libraries."""
         owners = query(self.root, "--search", *(f"*/{path.parent.name}/{path.name}" for path in self.libraries()))
         return sorted({line.split(":")[0] for line in owners.splitlines()})
 

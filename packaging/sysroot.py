@@ -1,7 +1,7 @@
-"""This distribution's libraries for arm64, in a folder of their own. Prints where it is. usage: sysroot.py PACKAGE...
+"""Unpacks this distribution's arm64 libraries into a sysroot, and prints the path. usage: sysroot.py PACKAGE...
 
-It is made once for each list of packages, and kept under $XDG_CACHE_HOME/kvorum (or ~/.cache/kvorum): remove it to get
-Debian's updates. Nothing in it is run, so neither root nor an emulator is needed.
+The sysroot of each list of packages is cached under $XDG_CACHE_HOME/kvorum (or ~/.cache/kvorum). Remove the sysroot to get
+Debian's updates. No arm64 code runs, so neither root nor an emulator is needed.
 """
 
 import fcntl
@@ -20,7 +20,7 @@ def run(*words: str | Path, cwd: Path | None = None) -> str:
 
 
 def download(packages: list[str], state: Path) -> list[Path]:
-    """From the mirrors of this machine, with all that they depend on."""
+    """Downloads the packages and their dependencies from this machine's mirrors."""
     for name in ("lists/partial", "archives/partial"):
         (state / name).mkdir(parents=True)
     (state / "status").touch()
@@ -33,7 +33,7 @@ def download(packages: list[str], state: Path) -> list[Path]:
 
 
 def unpack(package: Path, root: Path) -> None:
-    """With the records that dpkg-query and dpkg-shlibdeps read."""
+    """Also writes the records that dpkg-query and dpkg-shlibdeps read."""
     info = root / "var/lib/dpkg/info"
     control = run("dpkg-deb", "--field", package)
     name = run("dpkg-deb", "--field", package, "Package").strip()

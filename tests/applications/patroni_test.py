@@ -21,7 +21,7 @@ pytestmark = [pytest.mark.part("applications"), pytest.mark.time_limit(600)]
 
 PATRONI = "patroni[etcd3,psycopg2-binary]==4.1.5"
 IS_LEADER = "the leader with the lock"
-TTL_SECONDS = 20  # the least that Patroni accepts
+TTL_SECONDS = 20  # Patroni's minimum
 
 
 def link_postgres_programs(folder):

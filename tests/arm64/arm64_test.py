@@ -37,7 +37,7 @@ def in_parallel(function, items):
 
 
 def test_unit_tests_pass(qemu):
-    """Those of the folders below src/."""
+    """Runs the unit tests of the folders below src/."""
     left_out = ":".join(lists.read(ROOT / "tests/suite/not_in_emulator.txt"))
 
     def failures(program):
@@ -90,7 +90,7 @@ def test_a_cluster_has_both_and_its_directories_move(qemu):
                 member.program = programs[(i + turn) % 3]
                 member.start(members.initial_cluster())
                 members.wait_ready()
-            # The emulator stops all threads while it maps a database.
+            # The emulator stops all threads while mapping a database.
             tool.run("defrag", "--command-timeout=60s", "--keepalive-timeout=60s")
             assert all(member.client().prefix("k/") == values for member in members.members)
         assert len({one["HashKV"]["hash"] for one in json.loads(tool.run("endpoint", "hashkv", "-w", "json"))}) == 1

@@ -1,19 +1,19 @@
-"""Runs the commands of a page of the documentation, as a reader would, and looks for the lines that it says they print.
+"""Runs the commands of a page of the documentation, as a reader would, and checks the documented output.
 
-A comment before a block of the page says what to do with it:
+A comment before a block of the page marks the block's purpose:
 
-  <!-- run -->                    runs it, in one shell with all others of the page
-  <!-- run until it works -->     runs it again and again until it succeeds, as a reader does after a start
-  <!-- run again on "TEXT" -->    runs it again for as long as it fails with this text, as the page tells the reader to
-  <!-- file NAME -->              writes it to a file
-  <!-- prints -->                 the commands before it print these lines, in this order
+  <!-- run -->                    runs the block; all blocks of a page share one shell
+  <!-- run until it works -->     retries the block until success, as a reader does after a start
+  <!-- run again on "TEXT" -->    retries the block after each failure with this text, as the page tells the reader to
+  <!-- file NAME -->              writes the block to a file
+  <!-- prints -->                 the preceding commands print these lines, in this order
 
-Commands in a comment of their own, `<!-- prepare` to `-->`, are run and not shown: they bring about what the page is about.
+Commands in a comment of their own, `<!-- prepare` to `-->`, are run and not shown: they set up the page's scenario.
 
 FILE may also be a shell script of examples/. A comment `# prints: TEXT` in the script names a line of the expected output.
 Pages and scripts run beside copies of those scripts and of scripts/run.
 
-Loopback addresses and 10.0.0.x become addresses of this run's own, and /var/lib/kvorum a directory that it removes.
+Loopback addresses and 10.0.0.x become addresses of this run's own, and /var/lib/kvorum a temporary directory.
 
 usage: documentation_test.py FILE
 """
@@ -39,12 +39,12 @@ MEMBER_IN_THE_BACKGROUND = re.compile(r"^((?:member|kvorum)(?:[^\n>]|\\\n)*)&$",
 
 
 def blocks(page: str) -> list[tuple[str, str, str]]:
-    """Of each its kind, the text or file that the mark names, and what is in it."""
+    """For each block: the kind, the text or file that the marker names, and the content."""
     return [(one[0] or one[3], one[1] or one[4] or one[5], one[2] or one[6]) for one in BLOCK.findall(page)]
 
 
 def commands(page: str) -> str:
-    """What a shell is to run of the page."""
+    """The page's commands, for a shell."""
     parts = ["set -euo pipefail"]
     for kind, text, block in blocks(page):
         if kind in ("run", "prepare"):
@@ -59,7 +59,7 @@ def commands(page: str) -> str:
 
 
 def first_missing(wanted: list[str], output: str) -> str | None:
-    """The first of these lines that is not in the output, behind the ones before it; None where all are."""
+    """The first wanted line that does not appear in order in the output, or None."""
     at = 0
     for line in wanted:
         found = output.find(line, at)

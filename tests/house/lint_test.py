@@ -1,4 +1,4 @@
-"""scripts/lint in a small project of its own: what it remembers as clean hides no change."""
+"""Runs scripts/lint in a small project. The cache of clean results must hide no change."""
 
 import json
 import os

@@ -1,6 +1,6 @@
-"""What pages and comments name has to exist: files, headings, anchors.
+"""The files, headings and anchors that pages and comments refer to must exist.
 
-A comment cites a page as `docs/reference/raft.md, "Elections"`; the citation may go on in the next line. Several headings of a
+A comment cites a page as `docs/reference/raft.md, "Elections"`; the citation may continue on the next line. Several headings of a
 page are joined by `, `, ` and ` or ` to `. A section sign is for papers and RFCs alone.
 """
 
@@ -15,7 +15,7 @@ from collections.abc import Callable, Iterator
 import checkout
 
 Problem = tuple[int, str]
-EXAMPLES = "tests/house/house_test.py"  # names what does not exist
+EXAMPLES = "tests/house/house_test.py"  # refers to missing files on purpose
 SUFFIXES = r"(?:h|cc|py|proto|cmake|md)"
 FENCE = re.compile(r"^ *(```|~~~)")
 HEADING = re.compile(r"^#{1,6} +(.*?)#* *$")
@@ -26,12 +26,12 @@ LINE_BREAK = re.compile(r"\n[ \t]*(?://+|#)?[ \t]?")
 CITATION = re.compile(r'(?<![\w/.-])(docs/[\w/.-]+\.md)((?:(?:,|\s+and|\s+to)\s+"[^"]+")*)')
 SECTION_SIGN = re.compile("\u00a7")
 SOURCE = re.compile(r"RFC \d+|[Tt]hesis|[Pp]aper")
-# Whatever stands for a name, as in `foo_test.cc` or `*_format.h`, is none.
+# Placeholders such as `foo_test.cc` or `*_format.h` do not match.
 BARE_NAME = re.compile(rf"(?<![\w/.<~$*}}…-])(?!_|foo|name)([\w-]+\.{SUFFIXES})(?![\w/-])")
 
 
 def without_code_blocks(text: str) -> str:
-    """The same lines, those of code blocks empty."""
+    """Blanks the lines of code blocks."""
     lines, inside = [], False
     for line in text.split("\n"):
         fence = FENCE.match(line) is not None
@@ -41,7 +41,7 @@ def without_code_blocks(text: str) -> str:
 
 
 def anchor_of(heading: str) -> str:
-    """As GitHub makes it."""
+    """The anchor that GitHub generates."""
     text = LINK.sub(lambda match: match.group(0)[1:].split("]")[0], heading)
     return re.sub(r"[^\w\- ]", "", text.lower()).replace(" ", "-")
 

@@ -1,4 +1,4 @@
-"""kvorumctl prints what etcdctl 3.7 prints, with the same exit statuses, of etcd and of Kvorum.
+"""kvorumctl prints what etcdctl 3.7 prints, with the same exit statuses, against etcd and against Kvorum.
 
 In a script `run COMMAND…` shows the command, its output and its exit status, `wait_lines N FILE` waits until FILE has N
 lines, and etcdctl is whichever of the two is tested.
@@ -26,7 +26,7 @@ run() { printf '$ %s\n' "$*"; timeout 20 "$@" 2>&1; printf '= %s\n' $?; }
 wait_lines() { until [ "$(wc -l <"$2")" -ge "$1" ]; do sleep 0.05; done; }
 """
 
-# What differs from run to run.
+# Normalizes output that differs between runs.
 RULES = [
     (r'^\{"level".*\n', ""),
     (r'"(cluster_id|member_id|leader|ID|id|memberID|lease)":\d+', r'"\1":N'),
@@ -37,7 +37,7 @@ RULES = [
     (r"\d+(\.\d+)?(µs|ms|s)\b", "TIME"),
     (r"-{2,}|─+", "--"),
     (r" {2,}", " "),
-    # Each program has its own words for how it is used.
+    # The programs have different usage texts.
     (r"(Error: (unknown|invalid argument|accepts).*\n)[^$=]*(?:[^=\n].*\n)*?(?== )", r"\1"),
     # docs/kvorumctl.md has these differences.
     (r"^(Warning: as in etcdctl, |The members are ).*\n", ""),
@@ -48,7 +48,7 @@ RULES = [
 
 
 def said(tool: str, script: str, member: cluster.Member) -> str:
-    """What the script prints with `tool` as its etcdctl."""
+    """The script's output, with `tool` as etcdctl."""
     with tempfile.TemporaryDirectory() as folder:
         programs = os.path.join(folder, "programs")
         os.makedirs(programs)
@@ -75,7 +75,7 @@ def answers(kind: str, tool: str, script: str) -> str:
         member.start()
         try:
             cluster.wait_until(member.serves, f"{kind} serves")
-            # etcd notes it up to four seconds later, and prints an older one in a status and for a snapshot until then.
+            # etcd records the storage version up to four seconds late. Until then, statuses and snapshots show an older version.
             cluster.wait_until(lambda: (member.status() or {}).get("storageVersion") == "3.7.0",
                                f"{kind} has the version of its storage")
             return said(tool, script, member)

@@ -1,4 +1,4 @@
-"""The same questions to a member of Kvorum and to one of etcd, which have to get the same answers."""
+"""A Kvorum member and an etcd member must give the same responses to the same requests."""
 
 import http.client
 import json
@@ -11,7 +11,7 @@ from cluster import Cluster, Member, text64, wait_until
 
 pytestmark = [pytest.mark.etcd("3.7"), pytest.mark.ctest_prefix("etcd_3.7_answers")]
 
-# What differs between any two members, in JSON and in text.
+# Fields that differ between any two members, in JSON and in text.
 OWN = {"cluster_id", "member_id", "raft_term", "raftTerm", "raftIndex", "raftAppliedIndex", "dbSize", "dbSizeInUse",
        "leader", "version", "etcdserver"}
 
@@ -256,7 +256,7 @@ class Pair:
         for cluster in self.clusters:
             cluster.__enter__().start()
         self.etcd, self.kvorum = (cluster.members[0] for cluster in self.clusters)
-        # etcd notes it up to four seconds after the version of the cluster.
+        # etcd records the storage version up to four seconds after the cluster version.
         wait_until(lambda: self.etcd.status().get("storageVersion") == self.kvorum.status()["storageVersion"],
                    "etcd has the version of its storage")
         self.ids = {member: str(member.id()) for member in (self.etcd, self.kvorum)}
@@ -287,10 +287,10 @@ def ask(member: Member, method: str, path: str, body: str | None = None,
 
 
 def common(answer: Any) -> Any:
-    """The answer without what differs between any two members."""
+    """The response without the fields that differ between any two members."""
     if isinstance(answer, dict):
         found: dict[str, Any] = {name: "…" if name in OWN else common(value) for name, value in answer.items()}
-        if "errors" in found:  # in no order, with spaces by chance
+        if "errors" in found:  # unordered, and with random spacing
             found["errors"] = sorted(" ".join(error.split()) for error in found["errors"])
         for name in ("keys", "alarms", "members"):  # in no order
             if name in found:
@@ -303,7 +303,7 @@ def answer_to(pair: Pair, member: Member, path: str, request: Any) -> tuple[int,
     status, _, text = ask(member, "POST", "/v3/" + path, json.dumps(request))
     for own, name in ((pair.ids[member], "ID"), (str(member.client_port), "CLIENTS"), (str(member.listen_port), "PEERS")):
         text = text.replace(own, name)
-    if added := re.search(r'"member":\s*{"ID":\s*"(\d+)"', text):  # it depends on the second
+    if added := re.search(r'"member":\s*{"ID":\s*"(\d+)"', text):  # the ID depends on the time
         text = text.replace(added[1], "ADDED")
     try:
         return status, [common(json.loads(line)) for line in text.splitlines()]
@@ -336,7 +336,7 @@ HEADERS = ("content-type", "allow", "x-content-type-options", "location", "acces
 def test_pages_are_alike() -> None:
     with Pair() as pair:
         for alarm in (0, 9, 1, 2):
-            for member in (pair.etcd, pair.kvorum):  # one at a time: of several etcd names any
+            for member in (pair.etcd, pair.kvorum):  # one at a time, because etcd reports an arbitrary one of several
                 for past in (9, 1):
                     answer_to(pair, member, "maintenance/alarm", {"action": "DEACTIVATE", "alarm": past})
                 answer_to(pair, member, "maintenance/alarm", {"action": "ACTIVATE", "alarm": alarm})
@@ -354,7 +354,7 @@ def test_pages_are_alike() -> None:
 
 
 def families_of(text: str) -> dict[str, tuple[str, tuple[str, ...]]]:
-    """Of each metric its type and the names of its labels."""
+    """The type and label names of each metric."""
     found: dict[str, tuple[str, tuple[str, ...]]] = {}
     name = kind = ""
     for line in text.splitlines():
@@ -376,6 +376,6 @@ def test_metrics_are_alike() -> None:
             families.append(families_of(text))
         etcd, kvorum = families
         for name, family in sorted(etcd.items()):
-            if not name.startswith("go_"):  # what a Go runtime alone can know
+            if not name.startswith("go_"):  # only a Go runtime has these metrics
                 pair.expect_same(name, family, kvorum.get(name))
         pair.check()

@@ -1,6 +1,6 @@
-"""Asks etcd itself what it makes of the configuration files whose effect the tests of src/config expect.
+"""Checks the configuration files and expected results of the tests in src/config against etcd itself.
 
-A row has a file, maybe in another encoding, and what comes of it: the settings that are not the defaults, or a refusal.
+A row has a file, maybe in another encoding, and the result: the settings that are not the defaults, or a refusal.
 Where Kvorum differs on purpose, "etcd" says what etcd does, and "why" the reason.
 """
 
@@ -23,7 +23,7 @@ SOURCE = pathlib.Path(__file__).parent / "etcd_config" / "main.go"
 
 
 def reader() -> str:
-    """The program that reads files as etcd's newest release does; built once for each text of it."""
+    """The program that parses files as etcd's newest release does, cached by the hash of the source."""
     release = pathlib.Path(etcd_release.program(etcd_release.NEWEST)).parent
     folder = release / f"config-{hashlib.sha256(SOURCE.read_bytes()).hexdigest()[:12]}"
     program = folder / "reader"
@@ -41,13 +41,13 @@ def reader() -> str:
 
 
 def read_files(program: str, files: list[bytes]) -> list[dict[str, Any]]:
-    """What etcd makes of each of the files."""
+    """etcd's result for each file."""
     answers: list[dict[str, Any]] = []
     with tempfile.TemporaryDirectory() as folder:
         paths = [os.path.join(folder, f"{i:04}") for i in range(len(files))]
         for path, content in zip(paths, files, strict=True):
             pathlib.Path(path).write_bytes(content)
-        # Some errors end the process: it goes on behind that file.
+        # Some errors end the process. A new process continues with the next file.
         while len(answers) < len(paths):
             done = subprocess.run([program, *paths[len(answers) :]], cwd=folder, capture_output=True, check=False)
             lines = [line for line in done.stdout.decode().split("\n") if line.startswith('"')]

@@ -1,5 +1,5 @@
-"""What stands in a log is one thing to etcd and to Kvorum: both apply the same entries, of every kind and of arbitrary
-content, and come to the same keys, leases, alarms, users and roles."""
+"""A log means the same to etcd and to Kvorum: both apply the same entries, of every kind and with arbitrary
+content, and reach the same keys, leases, alarms, users and roles."""
 
 import os
 import shutil
@@ -19,7 +19,7 @@ ALL = {"key": "AA==", "range_end": "AA=="}
 
 
 def state_of(member: cluster.Member) -> dict[str, Any]:
-    """Everything that clients can ask for."""
+    """All state that clients can read."""
     client = member.client()
 
     def ask(path: str, body: dict[str, Any] | None = None) -> Any:
@@ -64,7 +64,7 @@ def apply_both(seed: int) -> None:
             etcd.terminate()
             serve(ours)
             ours.terminate()
-            # Asked through etcd again, so that all of it is seen in the same way.
+            # etcd also serves Kvorum's result, so that both states are read in the same way.
             subprocess.run([os.path.join(PROGRAMS, "kvorumutl"), "migrate", "--data-dir", ours.directory, "--to",
                             "etcd-3.7"], check=True, capture_output=True)
             back = cluster.Member("etcd", "m1", ours.directory)

@@ -20,7 +20,7 @@ pytestmark = [pytest.mark.etcd("3.7"), pytest.mark.ctest_prefix("etcd_3.7_users"
 ROOT = "--user=root:rootpw"
 ALICE = "--user=alice:alicepw"
 
-# What an operator types, from the first user to the last; the rights and wrongs of each step.
+# An operator's commands, from the first user to the last, with valid and invalid forms of each step.
 COMMANDS = f"""
 auth enable
 auth disable
@@ -126,7 +126,7 @@ def ctl(member: cluster.Member, *arguments: str) -> subprocess.CompletedProcess[
 
 
 def said(member: cluster.Member, command: str) -> tuple[str, int]:
-    """What etcdctl prints, without its own log lines and what differs from run to run, and its exit code."""
+    """etcdctl's output and exit code, without log lines and text that differs between runs."""
     done = ctl(member, *command.split())
     lines = [line for line in (done.stdout + done.stderr).splitlines() if not line.startswith("{")]
     text = re.sub(r"127\.0\.0\.1:\d+|took = \S+|\b[0-9a-f]{11,16}\b|http://\S+|\bm[123]\b", "…", "\n".join(lines))
@@ -163,7 +163,7 @@ def compare(groups: list[list[cluster.Member]]) -> None:
     with concurrent.futures.ThreadPoolExecutor(len(groups)) as pool:
         for number, command in enumerate(COMMANDS.strip().splitlines()):
             if "move-leader" in command and len(groups[0]) > 1:
-                continue  # the answer depends on who leads
+                continue  # the response depends on which member leads
             members = [group[number % len(group)] for group in groups]
             theirs, *ours = pool.map(said, members, [command] * len(members))
             for group, answer in zip(groups[1:], ours):
@@ -192,7 +192,7 @@ def test_members_of_both_decide_alike() -> None:
             for member in members.members:
                 cluster.wait_until(lambda member=member: ctl(member, "get", "foo").returncode == 1, "it is switched on")
                 check_users(member)
-            # Who logged in at one is known to all.
+            # A login at one member is valid at all members.
             client = members.members[0].client()
             token = client.call("auth/authenticate", {"name": "alice", "password": "alicepw"})["token"]
             client.close()
@@ -214,7 +214,7 @@ def ask(member: cluster.Member, path: str, body: dict[str, Any], token: str) -> 
 
 
 def test_directories_with_users_move() -> None:
-    """There and back, with authentication switched on."""
+    """Migrates in both directions, with authentication enabled."""
     with tempfile.TemporaryDirectory() as folder:
         etcd = alone("etcd", folder)
         make_users(etcd)
@@ -244,7 +244,7 @@ def test_directories_with_users_move() -> None:
 
 
 def test_tokens_that_are_signed_are_one() -> None:
-    """A JSON Web Token made by one server is taken by the other one, also after a restart."""
+    """Each server accepts the other's JSON Web Tokens, also after a restart."""
     with tempfile.TemporaryDirectory() as folder:
         key = os.path.join(folder, "key")
         subprocess.run(["openssl", "genpkey", "-algorithm", "EC", "-pkeyopt", "ec_paramgen_curve:P-256", "-out", key],

@@ -1,4 +1,4 @@
-"""kvorumutl takes what etcdutl takes, and prints the same."""
+"""kvorumutl accepts etcdutl's arguments, and prints the same output."""
 
 import shutil
 import subprocess
@@ -29,7 +29,7 @@ def test_hashes_are_etcdutls():
                 if command in ("put b 2", "put c 4"):
                     tool.run("snapshot", "save", "db")
                     for flags in ([], ["--rev=5"], ["--rev=2"], ["-w", "json"], ["-w", "fields"], ["-w", "table", "--timeout=1s"]):
-                        copy = shutil.copy(f"{tool.folder}/db", f"{tool.folder}/copy")  # etcdutl writes to it
+                        copy = shutil.copy(f"{tool.folder}/db", f"{tool.folder}/copy")  # etcdutl modifies the file
                         assert run(KVORUMUTL, *flags, "hashkv", copy) == run(etcdutl, *flags, "hashkv", copy), (kind, command, flags)
             assert run(KVORUMUTL, "--data-dir", f"{tool.folder}/new", "snapshot", "restore", f"{tool.folder}/db")[0] == 0
             assert Path(tool.folder, "new/member").exists()

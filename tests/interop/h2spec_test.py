@@ -17,7 +17,7 @@ pytestmark = pytest.mark.part("clients")
 
 
 def h2spec() -> str:
-    # Its module names no versions of the libraries that it uses.
+    # h2spec's module does not pin the versions of dependencies.
     return go_built("h2spec", "github.com/summerwind/h2spec/cmd/h2spec", "v2.2.1+incompatible", "golang.org/x/net@v0.65.0")
 
 
@@ -45,7 +45,7 @@ def test_it_can_be_built() -> None:
 
 @pytest.mark.needs("h2spec")
 def test_the_http_proxy_passes(new_cluster) -> None:
-    """It has the same HTTP/2 server as a member, and never answers before a request is complete."""
+    """The proxy has the same HTTP/2 server as a member, and never answers before a request is complete."""
     cluster = new_cluster(["kvorum"])
     proxy, tls_port = Proxy("kvorum", cluster.start()), free_port()
     proxy.flags += with_tls(proxy.client_port, tls_port)

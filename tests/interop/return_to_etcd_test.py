@@ -33,7 +33,7 @@ def test_a_large_database_is_converted_only_for_etcd(release):
                 member.client().put(written[-1], "v")
 
         def stop():
-            """Whether it has converted."""
+            """Returns whether the member has converted the data directory."""
             before = member.log().count(CONVERTED)
             member.terminate()
             return member.log().count(CONVERTED) > before

@@ -1,4 +1,4 @@
-"""Clients of other languages, as users with a password: each finds on Kvorum what it finds on etcd."""
+"""Clients in other languages, logged in with a password, get the same results from Kvorum and from etcd."""
 
 import os
 import re
@@ -28,7 +28,7 @@ auth enable
 
 
 def same_on_both(command: list[str], expected: list[str]) -> None:
-    """The command prints the same with either server's authority and ports at its end, and `expected` in it."""
+    """Runs the command with each server's CA and ports appended. The outputs must be equal, and contain `expected`."""
     said = []
     for kind in ("etcd", "kvorum"):
         tls = ("--cert-file={folder}/server.pem", "--key-file={folder}/server.key")

@@ -1,4 +1,4 @@
-"""A minimal Debian in a folder, and commands that run in it. It shares this machine's network, so that apt works."""
+"""Runs commands in a minimal Debian in a folder. The system shares this machine's network, so that apt works."""
 
 import contextlib
 import os
@@ -16,7 +16,7 @@ SUITES = {12: "bookworm", 13: "trixie"}
 
 @contextlib.contextmanager
 def workspace():
-    """A folder for several gigabytes. With KVORUM_TEST_KEEP, it is not removed."""
+    """A folder for several gigabytes. With KVORUM_TEST_KEEP, the folder is kept."""
     folder = Path(tempfile.mkdtemp(prefix="kvorum-machine-", dir="/var/tmp"))
     folder.chmod(0o755)
     try:
@@ -44,7 +44,7 @@ def create(release, folder, packages=()):
 
 
 def command(system, script, user="root"):
-    """The command that runs a bash script in `system`, in the user's home, with /tmp on tmpfs. All that it starts ends with it."""
+    """The command that runs a bash script in `system`, in the user's home, with /tmp on tmpfs. Child processes end with the script."""
     prepare = """mount --bind "$0" "$0"; mount -t proc proc "$0/proc"; mount --rbind /dev "$0/dev"; mount --rbind /sys "$0/sys"
                  mount -t tmpfs -o mode=1777 tmpfs "$0/tmp"; exec env -i /usr/sbin/chroot "$0" "$@" """
     return ["unshare", "--mount", "--pid", "--fork", "--kill-child", "sh", "-ec", prepare, str(system),
@@ -52,7 +52,7 @@ def command(system, script, user="root"):
 
 
 def run(system, script, user="root"):
-    """What the script prints. Fails if the script does."""
+    """Returns the script's output. Fails if the script fails."""
     done = subprocess.run(command(system, script, user), stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
                           text=True, errors="replace", check=False)
     assert done.returncode == 0, f"exit status {done.returncode} of:\n{script}\n{done.stdout[-12000:]}"

@@ -1,7 +1,7 @@
 """The Dockerfile, compose.yaml and the GitHub workflows, as far as they can be tried without a Docker engine or GitHub.
 
-buildah builds the image, on a base image that is made here. Docker Compose resolves its file, and the members that it
-describes run in namespaces.
+buildah builds the image, on a base image that is made here. Docker Compose resolves compose.yaml, and the resulting
+members run in namespaces.
 """
 
 import json
@@ -33,7 +33,7 @@ def build_image(folder):
 
 
 def start_cluster(folder, image, hosts, settings):
-    """`settings`: for the name of each member, its arguments and variables."""
+    """`settings` maps each member's name to the arguments and variables."""
     def start(name):
         (folder / name).mkdir(exist_ok=True)
         arguments, variables = settings[name]

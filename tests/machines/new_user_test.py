@@ -87,7 +87,7 @@ def try_as_a_new_user(release, *, keeps_git):
 
 
 def test_on_debian_12():
-    """From the tests on, the sources are as in a source archive."""
+    """Removes .git before the tests and the packaging, to imitate a source archive."""
     try_as_a_new_user(12, keeps_git=False)
 
 

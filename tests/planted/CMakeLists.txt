@@ -2,7 +2,7 @@ if(NOT KVORUM_PLANTED_BUGS)
   return()
 endif()
 
-# A test for each bug that there is, so that one without a hunter fails.
+# One test for each injected bug, so that a bug without a detecting test fails.
 set(header ${PROJECT_SOURCE_DIR}/src/base/planted_bug.h)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${header} hunters.txt)
 file(READ ${header} text)

@@ -15,7 +15,7 @@ from cluster import LOST, Refused, wait_until
 
 RESTART_SECONDS = 0.5
 WRITE_SECONDS = 0.02
-# A state counts as final once it has lasted this long. Elections and the waits at startup are shorter.
+# A state counts as final after lasting this long. Elections and the waits at startup are shorter.
 STABLE_SECONDS = 8
 
 
@@ -160,7 +160,7 @@ class Deployment(cluster.Cluster):
                        has_data=all("/data" in keys for keys in found.values()))
 
     def settle(self):
-        """The outcome that lasts. If none does, the last one."""
+        """The stable outcome, or the last outcome if none is stable."""
         deadline = time.monotonic() + cluster.PATIENCE
         outcome, since = None, 0
         while True:

@@ -1,4 +1,4 @@
-"""Asks ctest which tests a build has, lets it run a choice of them, and reads what became of each."""
+"""Lists a build's tests with ctest, runs a selection, and reads the results."""
 
 from __future__ import annotations
 
@@ -27,17 +27,17 @@ class Suite:
     def __init__(self, directory: pathlib.Path, build: pathlib.Path, folders: tuple[str, ...], arguments: list[str]) -> None:
         """The tests of `folders` in this build that ctest's `arguments` choose. `directory` gets ctest's files.
 
-        Errors: ValueError where ctest cannot list them, or two have one name."""
+        Errors: ValueError if ctest cannot list the tests, or two tests have the same name."""
         self.directory, self.build, self.arguments = directory, build, arguments
         directory.mkdir(parents=True, exist_ok=True)
         (directory / "CTestTestfile.cmake").write_text("".join(f'subdirs("{build / folder}")\n' for folder in folders), encoding="utf-8")
         self.tests = self.listed()
 
     def listed(self) -> list[Test]:
-        """In the order by which -I counts them: without the fixtures that ctest adds."""
+        """The tests in the order that -I uses, without the fixtures that ctest adds."""
         done = subprocess.run(["ctest", "--test-dir", self.directory, "--show-only=json-v1", "-FA", ".", *self.arguments],
                               capture_output=True, text=True, check=False)
-        # Of a pattern that it cannot read, it complains before the list, and ends with 0.
+        # For an invalid pattern, ctest prints an error before the list, and exits with 0.
         if done.returncode != 0 or not done.stdout.startswith("{"):
             raise ValueError(f"ctest cannot list the tests: {done.stderr or done.stdout.partition('{')[0]}")
         tests = []
@@ -51,7 +51,7 @@ class Suite:
         return tests
 
     def run(self, tests: list[Test], jobs: int) -> list[Result]:
-        """A result for each of them, whatever happens to ctest."""
+        """Returns a result for each test, even if ctest fails."""
         chosen, junit = self.directory / "chosen.txt", self.directory / "results.xml"
         chosen.write_text("0,0,1," + ",".join(str(self.tests.index(test) + 1) for test in tests) + "\n", encoding="ascii")
         for old in [junit, *self.files("reports/*"), *self.files("shards/*")]:
@@ -83,7 +83,7 @@ class Suite:
 
 
 def outcome_of(case: ElementTree.Element) -> tuple[Outcome, str]:
-    """ctest also calls a test skipped whose program is missing, or whose fixture has failed."""
+    """ctest also reports a test as skipped if the program is missing or a fixture has failed."""
     if case.attrib["status"] == "run":
         return "passed", ""
     cause = " ".join(child.get("message", "") for child in case).strip()

@@ -1,4 +1,4 @@
-"""What some tests need of the machine, and scripts/install cannot provide. scripts/test checks these before anything else."""
+"""Requirements on the machine that scripts/install cannot provide. scripts/test checks these first."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ import cgroups
 
 
 class Prerequisite(NamedTuple):
-    text: str  # what is needed, and for what
+    text: str  # the requirement and the reason
     is_met: Callable[[], object]
 
 
@@ -37,7 +37,7 @@ APT = Prerequisite("a system with apt", lambda: shutil.which("apt-get"))
 DEBIAN_12 = Prerequisite("Debian 12, for its etcd 3.4 and LLVM 14; the container image debian:12 will do", is_debian_12)
 ROOT_USER = Prerequisite("root, to mount small disks and create networks", lambda: os.geteuid() == 0)
 NAMESPACES = Prerequisite("the right to create mount and network namespaces; start a container with --privileged",
-                          lambda: os.geteuid() != 0 or succeeds("unshare", "--mount", "--net", "true"))  # else ROOT_USER says it
+                          lambda: os.geteuid() != 0 or succeeds("unshare", "--mount", "--net", "true"))  # ROOT_USER reports a user who is not root
 CONTROL_GROUPS = Prerequisite("writable control groups of version 1 or 2, for the Kubernetes nodes and for memory limits",
                               lambda: os.geteuid() != 0 or cgroups.are_available())
 GO = Prerequisite("a current Go (https://go.dev/dl), to build releases of etcd", lambda: shutil.which("go") or shutil.which("/usr/local/go/bin/go"))

@@ -1,4 +1,4 @@
-"""What became of the tests of a run, and whether that is good enough."""
+"""The results of a test run, and whether the run has passed."""
 
 from __future__ import annotations
 
@@ -19,8 +19,8 @@ class Result:
     name: str
     outcome: Outcome
     seconds: float = 0
-    note: str = ""  # why it did not pass
-    cases: tuple[tuple[str, float], ...] = ()  # of a shard: the tests in it, with their seconds
+    note: str = ""  # why the test did not pass
+    cases: tuple[tuple[str, float], ...] = ()  # for a shard: each test's name and seconds
 
 
 class Summary:

@@ -33,7 +33,7 @@ sys.path.insert(0, str(ROOT / "tests/support"))
 import daemons
 
 CORES = len(os.sched_getaffinity(0))
-# Those of ctest's options that do not get in the way of this script's.
+# The ctest options that do not conflict with this script's options.
 CTEST_OPTIONS = {"-R": "only the tests whose names match", "-E": "not the tests whose names match", "-j": "so many at once",
                  "--repeat": "such as until-fail:50"}
 
@@ -116,7 +116,7 @@ class Run:
                 print(f"== {name}: tests that {kind}: {len(tests)}", flush=True)
                 begin = time.monotonic()
                 if waits:
-                    os.sync()  # or their syncs wait behind what was built and tested before
+                    os.sync()  # otherwise the tests' syncs wait for the writes of earlier builds and tests
                 self.summary.add(name, suite.run(tests, jobs))
                 self.summary.steps.append((f"{name}: tests that {kind}", time.monotonic() - begin))
 
@@ -152,7 +152,7 @@ def not_run(names: list[str]) -> str:
 
 
 def folder_named(name: str) -> pathlib.Path:
-    """Relative to the root. One without tests of its own, such as src/http/tls, stands for the folder that has them."""
+    """Relative to the root. A folder without tests, such as src/http/tls, stands for the parent folder that defines the tests."""
     for path in (pathlib.Path(name), ROOT / name, ROOT / "src" / name):
         for folder in (path.resolve(), path.resolve().parent) if path.is_dir() else ():
             if ROOT in folder.parents and (folder / "CMakeLists.txt").exists():

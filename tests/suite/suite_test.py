@@ -1,4 +1,4 @@
-"""No way of not passing is taken for a pass: ctest runs small tests that end in each of them."""
+"""No kind of failure counts as a pass: ctest runs small tests that fail in each way."""
 
 import contextlib
 import io

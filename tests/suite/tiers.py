@@ -25,11 +25,11 @@ class Part:
     """Tests that are built and run together."""
 
     purpose: str
-    labels: tuple[str, ...]  # the PARTs of its tests (cmake/Tests.cmake); "" selects the tests without a PART
+    labels: tuple[str, ...]  # the PARTs of the tests (cmake/Tests.cmake); "" selects the tests without a PART
     preset: str = "release"
     folders: tuple[str, ...] = (".",)  # where CMake defines the tests
     quick: bool | None = None  # only the tests of the quick tier, or only the others; None for both
-    shard: tuple[int, int] = (0, 1)  # its index, and the number of parts that share the tests
+    shard: tuple[int, int] = (0, 1)  # this part's index, and the number of parts that share the tests
     targets: tuple[str, ...] = ()  # what to build; empty for everything
     installs: tuple[str, ...] = ("--ci",)  # arguments of scripts/install
     needs: tuple[Prerequisite, ...] = (DEBIAN_12,)  # what scripts/install cannot provide

@@ -20,7 +20,7 @@ __all__ = ["OVERHANGING", "PATIENCE", "Browser", "Keys", "browser"]
 
 PATIENCE = 20
 
-# Whatever stands on the page, and what is cut off or hangs over at its right side.
+# Finds the elements that extend past the right edge of the window.
 OVERHANGING = """
   return [...document.querySelectorAll('body *')].filter((element) => {
     const box = element.getBoundingClientRect();
@@ -47,7 +47,7 @@ class Browser:
             "return [...document.querySelectorAll(arguments[0])].map((e) => e.innerText).join('\\n')", selector)
 
     def wait(self, text: str, selector: str = "body") -> str:
-        """Waits for a text in some elements, and gives theirs."""
+        """Waits for `text` in the selected elements, and returns their text."""
         def shown() -> str | None:
             found = self.text(selector)
             return found if text in found else None
@@ -58,7 +58,7 @@ class Browser:
             raise AssertionError(f"{error}; there is: {self.text()[:2000]!r}; {self.driver.get_log('browser')}") from error
 
     def find(self, selector: str, text: str = "", then: str = "return found") -> Any:
-        """The first such element that is shown and has the text. `then`: what a script does with it at once."""
+        """The first visible matching element with the text. `then`: a script action to apply to the element at once."""
         script = f"""const found = [...document.querySelectorAll(arguments[0])].find((element) =>
           element.getClientRects().length > 0 && element.textContent.includes(arguments[1]));
           if (found) {{ {then} }}"""
@@ -84,7 +84,7 @@ class Browser:
             "width": width, "height": height, "deviceScaleFactor": 1, "mobile": False})
 
     def check_quiet(self, *expected: str) -> None:
-        """The browser found nothing wrong: no error of a script, nothing that the policy had to stop."""
+        """Checks that the browser has logged no script error and no violation of the content security policy."""
         bad = [entry["message"] for entry in self.driver.get_log("browser")
                if entry["level"] == "SEVERE" and not any(text in entry["message"] for text in expected)]
         assert not bad, bad

@@ -9,12 +9,12 @@ from types import SimpleNamespace
 
 
 class Bucket:
-    """`before(request)` may answer in its place with (status, body), and perhaps headers; status 0 hangs up. `requests` has all that came."""
+    """`before(request)` may override the response with (status, body) and optional headers; status 0 disconnects. `requests` logs all requests."""
 
     def __init__(self, certificate=None):
         self.objects = {}
         self.requests = []
-        self.page = 3  # so many objects are listed at a time
+        self.page = 3  # objects per page of a listing
         self.before = lambda request: None
         bucket = self
 
@@ -59,7 +59,7 @@ class Bucket:
         self.server.socket.close()
 
     def variables(self, **more):
-        """They lead here and nowhere else, whatever this machine has set up."""
+        """Environment variables that point only to this bucket, regardless of the machine's configuration."""
         cleared = {name: "" for name in os.environ if name.startswith("AWS_")}
         return cleared | {"AWS_ENDPOINT_URL": self.url, "AWS_ACCESS_KEY_ID": "id", "AWS_SECRET_ACCESS_KEY": "secret",
                           "AWS_CONFIG_FILE": os.devnull, "AWS_SHARED_CREDENTIALS_FILE": os.devnull, "no_proxy": "*",

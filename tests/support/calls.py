@@ -11,7 +11,7 @@ from cluster import PATIENCE, Refused, text64
 
 
 def request(port, method, path, body=None, authorization=None, timeout=PATIENCE):
-    """The status and the body; of a stream, its first line."""
+    """The status and the body, or the first line of a stream."""
     connection = http.client.HTTPConnection("127.0.0.1", port, timeout=timeout)
     try:
         headers = {"Content-Type": "application/json"} | ({"Authorization": authorization} if authorization else {})
@@ -24,7 +24,7 @@ def request(port, method, path, body=None, authorization=None, timeout=PATIENCE)
 
 
 def call(member, path, body=None, token=None, timeout=PATIENCE):
-    """The answer of the gateway; of a stream, the first. Refused for an error."""
+    """The gateway's response, or the first response of a stream. Raises Refused for an error."""
     status, text = request(member.client_port, "POST", "/v3/" + path, body or {}, token, timeout)
     answer = json.loads(text)
     error = answer.get("error") if status == 200 else answer
@@ -64,7 +64,7 @@ def secure(member):
 
 
 def metric(member, name):
-    """Its value, or None."""
+    """The metric's value, or None."""
     connection = http.client.HTTPConnection("127.0.0.1", member.client_port, timeout=PATIENCE)
     try:
         connection.request("GET", "/metrics")
@@ -87,7 +87,7 @@ def fields(*values):
 
 
 def start_grpc(port, method, message, token=None):
-    """A gRPC call with one request, as a process whose output is the head, the responses and the trailers."""
+    """A gRPC call with one request, as a process whose output is the headers, the responses and the trailers."""
     process = subprocess.Popen(
         ["curl", "-siN", "--noproxy", "*", "--http2-prior-knowledge", "-H", "content-type: application/grpc", "-H",
          "te: trailers", *(["-H", f"token: {token}"] if token else []), "--data-binary", "@-",
@@ -98,7 +98,7 @@ def start_grpc(port, method, message, token=None):
 
 
 def grpc(port, method, message, token=None, endless=False):
-    """What came of a gRPC call, as text; of an `endless` one, up to its first response."""
+    """The output of a gRPC call, as text. An `endless` call is read up to the first response."""
     with start_grpc(port, method, message, token) as process:
         output = b""
         while piece := process.stdout.read1():

@@ -18,7 +18,7 @@ IS_VERSION_2 = (MOUNT / "cgroup.controllers").exists()
 CPU_PERIOD_MICROSECONDS = 100_000
 REMOVAL_TIMEOUT_SECONDS = 60
 
-# Version 2: passes on the controllers of the group in the working directory. Its processes first move into a child, unless the
+# Version 2: passes on the controllers of the group in the working directory. The group's processes first move into a child, unless the
 # group is the machine's root, which has no cgroup.type. The processes may exit or fork meanwhile.
 DELEGATE = """
 for attempt in 1 2 3 4 5; do
@@ -71,11 +71,11 @@ class Group:
             (folder / "cgroup.procs").write_text(str(os.getpid()), encoding="ascii")
 
     def launcher(self) -> list[str]:
-        """Words that run the command after them in the group."""
+        """A command prefix that runs a command in the group."""
         return ["sh", "-ec", "".join(f"echo $$ > '{folder}/cgroup.procs'; " for folder in self.folders.values()) + 'exec "$@"', "sh"]
 
     def container_launcher(self) -> list[str]:
-        """Words that run the command after them as process 1 of new namespaces, in which the group is the top of the hierarchy."""
+        """A command prefix that runs a command as process 1 of new namespaces, in which the group is the top of the hierarchy."""
         # The first unshare stays outside of the group, because DELEGATE could not see that process to move it.
         return ["unshare", "--mount", "--uts", "--ipc", "--pid", "--fork", "--kill-child", "--mount-proc", *self.launcher(),
                 "unshare", "--cgroup", "sh", "-ec", "\n".join([*mount_commands(), 'exec "$@"']), "sh"]
@@ -110,7 +110,7 @@ class Group:
 
 @contextlib.contextmanager
 def temporary(name: str) -> Iterator[Group]:
-    """A new group. Its processes must end before the context does."""
+    """A new group, whose processes must exit before the context ends."""
     assert are_available(), "this needs root, and control groups with the controllers memory and cpu"
     group = Group(f"kvorum-test-{os.getpid()}-{name}")
     try:

@@ -1,6 +1,6 @@
-"""The table of certificates that clients and members come with, and whether etcd takes them.
+"""The table of client and member certificate chains, and whether etcd accepts each chain.
 
-What is said here of etcd was asked of etcd 3.7 (tests/e2e/security/tls_chains_test.py does it again).
+The expected results come from etcd 3.7, and tests/e2e/security/tls_chains_test.py checks them again.
 """
 
 from __future__ import annotations
@@ -49,7 +49,7 @@ OWN_NAMES = (dns("localhost"), address("127.0.0.1"), address("::1"))
 class Row:
     title: str
     taken: bool
-    chain: Sequence[Certificate]  # as it is sent: the own one first
+    chain: Sequence[Certificate]  # in wire order, leaf first
     kvorum: bool | None = None  # where Kvorum differs on purpose: docs/etcd-differences.md
 
     def expected(self, kind: str) -> bool:
@@ -57,7 +57,7 @@ class Row:
 
 
 class Chains:
-    """`usage`: what the certificates are for, SERVER_AUTH or CLIENT_AUTH. `trusted`: the authorities."""
+    """`usage`: what the certificates are for, SERVER_AUTH or CLIENT_AUTH. `trusted`: the CAs."""
 
     def __init__(self, forge: Forge, usage: str) -> None:
         self.forge = forge
@@ -73,7 +73,7 @@ class Chains:
 
     def trust(self, title: str | bytes, *extensions: bytes, key: Key | str = "EC:P-256", digest: str = "sha256",
               days: tuple[int, int] = (-1, 30), version: int = 3) -> Certificate:
-        """An authority that signed itself."""
+        """A self-signed CA."""
         self.trusted.append(self.forge.issue(title, key=key, extensions=extensions, digest=digest, days=days, version=version))
         return self.trusted[-1]
 
@@ -162,7 +162,7 @@ class Chains:
         return [Row(f"an intermediate {title}", taken, [self.leaf(by=one), one]) for title, taken, one in middles]
 
     def crossed(self) -> list[Row]:
-        """One name and one key, vouched for by two."""
+        """One name and key, cross-signed by two CAs."""
         issue = self.forge.issue
         trusted = issue("crossed", self.root, extensions=[AUTHORITY])
         other = issue("crossed", self.stranger, trusted.key, [AUTHORITY])
@@ -177,7 +177,7 @@ class Chains:
             Row("signed in a circle", False, [self.leaf(by=first), first_by_second, second])]
 
     def twins(self) -> list[Row]:
-        """Authorities with one name are told apart by their keys, whatever the certificates say of these."""
+        """CAs with the same name are distinguished by their keys, regardless of the key identifiers."""
 
         def twin(number: int, title: str) -> Key:
             return self.forge.key("EC:P-256", f"{title} {number}")
@@ -185,7 +185,7 @@ class Chains:
         plain = [self.trust("twin", AUTHORITY, key=twin(i, "twin")) for i in range(3)]
         false = self.forge.issue("twin", key=twin(3, "twin"), extensions=[AUTHORITY])
         renewed = [self.trust("renewed", AUTHORITY, key=twin(0, "renewed"), days=days) for days in ((-9, -1), (-1, 30))]
-        serial = sequence(tlv(0xA1, directory("nobody")), tlv(0x82, b"\x07"))  # of the issuer, by its own issuer
+        serial = sequence(tlv(0xA1, directory("nobody")), tlv(0x82, b"\x07"))  # identifies the issuer's certificate by issuer name and serial number
         known = [self.trust("known", AUTHORITY, subject_key(b"%d" % i), key=twin(i, "known")) for i in range(2)]
         return [
             *(Row(f"of authority {i} of one name", True, [self.leaf(by=one)]) for i, one in enumerate(plain)),
@@ -217,7 +217,7 @@ class Chains:
             Row("of a root called in another letter case", False, [self.leaf(issuer=name("ROOT"))])]
 
     def constrained(self) -> list[Row]:
-        """Authorities that may vouch for some names alone."""
+        """CAs with name constraints."""
         own = [dns("localhost"), address("127.0.0.0/8"), address("::1/128")]
         only = self.trust("only one domain", AUTHORITY, constraints([*own, dns("example.com")]))
         below = self.trust("only below a domain", AUTHORITY, constraints([*own, dns(".example.com")]))

@@ -1,4 +1,4 @@
-"""A release of the Helm chart in a real Kubernetes, made by Helm or from rendered manifests, and a client that writes to it all the time."""
+"""A release of the Helm chart in a real Kubernetes, made by Helm or from rendered manifests, and a client that writes continuously."""
 
 import base64
 import collections
@@ -25,7 +25,7 @@ _job_numbers = itertools.count(1)
 
 
 def wait_until(condition, what):
-    """With pauses that spare the API server."""
+    """Polls slowly, to limit the load on the API server."""
     return cluster.wait_until(lambda: condition() or threading.Event().wait(0.3), what, PATIENCE)
 
 
@@ -34,7 +34,7 @@ def kubectl(*words, check=True):
 
 
 def helm(*words):
-    """What it says if it fails; else nothing."""
+    """Returns Helm's error message, or nothing on success."""
     done = subprocess.run([program("helm"), *map(str, words)], capture_output=True, text=True, check=False)
     assert "PodSecurity" not in done.stderr, done.stderr
     print("helm", *words, done.stderr, flush=True)
@@ -42,7 +42,7 @@ def helm(*words):
 
 
 class Release:
-    """Helm installs and changes it."""
+    """A release that Helm installs and upgrades."""
 
     def __init__(self, kubernetes, chart, *values):
         self.kubernetes, self.chart, self.values = kubernetes, chart, values
@@ -57,7 +57,7 @@ class Release:
         return helm("upgrade", "kvorum", self.chart, "--reuse-values", "--set-json=tls.authorities=[]", *(f"--set={value}" for value in values))
 
     def revisions(self):
-        """The values of each, as one text."""
+        """The values of each revision, as one text."""
         history = json.loads(run(program("helm"), "history", "kvorum", "-o", "json"))
         return {one["revision"]: run(program("helm"), "get", "values", "kvorum", "--revision", one["revision"]) for one in history}
 
@@ -72,7 +72,7 @@ class Release:
         cluster.wait_until(lambda: not self.pods(), "the pods are gone, long before their time is over", 2 * cluster.PATIENCE)
 
     def secrets_job(self, name=None, namespace="default"):
-        """Waits for the end of a job, by default the present revision's. Returns the job's log if it has failed."""
+        """Waits for the end of a job, by default the present revision's. Returns the log of a failed job."""
         def ended():
             jobs = self.kubernetes.call("GET", f"/apis/batch/v1/namespaces/{namespace}/jobs")["items"]
             (job,) = [job for job in jobs if job["metadata"]["name"] == name] if name else [
@@ -105,28 +105,28 @@ class Release:
         return {name: pod["metadata"]["uid"] for name, pod in self.pods().items()}
 
     def ctl(self, *words, pod="kvorum-0"):
-        """None if it fails."""
+        """Returns None if the command fails."""
         return kubectl("exec", pod, "--", "kvorumctl", *words, check=False)
 
     def metrics(self):
-        """Of each pod that runs a member."""
+        """The metrics of each pod that runs a member."""
         found = {}
         for name, pod in self.pods().items():
             with contextlib.suppress(OSError, KeyError, http.client.HTTPException):
                 address = pod["status"]["podIP"]
-                # To an address that has just gone, nothing is sent twice.
+                # The timeout ends before a retransmission to an address that has just disappeared.
                 connection = http.client.HTTPConnection(address, 2381, timeout=0.9)
                 with contextlib.closing(connection):
                     connection.connect()
                     connection.sock.settimeout(cluster.PATIENCE / 6)
                     connection.request("GET", "/metrics")
                     values = {key: float(value) for key, value in re.findall(r"^(\w+) (\S+)$", connection.getresponse().read().decode(), re.MULTILINE)}
-                if "etcd_server_is_learner" in values:  # release 0.2, which is only tried with three, tells no more
+                if "etcd_server_is_learner" in values:  # defaults for release 0.2, which is only tested with three members
                     found[name] = {"kvorum_cluster_voters": 3, "kvorum_cluster_failure_tolerance": values["etcd_server_has_leader"]} | values
         return found
 
     def settles(self):
-        """Until all pods are of the present revision, and vote. Returns how many there are."""
+        """Waits until all pods have the current revision and are voters. Returns the number of pods."""
         def count():
             group, pods = self.group(), self.pods()
             members, status = group["spec"]["replicas"], group["status"]
@@ -146,14 +146,14 @@ class Release:
             raise
 
     def lose_volumes(self, *pods):
-        """With the machines that had them."""
+        """Simulates the loss of volumes together with their machines."""
         before = self.uids()
         kubectl("delete", "--now", "--wait=false", *(f"pvc/data-{pod}" for pod in pods), *(f"pod/{pod}" for pod in pods))
         wait_until(lambda: all(self.uids().get(pod, before[pod]) != before[pod] for pod in pods), "there are new pods")
 
     @contextlib.contextmanager
     def pending(self, pod):
-        """Meanwhile no node can have its volume."""
+        """Keeps the pod Pending, by making the pod's volume unavailable on every node."""
         volume = kubectl("get", "pvc", f"data-{pod}", "-o", "jsonpath={.spec.volumeName}")
         kubectl("label", "nodes", "--all", f"{volume}=out-of-reach")
         kubectl("delete", "--now", "pod", pod)
@@ -214,13 +214,13 @@ class Client:
     def log_in(self, password=None):
         self.tls = ssl.create_default_context(cadata=self.release.secret("kvorum-tls")["ca.crt"])
         self.tls.verify_flags |= ssl.VERIFY_X509_STRICT
-        # OpenSSL refuses the certificate of version 0.2.0, which has the name of its authority.
+        # OpenSSL refuses the certificate of version 0.2.0, which has the same name as the CA.
         if any(authority["subject"] == ((("commonName", "kvorum"),),) for authority in self.tls.get_ca_certs()):
             self.tls.check_hostname, self.tls.verify_mode = False, ssl.CERT_NONE
         self.token = self.post("auth/authenticate", {"name": "root", "password": password or self.release.secret("kvorum-root")["password"]})["token"]
 
     def call(self, path, **body):
-        """None if it fails."""
+        """Returns None if the request fails."""
         try:
             if not self.token:
                 self.log_in()
@@ -231,7 +231,7 @@ class Client:
 
 
 class Witness:
-    """Writes, and watches the majority, while the test does things to the release."""
+    """Writes keys and monitors the quorum while the test changes the release."""
 
     def __init__(self, release):
         self.release, self.stopped = release, threading.Event()
@@ -263,7 +263,7 @@ class Witness:
                 self.clusters[answer["header"]["cluster_id"]] += 1
 
     def watch(self):
-        """The pods are not asked at one instant, so it takes three looks in a row."""
+        """The pods are not polled at the same instant, so a quorum loss must show in three polls in a row."""
         misses = 0
         while not self.stopped.wait(0.3):
             voters = {pod: one["kvorum_cluster_voters"] for pod, one in self.release.metrics().items() if not one["etcd_server_is_learner"]}

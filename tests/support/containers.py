@@ -30,8 +30,8 @@ def run(*words, text=None, check=True, **variables):
 
 
 def isolated(test):
-    """Runs `test(folder)` in a new process with its own network, processes and mounts, which end with it. What it
-    writes to /etc, /var/lib and /run stays in memory."""
+    """Runs `test(folder)` in a new process with temporary network, PID and mount namespaces. Writes
+    to /etc, /var/lib and /run stay in memory."""
     if "KVORUM_TEST_FOLDER" not in os.environ:
         cluster.skip_unless(os.geteuid() == 0 and not machine.refusal(), "containers need root and namespaces")
         with tempfile.TemporaryDirectory(prefix="kvorum-containers-") as folder:
@@ -109,7 +109,7 @@ class Image:
 
 
 class Container:
-    """`spec` is as in a pod. `mounts`: for each path inside, the one outside and whether it is read-only. The root always is."""
+    """`spec` is as in a pod. `mounts` maps each container path to a host path and a read-only flag. The root is always read-only."""
 
     def __init__(self, image, spec, network, mounts, log, variables=None, user=0):
         self.variables = dict(one.split("=", 1) for one in image.config["Env"]) | (variables or {})

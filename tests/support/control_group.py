@@ -1,4 +1,4 @@
-"""Programs that are only told that a control group limits them: they see files of the test's at /sys/fs/cgroup."""
+"""Simulated control group limits: a program sees the test's files at /sys/fs/cgroup, and nothing is enforced."""
 
 import pathlib
 import shlex

@@ -1,4 +1,4 @@
-"""Certificates as people have them, odd ones included: each field is what a test says. Signed by OpenSSL.
+"""Builds certificates, including unusual ones, with each field chosen by the test. OpenSSL makes the signatures.
 
     forge = Forge(folder)
     root = forge.issue("root", extensions=[AUTHORITY])
@@ -79,7 +79,7 @@ def dns(text: str) -> bytes:
 
 
 def address(text: str) -> bytes:
-    """Of an address, or of a network in constraints."""
+    """Encodes an IP address, or a network for name constraints."""
     if "/" not in text:
         return tlv(0x87, ipaddress.ip_address(text).packed)
     network = ipaddress.ip_network(text)
@@ -218,7 +218,7 @@ class Forge:
         return os.path.join(self.folder, file)
 
     def key(self, kind: str, owner: str = "") -> Key:
-        """`kind`: "EC:P-256", "RSA:2048", "ED25519". The same one for the same owner."""
+        """`kind`: "EC:P-256", "RSA:2048", "ED25519". The same owner always gets the same key."""
         label = f"{kind}-{owner}".replace(":", "-").replace(" ", "-")
         if label not in self._keys:
             algorithm, _, size = kind.partition(":")
@@ -231,8 +231,8 @@ class Forge:
     def issue(self, subject: str | bytes, by: Certificate | None = None, key: Key | str = "EC:P-256",
               extensions: Iterable[bytes] = (), days: tuple[int, int] = (-1, 30), digest: str = "sha256",
               serial: int | None = None, version: int = 3, issuer: bytes | None = None) -> Certificate:
-        """`days`: from when until when, from now. `issuer`: its name, where it is not written as it calls itself.
-        Certificates that are no authorities share one key of a kind."""
+        """`days`: the validity period, relative to now. `issuer`: the issuer name, if different from the signer's subject.
+        Certificates other than CAs share one key of each kind."""
         extensions = list(extensions)
         own_name = name(subject) if isinstance(subject, str) else subject
         if isinstance(key, str):
@@ -252,7 +252,7 @@ class Forge:
         return Certificate(der, own_name, number, key)
 
     def revoke(self, by: Certificate, *serials: int, days: tuple[int, int] = (-1, 30), key: Key | None = None) -> bytes:
-        """A list in DER. `key`: who signs it, where it is not the issuer."""
+        """A CRL in DER. `key`: the signing key, if not the issuer's."""
         now = datetime.datetime.now(datetime.UTC)
         since, until = (time(now + datetime.timedelta(days=day)) for day in days)
         algorithm = SIGNATURES[by.key.algorithm, "sha256"]

@@ -1,6 +1,6 @@
-"""Go programs that stand on etcd's own client, built from source and its module.
+"""Go programs that use etcd's own client, built from source.
 
-Each is built once and kept under $XDG_CACHE_HOME/kvorum (or ~/.cache/kvorum); that needs Go and its module proxy.
+Each is built once and kept under $XDG_CACHE_HOME/kvorum (or ~/.cache/kvorum); that needs Go and the module proxy.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ CLIENT = "go.etcd.io/etcd/client/v3@v3.7.3"
 
 
 def built(source: str, *more_sources: str) -> str:
-    """The program that these files make. Errors: RuntimeError where it can't be built."""
+    """The program built from these files. Errors: RuntimeError if the build fails."""
     files = {"main.go": pathlib.Path(source).read_bytes()} | {path.name: path.read_bytes() for path in map(pathlib.Path, more_sources)}
     text = b"".join(files.values())
     cache = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache") / "kvorum"

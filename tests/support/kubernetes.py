@@ -1,4 +1,4 @@
-"""Kubernetes' own programs, from conda-forge, and a cluster of them. Run by itself, it installs the programs."""
+"""Kubernetes' own programs, from conda-forge, and a cluster of them. As a script, installs the programs."""
 
 from __future__ import annotations
 
@@ -55,7 +55,7 @@ class Kubernetes:
         self.start("kube-scheduler", *common)
         self.start("kube-controller-manager", *common, f"--root-ca-file={folder}/certificates/apiserver.crt",
                    f"--flex-volume-plugin-dir={folder}/plugins")
-        # It would raise limits of the whole machine.
+        # By default, kube-proxy would raise machine-wide limits.
         self.start("kube-proxy", common[0], "--proxy-mode=nftables", "--conntrack-max-per-core=0", "--oom-score-adj=0",
                    "--hostname-override=node0")
         (folder / "Corefile").write_text(f".:53 {{\nbind {HOST}\nkubernetes cluster.local {{\nkubeconfig {config} test\n}}\n}}\n")
@@ -120,7 +120,7 @@ class Kubernetes:
         return list(self.call("GET", f"/api/v1/{kind}")["items"])
 
     def provide_volumes(self) -> None:
-        """Like disks of a network, they can be used on each node, unless that has a label with their name."""
+        """Like network disks, the volumes can be used on any node, except a node that has a label with the volume's name."""
         while not self.stopped.wait(0.5):
             for claim in self.items("persistentvolumeclaims"):
                 about = {key: claim["metadata"][key] for key in ("name", "namespace", "uid")}

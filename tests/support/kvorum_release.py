@@ -1,6 +1,6 @@
 """A release of Kvorum, built from this repository's history. usage: kvorum_release.py [VERSION [PROGRAM]]
 
-Prints where its server is. It is built once and kept under $XDG_CACHE_HOME/kvorum (or ~/.cache/kvorum); building takes
+Prints the server's path. The release is built once and kept under $XDG_CACHE_HOME/kvorum (or ~/.cache/kvorum); building takes
 some minutes.
 """
 
@@ -17,7 +17,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 
 
 def program(version: str = "0.1", name: str = "kvorum") -> str:
-    """The path of the server, or of another program. Errors: RuntimeError where it can't be built."""
+    """The path of the server, or of another program. Errors: RuntimeError if the build fails."""
     cache = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache")
     folder = cache / "kvorum" / f"kvorum-{COMMITS[version]}"
     path = folder / name

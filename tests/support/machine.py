@@ -1,7 +1,7 @@
-"""A bare Debian 12 with systemd as its first process, in which a shell script installs packages and runs services.
+"""A bare Debian 12 with systemd as process 1, in which a shell script installs packages and runs services.
 
-The system is made once, kept under ~/.cache/kvorum, and never changed: each script sees it with a layer of its own on top,
-in memory, without a network.
+The system is made once, kept under ~/.cache/kvorum, and never changed: each script gets a separate overlay
+in memory, and no network.
 """
 
 import contextlib
@@ -21,7 +21,7 @@ MIRROR = "http://deb.debian.org/debian"
 SKIPPED = 77
 PATIENCE_SECONDS = 150
 
-# What scripts may install besides the packages that are tested: there is no network in there.
+# Packages that scripts may install besides the tested ones, downloaded in advance because the system has no network.
 DOWNLOADED = ["etcd-server", "etcd-client"]
 
 UNIT = """[Unit]
@@ -45,7 +45,7 @@ def skip(reason: str) -> None:
 
 
 def refusal() -> str:
-    """Why run_script can't work here, as in a container that may not mount; empty where it can."""
+    """Why run_script cannot work here, for example in a container that may not mount. Empty if run_script works."""
     if not shutil.which("systemd-nspawn"):
         return "systemd-nspawn is missing"
     return subprocess.run(["unshare", "--mount", "--pid", "--net", "--fork", "true"], capture_output=True, text=True,
@@ -78,7 +78,7 @@ def base(packages: list[str]) -> str:
              chroot "$1" apt-get install --quiet=2 --download-only --no-install-recommends {" ".join(DOWNLOADED)}
              echo 127.0.0.1 localhost > "$1/etc/hosts"
              : > "$1/etc/resolv.conf" """, "bookworm", new, MIRROR)
-        # apt reads its list at every call: a short one saves a second each time.
+        # apt reads the package list at every call, and a short list saves a second each time.
         for path in glob.glob(new + "/var/lib/apt/lists/*_Packages"):
             with open(path, encoding="utf-8") as file:
                 entries = file.read().split("\n\n")
@@ -103,12 +103,12 @@ def network() -> Iterator[str]:
 
 
 def run_script(system: str, script: str, files: str, network_flag: str = "--private-network") -> str:
-    """What a shell script prints that runs as root in there; `files` is the folder /files. Fails with the script."""
+    """Runs a shell script as root in the system, and returns the output. `files` appears as /files. Fails if the script fails."""
     with tempfile.TemporaryDirectory(prefix="kvorum-machine-") as folder:
         for name, text in (("script", script), ("output", ""), ("unit", UNIT)):
             with open(os.path.join(folder, name), "w", encoding="utf-8") as file:
                 file.write(text)
-        # An end by `timeout` is one in order, for the processes in there, too.
+        # `timeout` also lets the system's processes shut down cleanly.
         command = ["timeout", "--kill-after=10", str(PATIENCE_SECONDS), "systemd-nspawn", "--quiet", "--volatile=overlay",
                    "--register=no", "--keep-unit", network_flag, "--capability=CAP_IPC_LOCK",
                    "--machine=" + os.path.basename(folder).replace("_", "x"), "--directory=" + system,
@@ -123,7 +123,7 @@ def run_script(system: str, script: str, files: str, network_flag: str = "--priv
 
 
 def run_in_chroot(system: str, script: str, files: str) -> str:
-    """The same without systemd and with this machine's network, for where run_script can't work."""
+    """A fallback for run_script, without systemd and with this machine's network."""
     with tempfile.TemporaryDirectory(prefix="kvorum-machine-") as folder:
         root = os.path.join(folder, "root")
         _run("cp", "--archive", "--reflink=auto", system, root)

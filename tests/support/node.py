@@ -1,6 +1,6 @@
 """Nodes of Kubernetes with a real kubelet, containerd and runc, for a test that `containers.isolated` runs.
 
-Each node has its own processes, mounts and control groups. The kernel's settings are read-only for it.
+Each node has its own processes, mounts and control groups. The kernel's settings are read-only for the node.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ import cluster
 
 PLUGINS = "/usr/lib/cni"
 PAUSE = "localhost/pause:1"
-# What a kubelet would set for the whole machine. It is shown these values instead.
+# A kubelet would set these values for the whole machine, so the node shows them as already set.
 KERNEL_SETTINGS = {"vm/overcommit_memory": 1, "vm/panic_on_oom": 0, "kernel/panic": 10, "kernel/panic_on_oops": 1,
                    "kernel/keys/root_maxkeys": 1000000, "kernel/keys/root_maxbytes": 25000000}
 OWN_FOLDERS = ("/var/lib/kubelet", "/var/lib/containerd", "/var/lib/cni", "/var/log", "/etc/cni/net.d")
@@ -31,7 +31,7 @@ PARENT_GROUP_VARIABLE = "KVORUM_TEST_CONTROL_GROUP"  # set by `kubernetes.with_n
 
 
 def make_image(path: pathlib.Path, name: str, files: dict[str, str], entry_point: Sequence[str] = ()) -> pathlib.Path:
-    """A file for `ctr images import`. `files`: for each path inside, the one outside."""
+    """A file for `ctr images import`. `files` maps image paths to host paths."""
     layer = io.BytesIO()
     with tarfile.open(fileobj=layer, mode="w", dereference=True) as archive:
         for inside, outside in files.items():
@@ -49,7 +49,7 @@ def make_image(path: pathlib.Path, name: str, files: dict[str, str], entry_point
 
 
 def image_of(path: pathlib.Path, name: str, programs: dict[str, str]) -> pathlib.Path:
-    """An image with programs of this machine, and the libraries that they need. `programs`: for each path inside, the one outside."""
+    """An image with programs of this machine, and the libraries that they need. `programs` maps image paths to host paths."""
     libraries = [word for program in programs.values() for word in (run("ldd", program, check=False) or "").split() if word.startswith("/")]
     files = {library if library.startswith("/lib64") else "/lib/" + os.path.basename(library): library for library in libraries}
     return make_image(path, name, files | programs)
@@ -65,10 +65,10 @@ def pause_image(folder: pathlib.Path) -> pathlib.Path:
 
 
 class Node:
-    """All share the test's network, and their pods have the addresses 10.245.NUMBER.*."""
+    """All nodes share the test's network, and their pods have the addresses 10.245.NUMBER.*."""
 
     def __init__(self, folder: pathlib.Path, number: int, kubelet: Sequence[str], images: Sequence[pathlib.Path], **settings: Any) -> None:
-        """`kubelet`: its command. `settings`: of its configuration."""
+        """`kubelet`: the kubelet's command. `settings`: entries of the kubelet's configuration."""
         self.name = f"node{number}"
         self.folder = folder / self.name
         for inside in OWN_FOLDERS:
@@ -124,6 +124,6 @@ class Node:
         return str(run("ctr", "--address", self.socket, "--namespace", "k8s.io", *words))
 
     def logs(self, pod: str) -> str:
-        """Of the containers that the pods of that name have, and had lately."""
+        """The logs of the current and recent containers of the pods with that name."""
         files = sorted(self.folder.glob(f"var/log/pods/*_{pod}_*/*/*.log"))
         return "".join(file.read_text(errors="replace") for file in files)

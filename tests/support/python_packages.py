@@ -1,4 +1,4 @@
-"""Packages from PyPI, each set in an environment of its own under $XDG_CACHE_HOME/kvorum (or ~/.cache/kvorum)."""
+"""Packages from PyPI, each set in a separate environment under $XDG_CACHE_HOME/kvorum (or ~/.cache/kvorum)."""
 
 import fcntl
 import os
@@ -9,7 +9,7 @@ from pathlib import Path
 
 
 def python_with(*packages):
-    """The path of a Python that has them."""
+    """The path of a Python interpreter that has the packages."""
     folder = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache", "kvorum", re.sub(r"\W+", "-", " ".join(packages)))
     folder.mkdir(parents=True, exist_ok=True)
     with open(folder / "installed", "a+", encoding="ascii") as state:

@@ -57,7 +57,7 @@ class Settings:
     limits: Limits = dataclasses.field(default_factory=Limits)
     data_megabytes: int = 100  # at least 20
     storm_seconds: float = 15
-    extension_seconds: float = 0  # how much longer a storm may last until it has made progress
+    extension_seconds: float = 0  # how much longer a storm may run to make progress
     recovery_seconds: float = 15  # how long the cleanup after a storm may take
     request_seconds: float = 5  # the time limit for the well-behaved client's requests and probes
     lease_seconds: int = 5
@@ -90,7 +90,7 @@ class Outcome(NamedTuple):
     client: ClientReport
     peak_memory_bytes: int  # anonymous memory of the largest member
     elections: int | None  # how far the Raft term has advanced; None if no member reports its term
-    deaths: list[str]  # for each member that has exited, its name and exit status
+    deaths: list[str]  # the name and exit status of each member that has exited
     recovery_error: str  # why the cleanup after the storm has failed, although all members run
 
 

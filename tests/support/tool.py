@@ -16,7 +16,7 @@ KVORUMCTL = os.path.join(os.path.dirname(cluster.KVORUM), "kvorumctl")
 
 
 class Process:
-    """A program that runs until the test ends. What it prints goes to a file."""
+    """A program that runs until the test ends, with the output redirected to a file."""
 
     def __init__(self, words: list[str], folder: str) -> None:
         self.words = words
@@ -51,7 +51,7 @@ class Process:
 
 
 class Tool:
-    """kvorumctl, asking some members."""
+    """kvorumctl, with the given members as endpoints."""
 
     def __init__(self, members: list[cluster.Member], folder: str) -> None:
         self.endpoints = ",".join(member.endpoint for member in members)
@@ -71,7 +71,7 @@ class Tool:
             yield process
 
     def at_terminal(self, *arguments: str, rows: int = 0, status: int | None = 0, **variables: str) -> str:
-        """What a person sees, on a terminal with so many lines."""
+        """The command's output on a terminal of the given height."""
         reader, terminal = pty.openpty()
         termios.tcsetwinsize(terminal, (rows, 80))
         environment = dict(os.environ, ETCDCTL_ENDPOINTS=self.endpoints, **variables)

@@ -1,4 +1,4 @@
-"""TCP to one port that a test can cut: nothing passes, and nobody is told."""
+"""A TCP relay that a test can cut. A cut relay drops all traffic without notifying either side."""
 
 import socket
 import threading
@@ -7,7 +7,7 @@ from cluster import free_port
 
 
 class Wire:
-    """Passes bytes on to `target`, a port of this machine, until it is cut."""
+    """Forwards bytes to `target`, a local port, until cut."""
 
     def __init__(self, target: int) -> None:
         self.target = target
@@ -21,7 +21,7 @@ class Wire:
         self.whole.clear()
 
     def mend(self) -> None:
-        """For new connections: those that lost something stay silent, as over a real gap they would."""
+        """Forwards new connections again. Connections that have lost bytes stay unresponsive, as after a real outage."""
         self.whole.set()
 
     def close(self) -> None:
@@ -61,7 +61,7 @@ class Wire:
 
     @staticmethod
     def _hold(end: socket.socket) -> None:
-        """Takes what comes and answers nothing, until the other side gives up."""
+        """Discards incoming bytes until the other side disconnects."""
         try:
             while end.recv(65536):
                 pass

@@ -1,4 +1,4 @@
-"""The disks of a run: their faults, which numbered_faults.cc carries out, and images of their files."""
+"""The disks of a run: their faults, which numbered_faults.cc injects, and images of their files."""
 
 import itertools
 import mmap
@@ -13,9 +13,9 @@ import faults
 import power
 
 BLOCK = 4096
-RESERVED = bytes(1 << 20)  # so many zeros are the end of what a file holds
+RESERVED = bytes(1 << 20)  # this many zeros mark the end of a file's content
 
-# As in numbered_faults.cc.
+# As in numbered_faults.cc and numbered_faults.h.
 OFF, COUNT, ONCE, LASTING, FULL, KILL, UNREADABLE = range(7)
 LOOKS, READS, CHANGES, NEEDS_ROOM = range(4)
 
@@ -42,7 +42,7 @@ class Disks:
         self.supplies = {}
 
     def environment(self, name, may_lose_power):
-        """Of a process on the machine `name` that is to meet the fault."""
+        """The environment of a process on the machine `name` that is subject to the fault."""
         variables = {"LD_PRELOAD": str(self.programs / faults.SHIM), "KVORUM_SWEEP": str(self.folder),
                      "KVORUM_SWEEP_DISKS": f"{self.root}/"}
         if not may_lose_power:
@@ -73,7 +73,7 @@ class Disks:
             power.cut(supply.directory, random.Random(seed), torn=seed % 2 == 1)
 
     def harm(self, path, how):
-        """Returns where it has put zeros, and how many."""
+        """Returns the offset and length of the zeroed range."""
         used = len(written(path))
         if how == "missing":
             path.unlink()
@@ -87,12 +87,12 @@ class Disks:
             at = {"head": 0, "middle": used // 2, "end": max(used - 1, 0)}[how] // BLOCK * BLOCK
             with open(path, "r+b") as file:
                 file.seek(at)
-                # The head of a database is there twice.
+                # A database has two meta pages.
                 return at, file.write(bytes(min(BLOCK * (2 if how == "head" else 1), path.stat().st_size - at)))
         return None
 
     def image(self):
-        """By path: None for a directory, the first name for another one of a file, else content and size."""
+        """Maps each path to None for a directory, to the first name for a hard link, or else to the content and size."""
         image, names = {}, {}
         for path in sorted(self.root.rglob("*")):
             first = names.setdefault(path.stat().st_ino, path)

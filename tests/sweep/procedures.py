@@ -1,4 +1,4 @@
-"""What is swept: states of the disks, and procedures that begin at one of them and call `rig.arm()` on their way."""
+"""The subjects of the sweep: disk states, and procedures that start from a state and call `rig.arm()` at some point."""
 
 import dataclasses
 import shutil
@@ -33,7 +33,7 @@ def stopped(rig):
 
 
 def crashed(rig):
-    """More than half of the writes are in the log alone."""
+    """More than half of the writes are only in the WAL."""
     stopped(rig)
     rig.start(*rig.members, flags=["--backend-batch-interval=1h", "--snapshot-count=1000"])
     rig.write(90)
@@ -41,7 +41,7 @@ def crashed(rig):
 
 
 def with_full_segment(rig):
-    """Less than a megabyte of it is left."""
+    """Less than a megabyte of the WAL segment is free."""
     fill(rig)
     rig.write_megabytes(63)
     rig.until(lambda: rig.call("kv/deleterange", {"key": text64("filler")}), "the filler is deleted")
@@ -67,7 +67,7 @@ def behind(rig):
 
 
 def refilled(rig):
-    """Its database has come from the leader, and was written to since."""
+    """The victim has resynced from the leader, and has applied writes since."""
     behind(rig)
     rig.start(*rig.members)
     rig.check(rig.victim)
@@ -119,7 +119,7 @@ def without_log(rig):
 
 
 def removed(rig):
-    """It has not heard of that."""
+    """The victim has not yet learned of the removal."""
     rig.use_join()
     fill(rig)
     member = rig.victim.id()
@@ -138,7 +138,7 @@ def to_restore_from(rig):
 
 # ---- Procedures.
 
-UNSCRUBBED = ["--scrub-interval=0"]  # that has a sweep of its own
+UNSCRUBBED = ["--scrub-interval=0"]  # the scrub has a separate sweep
 
 
 def start(rig):
@@ -212,7 +212,7 @@ def restore(rig):
 
 
 def after_restoring(rig):
-    """Of one that has failed nothing half-made starts, and the same command works again."""
+    """A failed restore leaves no partial directory that could start, and the same command then succeeds."""
     if not rig.has_succeeded and any(path.is_file() for path in rig.disks.root.glob("m1*/**/*")):
         rig.start(rig.victim)
         rig.until(lambda: not rig.victim.alive() or rig.has_everything(rig.victim), "it serves or refuses")
@@ -242,7 +242,7 @@ def hear_of_removal(rig):
 
 
 def after_removal(rig):
-    """Once it has said that it is removed, it knows that without the others."""
+    """A member that has reported its removal remembers the removal without the other members."""
     rig.kill(*rig.others)
     if rig.has_succeeded:
         rig.start(rig.victim)

@@ -1,4 +1,4 @@
-"""Members on disks that fail, a client that remembers what was acknowledged, and the rule that judges every run."""
+"""Members on failing disks, a client that records acknowledged writes, and the check of every run."""
 
 import contextlib
 import copy
@@ -19,7 +19,7 @@ PROGRAMS = Path(cluster.KVORUM).parent
 FLAGS = ["--heartbeat-interval=10", "--election-timeout=100", "--snapshot-count=25", "--enable-v2"]
 OURS = ["--snapshot-catchup-entries=5", "--io-threads=1", "--scrub-interval=20ms", "--backend-batch-interval=10ms"]
 LEASE = 7
-WATCHED_SECONDS = 0.6  # for how long a member that neither ends nor goes on is watched under a fault
+WATCHED_SECONDS = 0.6  # how long to watch a member that neither exits nor makes progress under a fault
 PATIENCE = int(os.environ.get("KVORUM_SWEEP_PATIENCE", cluster.PATIENCE))
 
 
@@ -35,7 +35,7 @@ class Setup:
 
 @dataclasses.dataclass
 class Ledger:
-    """Every key is put once, with a value that follows from its name."""
+    """Every key is put once, with a value derived from the key."""
 
     revisions: dict = dataclasses.field(default_factory=dict)  # of the puts that were acknowledged
     tried: int = 0
@@ -169,7 +169,7 @@ class Rig:
             self.until(lambda: self.put(member), "a put is acknowledged", needs=[member or self.victim])
 
     def write_megabytes(self, count):
-        """They stay in the log alone."""
+        """The data stays only in the WAL."""
         def put():
             revision = self.call("kv/put", {"key": text64("filler"), "value": text64(cluster.noise(1_000_000))})["header"]["revision"]
             return self.call("kv/compaction", {"revision": revision})
@@ -195,14 +195,14 @@ class Rig:
         self.until(lambda: self.put() and forget(), "the samples are deleted")
 
     def write_more(self):
-        """One of each other kind of state. The v2 value is no UTF-8, so etcd's snapshots change it."""
+        """Writes each other kind of state. The v2 value is not UTF-8, so etcd's snapshots alter that value."""
         self.until(lambda: self.call("lease/leases").get("leases") or self.call("lease/grant", {"ID": LEASE, "TTL": 10**6}), "a lease")
         self.until(lambda: self.call("auth/role/list").get("roles") or self.call("auth/role/add", {"name": "role"}), "a role")
         self.until(lambda: request(self.victim.client_port, "PUT", "/v2/keys/k?value=v%e9")[0] < 300, "a v2 key")
         self.ledger.has_more = self.ledger.has_v2_key = True
 
     def has_everything(self, member):
-        """True, unless it does not answer. An answer that lacks something, or has too much, fails the run."""
+        """True, unless the member does not respond. Missing or extra data fails the run."""
         answer = self.call("kv/range", {"key": text64("key"), "range_end": text64("kez")}, member)
         found = {plain(kv["key"]): kv for kv in answer.get("kvs", [])}
         lost = [key for key in self.ledger.revisions if key not in found]
@@ -235,7 +235,7 @@ class Rig:
         return next((float(line.split()[1]) for line in lines if line.startswith(name + " ")), 0)
 
     def recover(self):
-        """The next start has every acknowledged write, and takes more."""
+        """Checks that the restarted member has every acknowledged write, and accepts new writes."""
         self.start(*[member for member in self.members if not member.alive()])
         self.check(*self.members)
         self.write(1)

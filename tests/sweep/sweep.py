@@ -1,4 +1,4 @@
-"""Fails each file operation of each procedure in turn, and harms each file at rest. See README.md.
+"""Fails each file operation of each procedure in turn, and corrupts each file at rest. See README.md.
 
 A run is named PROCEDURE/SETUP/FAULT/NUMBER or STATE/SETUP/HARM/NUMBER, such as restart/3wc/power/17.
 """
@@ -52,7 +52,7 @@ def fail_operation(rig, run):
     rig.disks.cut_power(run.number)
     rig.heal()
     procedure.recover(rig)
-    # Whoever gives up sound files may be giving up the last ones.
+    # A member that discards intact files may be discarding the last copy.
     assert procedure.sets_files_aside or not list(rig.disks.root.rglob("damaged")), "sound files were set aside"
 
 
@@ -63,7 +63,7 @@ def files_of(rig, image):
 def harm_file(rig, run, image, path):
     zeros = rig.disks.harm(path, run.fault)
     if not rig.others and run.subject == "crashed" and path.suffix == ".wal" and run.fault in ("short", "end"):
-        # Nothing tells that there was more (docs/formats.md, "What cannot be detected").
+        # The lost end of the WAL leaves no trace (docs/formats.md, "What cannot be detected").
         left = path.read_bytes()
         rig.ledger.revisions = dict([one for one in rig.ledger.revisions.items() if one[0].encode() in left][:-1])
     rig.start(*rig.members)
@@ -76,7 +76,7 @@ def harm_file(rig, run, image, path):
         assert rig.victim.process.poll() == 1, f"it ends with {rig.victim.process.poll()}"
         assert str(path.parent) in cluster.tail(rig.victim.log_path, 1), "it refuses, and does not name the file"
         rig.heal()
-        if zeros and path.suffix == ".mdb":  # it may have committed more before it met them
+        if zeros and path.suffix == ".mdb":  # the member may have committed more before reading the zeros
             with open(path, "r+b") as file:
                 file.seek(zeros[0])
                 file.write(image[path][0][zeros[0]:sum(zeros)])
@@ -86,7 +86,7 @@ def harm_file(rig, run, image, path):
 
 
 def harm_while_running(rig, run, path):
-    """A member that has looked at its files and calls itself healthy must be able to start again, with what it takes then."""
+    """A member that reports itself healthy after a scrub must be able to restart, and keep the writes accepted since."""
     def has_looked():
         has_found = "the repair of this member is complete" in rig.victim.log() if rig.others else not rig.is_healthy()
         return has_found or rig.metric("kvorum_server_scrubs_total") >= scrubs + 2
@@ -102,7 +102,7 @@ def harm_while_running(rig, run, path):
         rig.has_everything(rig.victim)
         rig.put()
     if run.fault == "unreadable" and path.suffix == ".mdb":
-        rig.heal()  # a running member reads that through its map, where the shim cannot fail it
+        rig.heal()  # a running member reads the database through a memory map, where the shim cannot inject faults
     if rig.others or rig.is_healthy():
         rig.kill(rig.victim)
         rig.recover()
@@ -133,7 +133,7 @@ def plan(folder, subject, setup):
 
 
 def execute(folder, run):
-    """What the fault has met, and what went wrong; each may be empty."""
+    """Returns the target that the fault has hit, and the failure. Either may be empty."""
     met = problem = ""
     with rig_of(folder, run.setup) as rig:
         try:
@@ -168,7 +168,7 @@ def main():
     parser.add_argument("--jobs", type=int, default=3 * len(os.sched_getaffinity(0)))
     given = parser.parse_args()
     sizes = {name: procedure.sizes for name, procedure in PROCEDURES.items()} | {name: state[1] for name, state in AT_REST.items()}
-    # The place of the log and compression have nothing to do with each other.
+    # The WAL's location and compression are independent.
     pairs = [(subject, Setup(size, other, other)) for subject in sizes for size in sizes[subject] for other in (False, True)]
     pairs = [pair for pair in pairs if is_named(pair, given.patterns)]
     if not pairs:

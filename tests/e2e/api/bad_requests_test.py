@@ -25,7 +25,7 @@ Json = dict[str, Any]
 TO_THE_END = "\0"
 RESOURCE_EXHAUSTED = 8
 MEGABYTE = "x" * 1_000_000
-# Large enough that a start does not read it.
+# A value that is too large to be read at startup.
 NEEDLE = noise(20_000)
 
 
@@ -194,7 +194,7 @@ def test_old_events_come_together_and_then_the_progress() -> None:
             seen.append((len(response.get("events", [])), int(response["header"]["revision"])))
             if response.get("watch_id") == "-1":
                 break
-        # A client that resumes behind the revision in a header must not miss anything.
+        # A client that resumes after the revision in a header must not miss anything.
         assert seen == [(1000, 2000), (1000, 4000), (500, last), (0, last)], seen
         quiet = next(watch(client, create("none", 2), {"progress_request": {}}))
         assert (quiet["watch_id"], int(quiet["header"]["revision"])) == ("-1", last)

@@ -1,4 +1,4 @@
-"""What members and proxies make of HEAD, pings and clients that hang up."""
+"""How members and proxies handle HEAD, pings and clients that disconnect."""
 
 import collections
 import contextlib
@@ -39,7 +39,7 @@ def test_head_has_no_body(new_cluster) -> None:
                 with connect(port) as connection:
                     connection.sendall(f"HEAD {path} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n".encode())
                     assert connection.makefile("rb").read().split(b"\r\n\r\n", 1)[1] == b"", (port, path)
-                # curl fails if a body comes.
+                # curl fails if the response has a body.
                 subprocess.run(["curl", "-sSI", "--http2-prior-knowledge", f"http://127.0.0.1:{port}{path}"],
                                stdout=subprocess.DEVNULL, timeout=PATIENCE, check=True)
 
@@ -95,7 +95,7 @@ def post(connection: socket.socket, path: str, body: str) -> None:
 
 
 def stop_sending(connection: socket.socket) -> None:
-    """A server cannot tell this from a close."""
+    """A server cannot distinguish this from a close."""
     if isinstance(connection, ssl.SSLSocket):
         connection.setblocking(False)
         with contextlib.suppress(ssl.SSLWantReadError):
@@ -113,7 +113,7 @@ def is_open(connection: socket.socket) -> bool:
 
 
 def check_that_leaving_cancels(member: Member, port: int, context: ssl.SSLContext | None = None) -> None:
-    """At once: earlier than a watch whose client left before, and which gets the usual time for an answer."""
+    """The call must be cancelled at once: before a watch whose client left earlier, and which gets the usual grace period."""
     def check(path: str, method: str) -> None:
         lease = member.client().call("lease/grant", {"TTL": 600})["ID"]
         before = counts(member)

@@ -41,7 +41,7 @@ def test_an_abandoned_call_leaves_the_lock_to_its_retry(new_cluster):
     lock(leader, 2)
     frozen.signal(signal.SIGCONT)
     wait_until(lambda: metric(frozen, "etcd_debugging_mvcc_watcher_total") == 0, "the first call has ended")
-    # Behind whatever that has proposed.
+    # This put is ordered after any proposal of the first call.
     call(frozen, "kv/put", {"key": KEY})
     assert queue_of(leader) == [2]
 

@@ -1,4 +1,4 @@
-"""Locks and elections under members that die: nobody holds what somebody else holds, by the revisions that they got."""
+"""Locks and elections stay mutually exclusive while members are killed, as shown by the holders' revisions."""
 
 import http.client
 import itertools
@@ -15,18 +15,18 @@ PASSING = (cluster.Refused, OSError, http.client.HTTPException)
 
 
 class Contender(threading.Thread):
-    """Takes the lock and gives it back, again and again, each time through another member."""
+    """Acquires and releases the lock repeatedly, each time through another member."""
 
     def __init__(self, number: int, members: cluster.Cluster, stop: threading.Event) -> None:
         super().__init__()
         self.number = number
         self.members = members
         self.halt = stop
-        self.held: list[tuple[int, int]] = []  # the revisions at which it got the lock and gave it back
+        self.held: list[tuple[int, int]] = []  # the revisions of each acquisition and release
         self.asked = 0
 
     def call(self, path: str, body: dict[str, Any]) -> Any:
-        """Tried until some member answers; a lock that is waited for may take its time."""
+        """Retries until a member responds. Waiting for a lock may take long."""
         end = time.monotonic() + cluster.PATIENCE
         while True:
             self.asked += 1
@@ -42,12 +42,12 @@ class Contender(threading.Thread):
     def run(self) -> None:
         lease = self.call("lease/grant", {"TTL": "300"})["ID"]
         while not self.halt.is_set():
-            # Asked again with the same lease it is the same place in the queue.
+            # A retry with the same lease keeps the place in the queue.
             lock = self.call("lock/lock", {"name": NAME, "lease": lease})
             begin = int(lock["header"]["revision"])
             self.call("kv/put", {"key": cluster.text64("seen"), "value": cluster.text64(str(self.number))})
             gone = self.call("kv/deleterange", {"key": lock["key"]})
-            # A call whose answer was lost deleted it before, nobody knows when.
+            # A call whose response was lost may have deleted the key already, at an unknown revision.
             self.held.append((begin, int(gone["header"]["revision"]) if "deleted" in gone else begin))
 
 
@@ -92,7 +92,7 @@ def test_etcdctl_holds_and_leads(new_cluster) -> None:
     holder = ctl("lock", "l")
     assert holder.stdout is not None
     assert holder.stdout.readline().startswith("l/")
-    # Whoever waits gets it when the holder ends, and the exit code is the command's.
+    # The waiter gets the lock when the holder exits, and returns the command's exit code.
     waits = ctl("lock", "l", "false")
     cluster.wait_until(lambda: len(members.any_client().prefix("l/")) == 2, "the other one waits")
     holder.terminate()

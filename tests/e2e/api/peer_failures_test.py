@@ -39,7 +39,7 @@ def test_a_member_that_is_cut_off_answers_only_about_itself():
 
 
 class Forbidding(http.server.BaseHTTPRequestHandler):
-    """Has a member's old address now."""
+    """An unrelated server at a member's former address."""
 
     def do_GET(self):
         self.send_error(410)

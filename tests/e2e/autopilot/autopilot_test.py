@@ -1,4 +1,4 @@
-"""Clusters that are started with --join: founding, replacing, moving, replicas and space."""
+"""Clusters that are started with --join: bootstrap, replacements, moves, replicas and disk space."""
 
 import contextlib
 import json
@@ -19,12 +19,12 @@ from cluster import wait_until
 
 pytestmark = pytest.mark.part("features")
 
-# The election timeout is the default, because autopilot waits for multiples of it.
+# The election timeout is the default, because autopilot waits for multiples of that timeout.
 QUICK = ["--promote-after=500ms"]
 
 
 class Fleet(cluster.Cluster):
-    """Every machine has the same --join, which names those that there are at first."""
+    """Every machine has the same --join, which names the initial members."""
 
     def __init__(self, size=3, flags=()):
         super().__init__(["kvorum"] * size, [*QUICK, *flags])
@@ -75,7 +75,7 @@ def move(member):
 
 @contextlib.contextmanager
 def writing(member, written):
-    """Without a second try."""
+    """Writes are not retried."""
     stop, errors = threading.Event(), []
 
     def write():
@@ -301,7 +301,7 @@ def test_a_clone_is_refused():
         assert clone.wait() == 1 and f"member {old:x} is already running at {original.peer_url}" in clone.log()
         original.kill()
         fleet.boot(clone)
-        assert clone.id() == old  # it has moved
+        assert clone.id() == old  # the member has moved
         fleet.boot(original, wait=False)
         assert original.wait() == 1 and f"member {old:x} is already running at {clone.peer_url}" in original.log()
 
@@ -404,7 +404,7 @@ def test_a_replica_serves_until_it_is_cut_off():
             voter.client().put("k", str(i))
             assert replica.client().get("k") == str(i)
 
-        # Writes do not wait for it.
+        # Writes do not wait for the replica.
         replica.signal(signal.SIGSTOP)
         voter.client().put("k", "alone")
         replica.signal(signal.SIGCONT)

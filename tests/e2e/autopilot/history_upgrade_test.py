@@ -1,4 +1,4 @@
-"""A cluster of release 0.3 gets its history ID during a rolling upgrade, and keeps it when it goes back."""
+"""A cluster of release 0.3 gets a history ID during a rolling upgrade, and keeps the ID after a downgrade."""
 
 import re
 

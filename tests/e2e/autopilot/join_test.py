@@ -1,4 +1,4 @@
-"""What keeps clusters with --join apart, and strangers out. sim/explorer has the rules in all their states."""
+"""Clusters with --join stay separate, and reject unknown machines. sim/explorer checks the rules in all states."""
 
 import os
 import shutil
@@ -82,7 +82,7 @@ def test_a_member_that_has_never_run_opens_no_door():
         (member,) = with_secret(fleet).members
         member.flags.append("--disable-abilities=autopilot")
         fleet.boot().add("kvorum", learner=True, start=False)
-        member.terminate()  # which saves what it knows
+        member.terminate()  # a clean stop saves the member's state
         Path(member.directory, "member/identity").unlink()
         assert plain_status(fleet.boot(member).members[0]) == 401 and "unencrypted peer connections are accepted" not in member.log()
 
@@ -147,7 +147,7 @@ def test_certificates_take_the_place_of_the_secret():
             fleet.tool().run("member", "update", f"{member.id():x}", f"--peer-urls={member.peer_url}")
             member.flags.pop()
         restart_in_turn(fleet)
-        # Autopilot follows the URL that a member advertises. It may have undone the updates before the restarts, and then
+        # Autopilot follows the URL that a member advertises. Autopilot may have undone the updates before the restarts, and then
         # repeats the last one only after that member has begun to serve.
         wait_until(lambda: fleet.tool().run("member", "list").count("https://") == 3, "all peer URLs are https")
 
@@ -165,7 +165,7 @@ def test_a_removed_member_stays_out():
         c.start()  # without --join
         assert c.wait() == 0 and "permanently removed" in cluster.tail(c.log_path, 2)
 
-        # Its record says nothing of another member in the same directory.
+        # The identity file does not apply to another member in the same directory.
         other = fleet.new_member("kvorum")
         other.start()
         fleet.wait_ready([other])
@@ -244,7 +244,7 @@ def test_a_commit_that_no_voter_has_is_not_waited_for():
         a.kill()
         b.kill()
         c.terminate()
-        Path(c.directory, "member/identity").unlink()  # with it, it would tell the others that they are set back
+        Path(c.directory, "member/identity").unlink()  # with this file, c would report the others' data directories as stale
         c.start(found_by=["--join", fleet.join], extra=["--election-timeout=50000", "--initial-election-tick-advance=false"])
         wait_until(lambda: c.log().count("now serving peer") == 2, "it runs, and does not campaign")
         for member in fleet.members:
@@ -311,7 +311,7 @@ def old_image_comes_back(is_deposed_first):
         for member in others:
             member.signal(signal.SIGCONT)
         if is_deposed_first:
-            # By then its own greetings have timed out.
+            # By then, the member's own join handshakes have timed out.
             wait_until(lambda: any("prober detected unhealthy status" in member.log() for member in others), "the others miss it")
             first.signal(signal.SIGCONT)
         logs(first, "history conflict")
@@ -361,7 +361,7 @@ def test_a_token_keeps_a_machine_out_of_another_cluster():
         member.start(found_by=["--join", fleet.join, "--initial-cluster-token=staging"])
         fleet.wait_ready()
         member.terminate()
-        fleet.boot()  # it remembers the token
+        fleet.boot()  # the token is stored
         other = fleet.new_member("kvorum", flags=["--initial-cluster-token=production"])
         fleet.boot(other, wait=False)
         logs(other, "has a different --initial-cluster-token")

@@ -1,4 +1,4 @@
-"""A member that was started with --join returns only if its advertised address leads to it."""
+"""A member that was started with --join rejoins only if the advertised address leads to that member."""
 
 import shutil
 

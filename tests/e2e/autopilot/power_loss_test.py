@@ -77,7 +77,7 @@ class Writer(threading.Thread):
 
 
 def true_status(machines, folder):
-    """Empty if there is no answer. Fails if it says what cannot be."""
+    """Empty if there is no response. Fails if the status is impossible."""
     gone = {one.name for one in machines if one.gone_since and time.monotonic() - one.gone_since > NOTICED}
     said = Tool(machines, folder).run("status", "-w", "json", status=None)
     status = json.loads(said.splitlines()[0]) if said.startswith("{") else {}
@@ -101,7 +101,7 @@ def test_the_cluster_heals_and_the_status_is_true():
         join = ",".join(one.network.address for one in machines[:3])
 
         def members_once(count):
-            """Those that are well, once they are so many and three of them vote."""
+            """The healthy members, once there are `count` of them and three are voters."""
             def look():
                 status = true_status(machines, folder)
                 here = {one.name for one in machines if not one.gone_since}

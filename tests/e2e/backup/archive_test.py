@@ -1,4 +1,4 @@
-"""The log kept in an archive, and any point of it again: as an operator would need it, and while things go wrong."""
+"""Archiving the log and restoring to any point, in normal operation and during failures."""
 
 import os
 import random
@@ -39,7 +39,7 @@ def hash_at(client: Any, revision: int) -> int:
 
 
 def restored(source: str, directory: str, *point: str, **variables: str) -> cluster.Member:
-    """A cluster of one member as the old one was; runs."""
+    """A running single-member cluster, restored from `source`."""
     member = cluster.Member("kvorum", "new", directory)
     run("kvorumutl", "restore", source, *point, "--data-dir", directory, "--name", "new", "--initial-cluster",
         f"new={member.peer_url}", "--initial-advertise-peer-urls", member.peer_url, **variables)
@@ -153,7 +153,7 @@ def beside_the_keys(member: cluster.Member) -> tuple[Any, ...]:
 
 
 def test_what_etcd_left_goes_back_too() -> None:
-    """A data directory and a snapshot of etcd's, to a revision in their past."""
+    """Restores a data directory and a snapshot from etcd to an earlier revision."""
     with tempfile.TemporaryDirectory() as folder:
         member = cluster.Member("etcd", "m1", os.path.join(folder, "etcd"))
         member.start()
@@ -211,7 +211,7 @@ def test_only_what_a_newer_base_covers_is_removed() -> None:
 def test_kills_leave_no_gap() -> None:
     with tempfile.TemporaryDirectory() as folder:
         place = os.path.join(folder, "archive")
-        # Snapshots and segments go as fast as they can.
+        # Snapshots and WAL segments are purged as early as possible.
         member = cluster.Member("kvorum", "m1", os.path.join(folder, "data"),
                                 [f"--archive={place}", "--snapshot-count=100", "--max-wals=1"])
         try:
@@ -279,7 +279,7 @@ def test_what_version_1_stored_is_restored() -> None:
 
 @pytest.mark.part("clients")
 def test_a_bucket_is_an_archive() -> None:
-    """With a real server of the protocol."""
+    """Uses a real S3 server."""
     weed = conda_program("seaweedfs", "weed")
     with tempfile.TemporaryDirectory() as folder:
         ports = {name: cluster.free_port() for name in ("master", "volume", "filer", "s3")}

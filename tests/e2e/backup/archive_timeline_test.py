@@ -16,7 +16,7 @@ from calls import metric
 import cluster
 from cluster import wait_until
 
-# The archive is then looked after every second.
+# With this interval, archive maintenance runs every second.
 QUICK = "--archive-base-interval=100s"
 
 
@@ -30,7 +30,7 @@ def archiving(count, *flags):
 
 
 def fill(member, prefix, count):
-    """Returns when the archive has it."""
+    """Returns once the writes are archived."""
     for i in range(count):
         member.client().put(f"{prefix}{i}", prefix)
     applied = int(member.status()["raftAppliedIndex"])
@@ -54,7 +54,7 @@ def start(member, *flags):
 
 
 def exported(place, *flags):
-    """How many keys there are with each value; None if that is refused."""
+    """The number of keys with each value, or None if the export is refused."""
     done = subprocess.run([f"{FOLDER}/kvorumutl", "export", place, *flags], capture_output=True, text=True, check=False)
     values = [json.loads(line)["value"] for line in done.stdout.splitlines()]
     return {value: values.count(value) for value in values} if done.returncode == 0 else None
@@ -248,7 +248,7 @@ def test_a_file_system_that_hangs_does_not_delay_a_stop():
         head = wait_until(lambda: next(Path(place).glob("*/head"), None), "there is a head")
         member.terminate()
         head.rename(f"{place}.head")
-        os.mkfifo(head)  # to open it takes for ever
+        os.mkfifo(head)  # opening a FIFO blocks forever
         start(member)
         revision = member.client().put("key1", "key")
         member.terminate()
@@ -339,7 +339,7 @@ def test_the_timeline_of_a_quiet_cluster_is_not_pruned_by_its_copy():
         start(old)
         fill(old, "old", 1)
         wait_until(lambda: "idle until" in run("kvorumutl", "list", place), "it is quiet")
-        old.signal(signal.SIGSTOP)  # as between two of its looks
+        old.signal(signal.SIGSTOP)  # as between two of the member's checks of the archive
         start(drill)
         wait_until(lambda: drill.client().put("k", "drill") and drill.log().count("removed the oldest part") > 10, "the copy prunes")
         assert exported(place, "--timeline=1") == {"both": 1, "old": 1}
@@ -388,7 +388,7 @@ def test_a_key_that_is_wrong_for_a_moment_spoils_nothing():
 
 @contextlib.contextmanager
 def two_at_once():
-    """The member that has the first timeline, and a copy of it that has the second."""
+    """The member with the first timeline, and a copy of that member with the second."""
     with archiving(1, QUICK) as (members, place):
         old = members.start().members[0]
         fill(old, "both", 1)

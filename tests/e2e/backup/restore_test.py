@@ -1,4 +1,4 @@
-"""The tools that undo and restore, on a bad day: they do what they say, or fail."""
+"""Under adverse conditions, the undo and restore tools either do what they report, or fail."""
 
 import re
 import shutil
@@ -266,7 +266,7 @@ def test_a_rollback_can_be_run_again():
 def test_a_mirror_knows_a_cluster_by_its_history():
     with cluster.Cluster(["kvorum"]) as members, cluster.Cluster(["kvorum"]) as twins:
         source, copy = members.start().members[0], twins.members[0]
-        copy.advertised_port = source.advertised_port  # so it has the same IDs
+        copy.advertised_port = source.advertised_port  # so that the copy has the same IDs
         twins.start()
         tool = Tool([source], members.folder)
         assert "its own output" in tool.run("make-mirror", f"http://localhost:{source.client_port}", status=128)

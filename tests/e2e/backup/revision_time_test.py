@@ -1,4 +1,4 @@
-"""The timestamp of a revision comes from the leader's clock. It is the same on every member and in every backup, and never guessed."""
+"""A revision's timestamp comes from the leader's clock, is the same on every member and in every backup, and is never guessed."""
 
 import re
 import time

@@ -1,4 +1,4 @@
-"""Rollback and undo: compaction must keep the history that they read, and they need room in the quota."""
+"""Rollback and undo: compaction must keep the history that they read, and they need space in the quota."""
 
 import json
 import time
@@ -13,7 +13,7 @@ from cluster import wait_until
 
 
 def stock(tool, keys, size=400):
-    """Returns the revision that has them all."""
+    """Returns the revision after the last write."""
     Path(tool.folder, "keys").write_text(
         "".join(json.dumps({"key": f"shop/{i:05}", "value": cluster.noise(size)}) + "\n" for i in range(keys)), encoding="ascii")
     tool.run("import", "keys")

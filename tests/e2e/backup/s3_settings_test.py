@@ -1,6 +1,7 @@
-"""Kvorum and botocore get the same variables and profiles, and have to come to the same keys, region and server.
+"""Given the same variables and profiles, Kvorum and botocore must choose the same keys, region and server.
 
-Every host is played by one proxy on 127.0.0.1, which forwards nothing."""
+One proxy on 127.0.0.1 stands in for every host, and forwards nothing.
+"""
 
 import json
 import os
@@ -79,7 +80,7 @@ CASES = [
 
 
 class World(Bucket):
-    """Notes each request to S3 and STS: the host, the bucket's path, the key, the region and the token."""
+    """Records each request to S3 and STS: the host, the bucket's path, the key, the region and the token."""
 
     def __init__(self, folder):
         super().__init__()
@@ -132,7 +133,7 @@ def test_settings_mean_what_they_mean_to_botocore():
         for case in CASES:
             variables, config, credentials, bucket = (*case, *({}, "", "", "backups")[len(case):])
             variables = usual | {name: value.format(home=home, agent=world.url) for name, value in variables.items()}
-            if "region =" not in config:  # without any, botocore takes a global endpoint of STS
+            if "region =" not in config:  # without a region, botocore uses the global STS endpoint
                 variables.setdefault("AWS_DEFAULT_REGION", "us-east-1")
             Path(home, ".aws/config").write_text(config.format(home=home))
             Path(home, ".aws/credentials").write_text(credentials)

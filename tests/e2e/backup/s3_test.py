@@ -33,7 +33,7 @@ def archiving(bucket, *flags, **variables):
 
 
 def put(bucket, member):
-    """Returns when the bucket has it, without asking the bucket."""
+    """Returns once the write is archived, without sending a request to the bucket."""
     revision = member.client().put("k", "v")
     name = re.compile(rf"-{revision:016x}-[0-9a-f]{{16}}(/info)?$")
     cluster.wait_until(lambda: any(map(name.search, bucket.objects.copy())), f"the bucket has revision {revision}")
@@ -50,7 +50,7 @@ def signer(request):
 
 
 def agents(request):
-    """STS, a container's agent and the metadata service; each checks what it is given."""
+    """Mocks of STS, a container's agent and the metadata service, which validate their requests."""
     if request.key == "/sts/":
         form = dict(urllib.parse.parse_qsl(request.body.decode()))
         by_web = form["Action"] == "AssumeRoleWithWebIdentity" and form["WebIdentityToken"] == "a+token"

@@ -1,4 +1,4 @@
-"""Takes spans by OpenTelemetry's own definitions, and prints each as a line of JSON. usage: collector.py PORT"""
+"""Receives spans with OpenTelemetry's own definitions, and prints each as a line of JSON. usage: collector.py PORT"""
 
 import concurrent.futures
 import json

@@ -1,4 +1,4 @@
-// What a user may and may not do, by etcd's Go client; prints each outcome, and what had to be tried again to stderr.
+// Tests a user's permissions with etcd's Go client. Prints each outcome to stdout, and retries to stderr.
 // usage: users CA ENDPOINT…
 package main
 
@@ -32,8 +32,8 @@ func must(err error) {
 	}
 }
 
-// A watch that the member has taken, or its refusal. A member of etcd that has not heard of the login yet refuses the
-// token, and clientv3 tries only other calls again.
+// watched returns an accepted watch, or the refusal. An etcd member that has not applied the login yet refuses the
+// token, and clientv3 retries only other calls.
 func watched(within context.Context, client *clientv3.Client, key string) (clientv3.WatchChan, error) {
 	for {
 		events := client.Watch(within, key, clientv3.WithCreatedNotify())
@@ -76,7 +76,7 @@ func main() {
 	_, err = pat.UserList(within)
 	fmt.Println("users:", err)
 
-	// The permissions change under the client: its token is of an older revision, which it mends by itself.
+	// A change of permissions outdates the client's token, and the client gets a new token by itself.
 	_, err = root.RoleGrantPermission(within, "pat", "/more", "/more0", clientv3.PermissionType(clientv3.PermReadWrite))
 	must(err)
 	_, err = pat.Put(within, "/more", "1")

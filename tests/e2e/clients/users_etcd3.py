@@ -1,4 +1,4 @@
-"""What a user may and may not do, by Debian's python3-etcd3; prints each outcome. Arguments: authority, port."""
+"""Tests a user's permissions with Debian's python3-etcd3, and prints each outcome. Arguments: CA, port."""
 
 import queue
 import sys

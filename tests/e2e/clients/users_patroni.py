@@ -1,4 +1,4 @@
-"""What Patroni does with its store, as a user who may write below /service/. Arguments: authority, port."""
+"""Runs Patroni's store operations as a user who may write below /service/. Arguments: CA, port."""
 
 import sys
 

@@ -27,12 +27,12 @@ pytestmark = [
     pytest.mark.no_tsan,
 ]
 
-# Long enough for Kubernetes to begin what it was told, in writes of the witness.
+# Long enough for Kubernetes to begin an operation, counted in the witness's writes.
 A_WHILE = 40
 
 
 class Day:
-    """Each step begins something, and yields when the pod that is missing, if any, may come back."""
+    """Each step begins an operation, and yields when the missing pod, if any, may return."""
 
     def __init__(self, release, witness, chance):
         self.release, self.witness, self.chance = release, witness, chance
@@ -40,7 +40,7 @@ class Day:
         self.missing, self.archive = None, "/archive/1"
 
     def change(self, *values):
-        """Whether it was taken. It may only be refused for the majority's sake."""
+        """Whether the change was accepted. A change may only be refused to protect the quorum."""
         refusal = self.release.change(*values)
         assert not refusal or "lose the majority" in refusal, refusal
         assert not refusal or self.missing, refusal
@@ -77,7 +77,7 @@ class Day:
         kubectl("uncordon", node)
 
     def delete_all_pods(self):
-        """As when a drain meets an upgrade."""
+        """As when a drain coincides with an upgrade."""
         kubectl("delete", "--wait=false", "pods", *self.release.pods())
         yield
 

@@ -1,4 +1,4 @@
-"""The Helm chart, installed by Helm on nodes with a real kubelet. Its pods run from the real image."""
+"""The Helm chart, installed by Helm on nodes with a real kubelet. The pods run from the real image."""
 
 import json
 import os

@@ -1,4 +1,4 @@
-"""The Debian packages on a bare system that systemd runs: what the pages say, and what may go wrong on the way."""
+"""The Debian packages on a bare system with systemd: the manual's procedures, and failures during them."""
 
 import concurrent.futures
 import fcntl
@@ -21,7 +21,7 @@ pytestmark = [pytest.mark.part("containers-packages"), pytest.mark.no_tsan]
 ROOT = os.path.abspath(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", ".."))
 BUILD = os.path.dirname(os.path.dirname(os.path.abspath(cluster.KVORUM)))
 
-# The pages speak to somebody who is not root, and who is asked before something is installed.
+# The pages assume a user who is not root, and who confirms each installation.
 PRELUDE = """
 sudo() { "$@"; }
 apt() { apt-get --yes --quiet=2 "$@" 2>&1 | grep -v '^(Reading database'; }
@@ -49,7 +49,7 @@ def newer(package: str, folder: str) -> None:
 
 
 def packages() -> str:
-    """A folder with the files of a release of this build, and in newer/ the server's with a higher version; made once."""
+    """A cached folder with the release files of this build. newer/ has the server's package with a higher version."""
     parts = [os.path.join(BUILD, "bin", name) for name in ("kvorum", "kvorumctl", "kvorumutl")]
     parts += [os.path.join(ROOT, "scripts", name) for name in ("package", "tarball", "image", "release")]
     parts += [os.path.join(folder, name) for folder, _, names in os.walk(os.path.join(ROOT, "packaging")) for name in names]
@@ -83,8 +83,8 @@ def bare_system() -> str:
 
 
 def run_page(name: str, *, before: dict[str, str] | None = None) -> None:
-    """Runs the commands of a page in their order, and looks for what it says that they print. `before` has commands
-    that run before those of a block with a name: `<!-- run upgrade -->`."""
+    """Runs a page's commands in order, and checks the documented output. `before` has commands
+    that run before a named block, such as `<!-- run upgrade -->`."""
     with open(os.path.join(ROOT, "docs", name), encoding="utf-8") as file:
         page = file.read()
     script = ""
@@ -92,7 +92,7 @@ def run_page(name: str, *, before: dict[str, str] | None = None) -> None:
         if kind == "prints":
             continue
         script += (before or {}).get(kind.removeprefix("run").strip(), "") + block
-    # The page's machines are addresses of this one.
+    # The page's machines become loopback addresses.
     script = script.replace("10.0.0.", "127.0.1.").replace("_VERSION_", "_*newer_")
     wanted = "".join(re.findall(r"<!-- prints -->\n```\n(.*?)```", page, re.DOTALL)).splitlines()
     output = run_script(script)
@@ -110,12 +110,12 @@ def test_commands_of_the_page() -> None:
         machine.skip(f"{reason}: in place of the page, the packages alone were tried, in a chroot and without systemd")
     run_page("install.md", before={
         "upgrade": "cp /files/newer/*.deb .\n",
-        # The libraries that Debian's package needs are hidden: the tarball brings its own. The shell forgets where the
-        # programs were.
+        # Hides the libraries that Debian's package needs, because the tarball bundles them. Also clears the shell's
+        # cache of program paths.
         "tarball": "cp /files/*.tar.gz* . && rm /usr/lib/x86_64-linux-gnu/libabsl* && userdel kvorum && hash -r\n"})
 
 
-# The service's command and directory as its unit has them, by hand.
+# Runs the unit's command in the unit's directory, without systemd.
 WITHOUT_SYSTEMD = """
 serve() {
   sed -i "s/:2379/:${ports% *}/; s/:2380/:${ports#* }/" /etc/kvorum/kvorum.yaml
@@ -336,5 +336,5 @@ def test_a_release_has_checksums_and_bills_of_materials() -> None:
 @pytest.mark.time_limit(600)
 @pytest.mark.provides("bare_system")
 def test_packages_and_a_bare_system_are_made() -> None:
-    """The others wait for this one."""
+    """The other tests depend on this test."""
     bare_system()

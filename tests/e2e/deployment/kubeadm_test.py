@@ -32,7 +32,7 @@ PATIENCE = 3 * cluster.PATIENCE
 
 
 def images(folder):
-    """Ours, and one with the etcd that this kubeadm installs."""
+    """Kvorum's image, and an image with the etcd that this kubeadm installs."""
     cluster.skip_unless(etcd_release.go_program(), "etcd 3.6 needs Go")
     return Image.load(next(Path(packages()).glob("kvorum-etcd-*.image.tar")), folder), Image.around(etcd_release.program("3.6"))
 
@@ -69,7 +69,7 @@ class Node:
         return next((f"{outside}{path.removeprefix(inside)}" for inside, outside in self.paths.items() if path.startswith(inside)), None)
 
     def start(self, name, image):
-        """The static pod, until all its probes pass."""
+        """Starts the static pod, and waits until all probes pass."""
         pod = self.manifest(name)["spec"]
         (spec,) = pod["containers"]
         volumes = {one["name"]: self.outside(one["hostPath"]["path"]) for one in pod["volumes"]}
@@ -116,7 +116,7 @@ class FirstNode(Node):
         return run(*self.kubectl, "get", "configmaps", "-o", "name").split() == sorted(self.made)
 
     def publish(self, node):
-        """What a kubelet does with a static pod."""
+        """Publishes a static pod, as a kubelet does."""
         pod = node.manifest("etcd")
         pod["metadata"]["name"] = f"etcd-{node.name}"
         pod["metadata"]["annotations"]["kubernetes.io/config.mirror"] = "1"
@@ -124,7 +124,7 @@ class FirstNode(Node):
         run(*self.kubectl, "create", "-f", "-", text=json.dumps(pod))
 
     def join(self, name, image):
-        """kubeadm adds a learner, waits for it, and promotes it."""
+        """kubeadm adds a learner, and promotes the learner once ready."""
         node = Node(self.folder, name)
         run("sh", "-ec", f"cd {self.config}; cp --parents admin.conf pki/*ca.* pki/sa.* pki/etcd/ca.* {node.config}")
         flags = ["--control-plane", f"--apiserver-advertise-address={node.network.address}"]
@@ -148,7 +148,7 @@ def test_one_member_changes_its_image_and_back():
             node.replace(image)
         node.write()
 
-        # The way back after a crash, for one who has not read the manual.
+        # A user who has not read the manual switches back to etcd after a crash.
         node.containers["kube-apiserver"].stop(signal.SIGKILL)
         node.containers["etcd"].stop(signal.SIGKILL)
         assert not node.start("etcd", etcd).is_running()
@@ -194,7 +194,7 @@ def test_three_members_are_replaced_under_an_api_server():
 
 
 def test_kubeadm_goes_back_to_an_old_etcd_after_a_kill():
-    """Under a real kubelet, by the commands of the manual."""
+    """Runs the manual's commands under a real kubelet."""
     def test(folder):
         old = shutil.which("etcd")
         manual = Path(__file__).resolve().parents[3].joinpath("docs/kubernetes.md").read_text(encoding="utf-8")
@@ -244,7 +244,7 @@ def test_kubeadm_goes_back_to_an_old_etcd_after_a_kill():
         wait_until(lambda: "has no newer data" in node.logs("etcd-node0"), "a restart imports nothing", PATIENCE)
         serves("3.7")
 
-        os.kill(server(), signal.SIGSTOP)  # so that the kubelet has to kill it
+        os.kill(server(), signal.SIGSTOP)  # so that the kubelet has to kill the server
         kubeadm(f"{release}.0-0", "etcd", "local", patches={"directory": f"{folder}/patches"})
         serves(release)
         assert "updated storage version" in node.logs("etcd-node0")

@@ -24,13 +24,13 @@ KVORUMUTL = KVORUM + "utl"
 
 
 def shell(command: str, *arguments: str) -> subprocess.CompletedProcess[bytes]:
-    """Runs a shell's line; $@ are the arguments."""
+    """Runs a shell command, with the arguments in $@."""
     line = ["sh", "-c", command, "sh", *arguments]
     return subprocess.run(line, stdin=subprocess.DEVNULL, capture_output=True, timeout=PATIENCE, check=False)
 
 
 def new_member(directory: str) -> list[str]:
-    """The command line of a member of its own."""
+    """The command line of a single-member cluster."""
     client, peer = (f"http://127.0.0.1:{free_port()}" for _ in range(2))
     return [
         *(KVORUM, "--name=a", f"--data-dir={directory}", f"--initial-cluster=a={peer}"),
@@ -40,7 +40,7 @@ def new_member(directory: str) -> list[str]:
 
 
 def test_no_data_file_gets_a_log_line(new_cluster) -> None:
-    """Though standard streams are closed: the next files that are opened would have their numbers."""
+    """When the standard streams are closed, the next opened files could get their descriptors."""
     cluster = new_cluster(["kvorum"])
     member = cluster.members[0]
     member.preexec = lambda: os.closerange(0, 3)
@@ -100,7 +100,7 @@ def test_a_directory_that_others_may_read_gets_a_warning(new_cluster) -> None:
 
 
 def thread_names(command: list[str], ready: str, first: str) -> list[str]:
-    """The names of a program's threads, once it has logged `ready` and the thread `first` has named itself."""
+    """The names of a program's threads, once the program has logged `ready` and the thread `first` has named itself."""
     with tempfile.NamedTemporaryFile() as log, subprocess.Popen(command, stdin=subprocess.DEVNULL, stderr=log) as process:
         def names() -> list[str]:
             with contextlib.suppress(FileNotFoundError, ProcessLookupError):  # a thread has ended

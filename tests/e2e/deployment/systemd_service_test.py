@@ -27,7 +27,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[3]
 UNIT = ROOT / "packaging/debian/kvorum.service"
 # `kvorum adopt` and the code of `kvorumutl defrag` make these calls. An administrator runs them, not the service.
 OF_ADOPT = {"setgid", "setgroups", "setuid", "lchown", "capset"}
-# Functions of the C library that only share their names with calls of other processors.
+# C library functions that only share their names with system calls of other architectures.
 NO_CALLS = {"gethostname", "syscall"}
 VALUES = {f"/large/{i:03}": noise(60_000) for i in range(200)}
 
@@ -41,7 +41,7 @@ def settings(name: str) -> list[str]:
 
 
 def calls_of(names: list[str]) -> set[str]:
-    """The system calls behind names of calls and of systemd's groups."""
+    """Expands names of system calls and of systemd's groups into system calls."""
     calls = {name for name in names if not name.startswith("@")}
     for group in set(names) - calls:
         calls |= calls_of(re.findall(r"^ +([@\w-]+)$", output("systemd-analyze", "syscall-filter", group), re.MULTILINE))
@@ -57,7 +57,7 @@ def allowed_calls() -> set[str]:
 
 
 def test_the_unit_allows_every_call_that_the_program_names() -> None:
-    """Also on paths that no test takes."""
+    """Includes code paths that no test reaches."""
     imported = set(re.findall(r" U (\w+)", output("nm", "--dynamic", KVORUM))) & calls_of(["@known"])
     by_number = {name for file in (ROOT / "src").rglob("*.cc") if not file.name.endswith("_test.cc")
                  for name in re.findall(r"\bSYS_(\w+)", file.read_text())}
@@ -122,12 +122,12 @@ def administer(cluster: SecureCluster) -> None:
 
 
 def test_the_unit_allows_every_call_that_members_make() -> None:
-    """Those of the libraries too."""
+    """Includes the system calls of libraries."""
     with SecureCluster(["kvorum"] * 3) as cluster, socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as notify:
         traces = pathlib.Path(cluster.folder, "traces")
         traces.mkdir()
         notify.bind(f"{cluster.folder}/notify")
-        notify.shutdown(socket.SHUT_RD)  # so that no sender waits for room
+        notify.shutdown(socket.SHUT_RD)  # so that no sender blocks on a full buffer
         start_traced(cluster, traces, notify)
         catch_up_by_snapshot(cluster, cluster.members[1])
         read_from_the_disk(cluster, cluster.members[0])

@@ -16,7 +16,7 @@ PROGRAM = os.path.join(os.path.dirname(cluster.KVORUM), "client_under_faults")
 
 def under(kinds: list[str], harm: Callable[[cluster.Cluster], None], ports: Callable[[cluster.Cluster], list[int]] =
           lambda members: [member.client_port for member in members.members]) -> None:
-    """What the program promises holds while `harm` is done; it reaches the members by these ports."""
+    """Checks the program's guarantees while `harm` runs. The program reaches the members through `ports`."""
     with cluster.Cluster(kinds) as members:
         members.start()
         members.wait_ready()
@@ -37,7 +37,7 @@ def under(kinds: list[str], harm: Callable[[cluster.Cluster], None], ports: Call
 
 
 def wait_for_writes(members: cluster.Cluster) -> None:
-    """The program writes again."""
+    """Waits until the program writes again."""
     client = members.any_client()
     try:
         def revision() -> int:

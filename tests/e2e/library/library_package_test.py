@@ -1,4 +1,4 @@
-"""The installed client library: a new user's programs are built against it outside the checkout, and run."""
+"""The installed client library: a new user's programs are built against the library outside the checkout, and run."""
 
 import os
 import re
@@ -35,7 +35,7 @@ def run(*words: str, **variables: str) -> str:
 
 
 def quicker(folder: str, prefix: str) -> str:
-    """A file of CMake's that halves the time of building many programs: the library's headers are read once for all."""
+    """A CMake file that halves the time to build many programs, by parsing the library's headers only once."""
     header, options = os.path.join(folder, "library.h"), os.path.join(folder, "options.cmake")
     with open(header, "w", encoding="utf-8") as file:
         file.write('#include "kvorum/lock.h"\n')
@@ -98,7 +98,7 @@ int main(int, char** argv) {
 
 
 def test_other_programs_link_it() -> None:
-    """One that has etcd's messages itself, and those that were written for release 0.1."""
+    """Links a program with a separate copy of etcd's messages, and the programs that were written for release 0.1."""
     with alone() as tool:
         folder = tool.folder
         run("cmake", "--install", BUILD, "--prefix", folder, "--component", "library")
@@ -131,7 +131,7 @@ target_link_libraries(app PRIVATE Kvorum::client)
 
 
 def test_it_is_fetched_from_git_without_the_server() -> None:
-    """Compiles the program alone: what the library is made of, others link."""
+    """Only compiles the program. Other tests link the library."""
     with tempfile.TemporaryDirectory() as folder:
         commit = run("git", "-C", ROOT, "rev-parse", "HEAD").strip()
         with open(os.path.join(folder, "CMakeLists.txt"), "w", encoding="utf-8") as file:

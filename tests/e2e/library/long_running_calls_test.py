@@ -1,6 +1,6 @@
 """Long-running commands and library calls survive restarts, compactions and other events, on Kvorum and on etcd.
 
-All calls run side by side through one event. Afterwards each call must show that it missed nothing.
+All calls run side by side through one event. Afterwards no call may have missed anything.
 """
 
 import contextlib
@@ -25,7 +25,7 @@ LOGIN = "--user=root:root"
 
 
 class Scene:
-    """A cluster with authentication, and what runs on it."""
+    """A cluster with authentication, and the running calls."""
 
     def __init__(self, members, stack, ttl):
         self.members, self.stack, self.ttl = members, stack, str(ttl)
@@ -34,7 +34,7 @@ class Scene:
         self.keys = []  # below w/, in the order in which they were written
 
     def ctl(self, *arguments, text=""):
-        """Repeated until it works, so only for what may be done twice."""
+        """Retries until success, so the command must be idempotent."""
         def answer():
             done = subprocess.run([KVORUMCTL, "--endpoints", self.tool.endpoints, LOGIN, *arguments], input=text, text=True,
                                   capture_output=True, check=False)
@@ -65,8 +65,8 @@ class Scene:
             process.process.send_signal(number)
 
 
-# What runs. Each is a generator: up to its first yield it begins, then it is asked `False` as often as the event wants
-# to know that it still works, and `True` when it may end.
+# The calls. Each is a generator that starts the call before the first yield. The generator then receives `False` for each
+# check that the call still works, and `True` when the call may end.
 
 def watches(scene, process):
     while True:
@@ -122,7 +122,7 @@ def listens(scene):
 
 
 def mirrors(scene):
-    """Into the same cluster, so that the destination goes through the event, too."""
+    """Mirrors into the same cluster, so that the destination goes through the event, too."""
     process = scene.command("make-mirror", "--prefix=w/", "--dest-prefix=copy/", "--dest-user=root:root", scene.tool.endpoints)
     while True:
         wait_until(lambda: scene.count("copy/") == len(scene.keys) or process.process.poll() is not None, "the copy follows")
@@ -150,7 +150,7 @@ def runners(scene):
     ]
 
 
-# What happens. `check()` writes a key, and sees whether everything still works.
+# The events. `check()` writes a key, and checks that all calls still work.
 
 def restart(scene, between=lambda: None):
     for member in scene.members.members:
@@ -201,7 +201,7 @@ def a_learner(_, check):
 
 
 def a_backlog(scene, check):
-    """etcd sends it a thousand revisions at a time."""
+    """etcd sends a backlog in batches of a thousand revisions."""
     scene.signal(signal.SIGSTOP)
     restart(scene)
     scene.write(1200)
@@ -291,7 +291,7 @@ def test_what_cannot_go_on_ends_with_an_error():
             revoked.wait_for("keepalived")
             scene.ctl("lease", "revoke", lease)
 
-            # The data of an earlier day come back, with the same IDs.
+            # The member returns with older data and the same IDs.
             member.kill()
             shutil.copytree(member.directory, member.directory + ".old")
             member.start()

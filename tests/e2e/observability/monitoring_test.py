@@ -21,7 +21,7 @@ pytestmark = pytest.mark.part("clients")
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 MONITORING = ROOT / "monitoring"
-# These compare times with limits, and a busy test machine may well be slow.
+# These alerts depend on latency, and a busy test machine may be slow.
 OF_SPEED = {"KvorumDiskSlow", "KvorumNetworkSlow"}
 
 
@@ -31,7 +31,7 @@ def without_waiting(text: str) -> str:
 
 
 class Prometheus:
-    """Watches a cluster by monitoring/prometheus.yml, once a second."""
+    """Scrapes a cluster once a second, with monitoring/prometheus.yml."""
 
     def __init__(self, members: cluster.Cluster) -> None:
         self.folder = pathlib.Path(members.folder)
@@ -56,13 +56,13 @@ class Prometheus:
                 process.kill()
 
     def values(self, expression: str) -> list[tuple[dict[str, str], float]]:
-        """What an expression is now: labels and values, without those that are no numbers."""
+        """The current labels and values of an expression, without NaNs."""
         query = urllib.parse.urlencode({"query": expression})
         try:
             with urllib.request.urlopen(f"http://127.0.0.1:{self.port}/api/v1/query?{query}", timeout=10) as answer:
                 result = json.load(answer)["data"]["result"]
         except urllib.error.HTTPError as error:
-            if error.code == 503:  # it is starting
+            if error.code == 503:  # Prometheus is starting
                 return []
             raise AssertionError(f"{expression}: {error.read().decode()}") from error
         except urllib.error.URLError:
@@ -75,7 +75,7 @@ class Prometheus:
 
 
 def expressions() -> list[str]:
-    """Those of the dashboard's panels, for every member of the first cluster."""
+    """The expressions of the dashboard's panels, for every member of the first cluster."""
     panels = json.loads((MONITORING / "dashboard.json").read_text())["panels"]
     found = [target["expr"] for panel in panels for target in panel.get("targets", [])]
     assert len(found) > 30, found
@@ -127,7 +127,7 @@ def test_a_cluster_is_watched(new_cluster) -> None:
             cluster.wait_until(all_have_data, "every panel shows something")
         except AssertionError as error:
             raise AssertionError(f"no data: {missing}") from error
-        # Prometheus spreads its first scrapes over a second, and may judge the cluster in between.
+        # Prometheus spreads the first scrapes over a second, and may evaluate the rules in between.
         cluster.wait_until(lambda: len(prometheus.values("up == 1")) == 3 and not prometheus.alerts(),
                            "all are scraped, and no alert fires")
 

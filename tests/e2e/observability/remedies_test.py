@@ -1,6 +1,6 @@
 """Provokes each problem code, follows the advice of `kvorumctl doctor`, and checks that the problem has gone and that writes work.
 
-A row provokes the problem and yields. It then does what the advice asks of a person. The printed commands run after that.
+A row provokes the problem and yields. The row then does what the advice asks of a person. The printed commands run after that.
 """
 
 import base64
@@ -84,7 +84,7 @@ class Site(contextlib.ExitStack):
             self.cluster.leader().client().put("k", "v", timeout=cluster.PATIENCE)
 
     def repeat(self, action):
-        """Until the returned event is set."""
+        """Repeats `action` until the returned event is set."""
         stop = threading.Event()
 
         def loop():

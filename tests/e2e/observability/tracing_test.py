@@ -1,4 +1,4 @@
-"""Spans by OTLP."""
+"""Exporting spans over OTLP."""
 
 import json
 import os

@@ -19,7 +19,7 @@ VALUE_BYTES = 100_000
 
 
 def begin_slow_list(member):
-    """Returns the values and the unread response, once the member holds no page of the database for it."""
+    """Returns the values and the unread response, once the member holds no database page for the response."""
     values = {f"list/{number:03}": str(number % 10) * VALUE_BYTES for number in range(KEYS)}
     client = member.client()
     for key, value in values.items():

@@ -44,7 +44,7 @@ class Row:
     route: str
     body: dict
     clients: int = 6
-    is_endless: bool = False  # its client leaves after it has got half as many bytes as its keys have
+    is_endless: bool = False  # the client disconnects after receiving half the size of the keys' data
     deletes: bool = False
 
 
@@ -98,7 +98,7 @@ def grpc_words(member, method):
 
 
 def ask(words, body, enough_bytes=0):
-    """Returns the heads and trailers of a call that has failed."""
+    """Returns the headers and trailers of a failed call."""
     with subprocess.Popen(["curl", "-sSN", "--noproxy", "*", "-m200", "-HExpect:", "-D/dev/stderr", *(["--data-binary", "@-"] if body else []), *words],
                           stdin=subprocess.PIPE, stdout=subprocess.PIPE if enough_bytes else subprocess.DEVNULL, stderr=subprocess.PIPE) as curl:
         curl.stdin.write(body)

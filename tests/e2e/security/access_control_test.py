@@ -18,7 +18,7 @@ DENIED = re.compile("permission denied|user name is empty|Insufficient credentia
 SECRET = text64("secret")
 ENDLESS = ("/Watch", "/Observe")
 
-# Who may call each method, about a key that ann may not touch and a lease that has such a key. Then the method's paths
+# The access rule of each method, tested with a key that ann may not touch and a lease that has such a key. Then the method's paths
 # in the gateway, and its request as JSON and as a protocol buffer.
 KEY = ({"key": SECRET}, fields("secret"))
 NAME = ({"name": SECRET}, fields("secret"))
@@ -96,11 +96,11 @@ METHODS = {
     "grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo": (ANYBODY, "", *EMPTY),
 }
 
-# For each plain route: a path of it, and who may use which method. No other method may be served.
+# For each plain route: an example path, and the access rule of each method. No other method may be served.
 VERBS = ("GET", "HEAD", "POST", "PUT", "DELETE", "PATCH")
 READ = {"GET": ANYBODY, "HEAD": ANYBODY}
-ANY_VERB = dict.fromkeys(VERBS, ANYBODY)  # shows something, whatever the method
-V2_USERS = READ | dict.fromkeys(("POST", "PUT", "DELETE"), ANYBODY)  # its own users decide, and there are none
+ANY_VERB = dict.fromkeys(VERBS, ANYBODY)  # responds to every method
+V2_USERS = READ | dict.fromkeys(("POST", "PUT", "DELETE"), ANYBODY)  # the v2 API's own users apply, and there are none
 MEMBERS = READ | dict.fromkeys(("POST", "PUT", "DELETE"), ROOT)
 HEALTH = {route: (route, READ) for route in (
     "/health", "/livez", "/livez/serializable_read", "/readyz", "/readyz/data_corruption", "/readyz/serializable_read",
@@ -127,7 +127,7 @@ PAGES = {
         "/v2/stats/*": ("/v2/stats/self", READ),
         "/new": ("/new", V2_USERS),
     },
-    # Who may speak as a member is a matter of the peer certificates. Users have no say there, but for promotions.
+    # Peer certificates control access to the peer port. Users matter only for promotions.
     "peer": {
         "/version": ("/version", READ),
         "/members": ("/members", READ),
@@ -152,7 +152,7 @@ NEW_HASH = text64("$2b$04$abcdefghijklmnopqrstuusf96eeUQLgQWR72RBesvIE8CjOJNM9O"
 
 
 class Callers:
-    """The three, with what each shows; root may have changed what they are tried on."""
+    """The three callers and their tokens. Each iteration first restores the state that root's calls may have changed."""
 
     def __init__(self, member):
         self.member = member
@@ -199,7 +199,7 @@ def check_pages(member, port, pages, learner):
 
 
 def start_learner(members):
-    """Gives its id, when it has caught up."""
+    """Returns the ID once the learner has caught up."""
     learner = members.add("kvorum", learner=True)
     applied = int(members.members[0].status()["raftAppliedIndex"])
     wait_until(lambda: int((learner.status() or {}).get("raftAppliedIndex", 0)) > applied, "the learner has published")
@@ -315,7 +315,7 @@ def test_etcd_3_4_lets_nobody_in_without_the_password(new_cluster):
 
 
 def check_that_tokens_end(members):
-    """One member sees the change in the log, the other gets it with a snapshot."""
+    """One member gets the change from the log, and the other from a snapshot."""
     members.start()
     leader, (follower, late) = members.leader(), members.followers()
     secure(leader)
@@ -391,7 +391,7 @@ def test_a_member_that_lags_lets_nobody_in_whom_the_leader_keeps_out(new_cluster
     late.signal(signal.SIGSTOP)
     secure(leader)
     call(leader, "kv/put", {"key": SECRET, "lease": 7}, login(leader, "root"))
-    # They lie in its sockets when it goes on.
+    # The requests wait in the member's sockets until the member resumes.
     connections = []
     for path, body in (("kv/compaction", {"revision": 2}), ("lease/timetolive", {"ID": 7, "keys": True}),
                        ("lease/leases", {}), ("maintenance/alarm", {"action": "ACTIVATE", "alarm": "NOSPACE"})):

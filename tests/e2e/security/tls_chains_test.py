@@ -1,7 +1,7 @@
-"""Which certificates get in, and which members are trusted.
+"""Which client and member certificates are accepted.
 
-Kvorum is held to tables of what etcd does. Except in builds with the address sanitizer, the
-tables themselves are held to etcd 3.7.
+Kvorum is checked against tables of etcd's behaviour. Except in builds with the address sanitizer, the
+tables themselves are checked against etcd 3.7.
 """
 
 from __future__ import annotations
@@ -56,7 +56,7 @@ class SecureMember(Member):
 @contextmanager
 def running(kind: str, forge: Forge, flags: Sequence[str], initial_cluster: str | None = None,
             peer_port: int | None = None) -> Iterator[SecureMember]:
-    """A member with a certificate for both sides, that listens."""
+    """A listening member whose certificate is valid for both server and client use."""
     folder = tempfile.mkdtemp(dir=forge.folder)
     member = SecureMember(kind, "member", os.path.join(folder, "data"))
     if peer_port:
@@ -74,7 +74,7 @@ def running(kind: str, forge: Forge, flags: Sequence[str], initial_cluster: str 
 
 
 def talks(port: int, forge: Forge, chain: Sequence[Certificate]) -> bool:
-    """Whether a server answers who shows this certificate."""
+    """Whether the server responds to a client that presents this chain."""
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.check_hostname = False
     context.verify_mode = ssl.CERT_NONE
@@ -126,7 +126,7 @@ def test_clients_get_in_as_with_etcd() -> None:
                 ("a member with a URI", True, [names(uri("spiffe://a/b"))]))]
         nobody = Row("no certificate", False, [])
         for kind in KINDS:
-            # An authority alone asks for certificates, too.
+            # A trusted CA alone also makes client certificates mandatory.
             with running(kind, forge, [f"--trusted-ca-file={trusted}", f"--peer-trusted-ca-file={trusted}"]) as member:
                 for port in (member.client_port, member.listen_port):
                     found += differences(kind, [nobody], [talks(port, forge, nobody.chain)])
@@ -182,7 +182,7 @@ def test_names_are_allowed_as_by_etcd() -> None:
 
 
 def test_revoked_ones_are_refused_as_by_etcd() -> None:
-    """A list is one of serial numbers, whoever signed it, and when."""
+    """A CRL counts as a list of serial numbers, regardless of signer and date."""
     with tempfile.TemporaryDirectory() as folder:
         forge = Forge(folder)
         root = forge.issue("root", extensions=[AUTHORITY])
@@ -223,7 +223,7 @@ def test_revoked_ones_are_refused_as_by_etcd() -> None:
 
 
 class Dialled(threading.Thread):
-    """Somebody with a certificate whom a member dials. `taken`: whether the member went on."""
+    """A TLS server that a member dials. `taken`: whether the member completed the handshake."""
 
     def __init__(self, forge: Forge, chain: Sequence[Certificate], host: str) -> None:
         super().__init__(daemon=True)
@@ -235,7 +235,7 @@ class Dialled(threading.Thread):
         try:
             self.context.load_cert_chain(forge.pem("shown", *chain), chain[0].key.path)
         except ssl.SSLError:
-            self.taken = False  # nobody can be it
+            self.taken = False  # no server can load this chain
         self.start()
 
     def run(self) -> None:
@@ -245,7 +245,7 @@ class Dialled(threading.Thread):
                     with self.context.wrap_socket(self.listener.accept()[0], server_side=True):
                         self.taken = True
                 except (ssl.SSLEOFError, ssl.SSLZeroReturnError, ssl.SSLSyscallError, ConnectionError):
-                    pass  # the member gave up for another reason, and comes again
+                    pass  # the member gave up for another reason, and will retry
                 except ssl.SSLError:
                     self.taken = False
 
@@ -278,7 +278,7 @@ def test_members_trust_whom_they_dial_as_etcd_does() -> None:
 
 
 def dial(kind: str, forge: Forge, trusted: str, rows: Sequence[tuple[str, Row]]) -> list[str]:
-    """The differences, where a new member has these as its others."""
+    """Starts a member with the rows as peers, and returns the differences from the expected results."""
     dialled = [Dialled(forge, row.chain, host) for host, row in rows]
     port = free_port()
     cluster = ",".join([f"member=https://127.0.0.1:{port}", *(f"m{i}={one.url}" for i, one in enumerate(dialled))])
@@ -289,8 +289,7 @@ def dial(kind: str, forge: Forge, trusted: str, rows: Sequence[tuple[str, Row]])
 
 @dataclasses.dataclass(frozen=True)
 class Files:
-    """What --cert-file, --key-file and --trusted-ca-file have in them. `says`: Kvorum's last line, where it does not
-    start."""
+    """The contents of --cert-file, --key-file and --trusted-ca-file. `says`: Kvorum's last log line, if the start fails."""
 
     title: str
     starts: bool  # with etcd
@@ -370,7 +369,7 @@ def files_of_a_server(forge: Forge) -> list[Files]:
 
 
 def start_with(kind: str, row: Files, forge: Forge) -> str:
-    """What is wrong with how the program takes the files; empty: nothing."""
+    """Describes how the program mishandles the files. Empty if the program behaves as expected."""
     folder = tempfile.mkdtemp(dir=forge.folder)
     member = Member(kind, "member", os.path.join(folder, "data"))
     member.client_scheme = "https"

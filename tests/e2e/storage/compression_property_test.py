@@ -33,14 +33,14 @@ SLACK = 300_000
 
 
 def dictionaries_in(content):
-    """The offset and the size of each, found through the nodes of LMDB's table of tables."""
+    """The offset and the size of each dictionary, found through the nodes of LMDB's table of tables."""
     nodes = re.findall(rb"(....)\x01\x00\x0d\x00dictionary/\d\d(.{8})", content, re.DOTALL)
     places = {(struct.unpack("<Q", page)[0] * PAGE + PAGE_HEADER, struct.unpack("<I", size)[0] - 4) for size, page in nodes}
     return sorted(place for place in places if content.startswith(DICTIONARY_MAGIC, place[0]))
 
 
 def recoverable_secrets(content):
-    """From the bytes themselves, and from each Zstandard frame with each dictionary, in free pages too."""
+    """Searches the raw bytes, and each Zstandard frame with each dictionary, including free pages."""
     zstd, pointer, size = ctypes.CDLL("libzstd.so.1"), ctypes.c_void_p, ctypes.c_size_t
     zstd.ZSTD_createDCtx.restype = pointer
     zstd.ZSTD_decompress_usingDict.argtypes = [pointer] + [pointer, size] * 3

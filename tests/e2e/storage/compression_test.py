@@ -1,4 +1,4 @@
-"""Compressed values: clients and other members see plain bytes, and there is a way back."""
+"""Compressed values: clients and other members see plain bytes, and compression can be undone."""
 
 import contextlib
 import itertools

@@ -120,7 +120,7 @@ def test_a_single_member_that_is_damaged_stops_and_names_the_restore(new_cluster
 def test_a_member_with_a_damaged_log_serves_until_it_can_be_repaired(new_cluster):
     members = new_cluster(["kvorum"] * 3, flags=[*cluster.STABLE_LEADER, *SCRUB])
     sick, _, down = members.members
-    # The log is behind a link, named with a slash at its end.
+    # The WAL directory is a symbolic link, given with a trailing slash.
     fast_disk = Path(members.folder, "fast")
     members.start()
     sick.terminate()
@@ -192,7 +192,7 @@ def loses_all_files(flags, harm_database):
         sick = members.start().members[0]
         keys = fill(sick)
         sick.terminate()
-        sick.start()  # without the others in its flags
+        sick.start()  # no flag names the other members
         members.wait_ready()
         sick.signal(signal.SIGSTOP)
         with open(Path(sick.directory, "member/identity"), "r+b") as file:
@@ -214,11 +214,11 @@ def test_a_member_whose_files_are_all_damaged_still_finds_the_others():
 
 class LoadOnDamage(cluster.Load):
     def _is_of_etcd(self, error):
-        return error.code == 15  # a read that meets the damage fails with DataLoss
+        return error.code == 15  # a read of corrupt data fails with DataLoss
 
 
 def flip_somewhere(member, chance):
-    """In the used part of a file; in the database often in the heads of pages, which have no checksum. Gives its name."""
+    """Flips a bit in the used part of a file, and returns the file's name. Favours database page headers, which have no checksum."""
     files = [path for path in Path(member.directory).rglob("*") if "damaged" not in path.parts]
     path = chance.choice(files + [file for file in files if file.name == "data.mdb"] * 5)
     try:
@@ -234,13 +234,13 @@ def flip_somewhere(member, chance):
 
 
 def start_unaided(member, members, harmed):
-    """With flags that name no other member. Only if every file that names them is `harmed` may it ask for that."""
+    """Starts with flags that name no other member. The member may require such flags only if every file that names the others is `harmed`."""
     member.start()
     if not ("identity" in harmed and "data.mdb" in harmed and any(name.endswith((".wal", ".snap")) for name in harmed)):
         return
 
     def serves_or_has_ended():
-        with contextlib.suppress(AssertionError):  # it has just ended
+        with contextlib.suppress(AssertionError):  # the member has just exited
             return not member.alive() or member.serves()
 
     wait_until(serves_or_has_ended, f"{member.name} serves or has ended")

@@ -15,7 +15,7 @@ def test_version_1_opens() -> None:
     with tempfile.TemporaryDirectory() as folder:
         subprocess.run(["tar", "-xJf", os.path.join(HERE, "..", "testdata", "version-1.tar.xz"), "-C", folder], check=True)
         member = cluster.Member("kvorum", "m1", os.path.join(folder, "data"))
-        for _ in range(2):  # the second time it is what this release left
+        for _ in range(2):  # the second start opens the files that this release has left
             member.start()
             try:
                 cluster.wait_until(member.serves, "it serves")
@@ -50,7 +50,7 @@ def test_version_2_opens() -> None:
 
 
 def test_large_values_keep_their_history_and_leases() -> None:
-    """A start reads only their summaries."""
+    """Startup reads only the summaries of large values."""
     with tempfile.TemporaryDirectory() as folder:
         member = cluster.Member("kvorum", "m1", os.path.join(folder, "data"))
         seen = []

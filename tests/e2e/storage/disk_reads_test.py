@@ -1,6 +1,6 @@
 """A member with more data than memory.
 
-The member is only told that it has little memory, and the test drops its file from the page cache.
+The memory limit is reported to the member but not enforced, and the test drops the database from the page cache.
 """
 
 import contextlib
@@ -31,7 +31,7 @@ pytestmark = [pytest.mark.part("features"), pytest.mark.asan]
 MEMORY_BYTES = 16 << 20
 NO_SCRUB = "--scrub-interval=0"  # pages that a scrub has mapped cannot be dropped from the cache
 
-# More than the I/O thread reads at once, and some that stand beside their keys.
+# Values larger than the I/O thread reads at once, and some that are stored inline with their keys.
 _random = random.Random(1)
 VALUES = {f"/k/{i:04}": _random.randbytes(_random.choice((50, 2040, 4085, 8000, 30_000))).hex() for i in range(1200)}
 LARGE_BYTES = 60_000
@@ -84,7 +84,7 @@ def filled(memory_bytes: int = MEMORY_BYTES, fault: str = "") -> Iterator[Member
 
 
 def in_memory(member: Member, place: int) -> bool:
-    """Whether the page cache has all of the large value at this place of the file."""
+    """Whether the page cache has all of the large value at this offset of the file."""
     first = place - place % mmap.PAGESIZE
     size = place + LARGE_BYTES - first
     pages = ctypes.create_string_buffer(-(-size // mmap.PAGESIZE))
@@ -94,7 +94,7 @@ def in_memory(member: Member, place: int) -> bool:
 
 
 def cold_values(member: Member) -> dict[str, int]:
-    """The places of large values that are not in memory. Those near a page that the member has used stay there."""
+    """The offsets of large values that are not in memory. Values near a page that the member has used stay cached."""
     content = database(member).read_bytes()
     drop_from_memory(member)
     places = {key: content.index(VALUES[key].encode()) for key in LARGE[::10]}

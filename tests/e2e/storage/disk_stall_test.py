@@ -89,7 +89,7 @@ def test_the_watchdog_hears_why_a_member_hangs():
         manager.settimeout(cluster.PATIENCE)
         member.environment |= {"NOTIFY_SOCKET": members.folder + "/notify", "WATCHDOG_USEC": "300000"}
         members.start()
-        # With a learner, the log has a thread of its own.
+        # With a learner, the WAL has a separate thread.
         members.add("kvorum", learner=True, start=False)
         with hanging(member):
             with contextlib.suppress(Refused, *LOST):

@@ -36,7 +36,7 @@ def test_a_single_member_needs_its_snapshot_file_only_for_v2_keys(new_cluster):
         wait_until(lambda: list(Path(member.directory).glob("member/snap/*.snap")), "there is a snapshot")
         member.terminate()
         members.start()
-        # Without the snapshot, the log would be replayed on other keys than it was written for.
+        # Without the snapshot, the log would be replayed on the wrong keys.
         assert not has_v2_key or request(member.client_port, "DELETE", "/v2/keys/k?prevValue=v")[0] == 200
         member.terminate()
         shutil.rmtree(Path(member.directory, "member/snap"))
@@ -47,7 +47,7 @@ def test_a_single_member_needs_its_snapshot_file_only_for_v2_keys(new_cluster):
 
 
 def remove_beneath(member):
-    """Removes the files of a member that runs. It is held meanwhile, or it could make a file in a folder that is being emptied."""
+    """Removes the files of a running member. The member is paused meanwhile, so that no new file appears in a folder being emptied."""
     member.signal(signal.SIGSTOP)
     os.waitid(os.P_PID, member.process.pid, os.WSTOPPED)
     shutil.rmtree(member.directory)

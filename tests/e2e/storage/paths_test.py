@@ -287,7 +287,7 @@ def test_every_input_may_be_a_pipe(new_cluster):
     start([f"--restore-from={archive}"], config_file=configuration, restore_key_file=secret)
     wait_until(lambda: ask("get", "k") == "k\nv\n", "the restored member serves")
 
-    # A snapshot is read out of order.
+    # A snapshot needs random access.
     for command in ("snapshot status", f"snapshot restore --data-dir={members.folder}/none", "export"):
         done = subprocess.run(["bash", "-c", f"{BIN}/kvorumutl {command} <(cat {members.folder}/snapshot)"],
                               capture_output=True, text=True, check=False)
@@ -296,7 +296,7 @@ def test_every_input_may_be_a_pipe(new_cluster):
 
 @contextlib.contextmanager
 def locked(path):
-    """As a running program holds it."""
+    """Locks the path, as a running program does."""
     with open(path, "ab") as file:
         fcntl.fcntl(file, fcntl.F_OFD_SETLK, struct.pack("hhqqi", fcntl.F_WRLCK, 0, 0, 0, 0))
         yield

@@ -23,7 +23,7 @@ def test_a_member_that_has_forgotten_waits_for_the_one_with_the_write():
             forgetful.start()
             members.wait_ready()
             behind.terminate()
-            behind.start()  # a start asks the others how far they are
+            behind.start()  # a starting member requests the others' log positions
             members.wait_ready()
             call(behind, "console/members")
             behind.terminate()
@@ -141,7 +141,7 @@ def test_a_member_that_was_left_out_of_a_restore_is_ignored(new_cluster):
     assert ctl(old, "snapshot", "save", members.folder + "/db").returncode == 0
     fill(old)
     old.terminate()
-    old.start()  # a start asks the others how far they are
+    old.start()  # a starting member requests the others' log positions
     members.wait_ready()
     for member in (old, *restored):
         member.terminate()

@@ -66,7 +66,7 @@ def limits(requests: int) -> str:
 
 
 def serve(member: cluster.Member, minutes: float, seed: int) -> None:
-    """What the shop's services ask of a member: more and less in waves, as people buy."""
+    """Sends the shop's requests to a member, at a rate that rises and falls."""
     chance = random.Random(seed)
     client = member.client()
     begun = time.monotonic()
@@ -79,7 +79,7 @@ def serve(member: cluster.Member, minutes: float, seed: int) -> None:
 
 
 def take(page: Browser, folder: str, name: str) -> None:
-    time.sleep(3)  # what flashed is quiet again
+    time.sleep(3)  # until the highlights have faded
     page.driver.save_screenshot(os.path.join(folder, name + ".png"))
 
 

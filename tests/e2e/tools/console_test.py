@@ -1,6 +1,5 @@
-"""The console in a real browser, against real clusters: each view, and what users of such pages have met: somebody else's
-change, a member that dies, a login that ends, many keys, and keys that look like markup.
-"""
+"""The console in a real browser, against real clusters: each view, concurrent changes, a failed member, an expired login,
+many keys, and keys that look like markup."""
 
 import base64
 import gzip
@@ -29,7 +28,7 @@ WIDTHS = (360, 768, 1440)
 
 
 def fill(client: cluster.Client) -> None:
-    """Data as a small shop has them."""
+    """Writes the data of a small shop."""
     services = ["catalog", "checkout", "mail", "payments", "search"]
     for stage in ("prod", "staging"):
         for service in services:
@@ -48,14 +47,14 @@ def test_an_operator_finds_out_and_undoes(new_cluster) -> None:
     client = members.any_client()
     fill(client)
     with browser(members.members[0]) as page:
-        # Who leads, which prefix is the biggest, what changed last.
+        # The overview shows the leader, the largest prefix and the latest changes.
         page.open()
         leader = members.leader().name
         page.wait(f"{leader} is the leader", ".summary")
         assert page.wait("services/", ".biggest").split("\n")[0] == "services/"
         assert page.wait("feature-flags", ".changes").split("\n")[:2] == ["created", "feature-flags"]
 
-        # A value that was overwritten comes back.
+        # An overwritten value can be restored.
         page.click(".changes button", "config/prod/checkout/limits")
         page.wait("800", ".key-body")
         page.click(".version-line", "now")
@@ -65,13 +64,13 @@ def test_an_operator_finds_out_and_undoes(new_cluster) -> None:
         cluster.wait_until(lambda: "500" in client.get("config/prod/checkout/limits"), "the value is back")
         page.wait("500", ".key-body")
 
-        # The address of a key opens the way to it.
+        # A key's URL expands the tree down to the key.
         page.open("#/keys/config/prod/checkout/limits")
         page.find(".row[aria-expanded=true]", "config/")
         page.find(".row[aria-selected=true]", "limits")
         page.wait("500", ".key-body")
 
-        # What others change appears by itself.
+        # Other clients' changes appear without a reload.
         client.put("config/prod/checkout/limits", "42")
         page.wait("42", ".key-body")
         client.put("new/key", "1")
@@ -97,7 +96,7 @@ def edit_while_others_do(page: Browser, client: cluster.Client) -> None:
     page.find("textarea").send_keys(Keys.CONTROL, Keys.ENTER)
     cluster.wait_until(lambda: client.get("notes") == "zero one\r\ntwo\r\n", f"saved: {client.get('notes')!r}")
 
-    # Another name takes the value along, but no place that is taken.
+    # Renaming keeps the value, and does not overwrite an existing key.
     page.click(".key-header .icon-button[aria-haspopup]")
     page.click(".menu button", "Rename the key")
     page.type("dialog input", "feature-flags")
@@ -109,7 +108,7 @@ def edit_while_others_do(page: Browser, client: cluster.Client) -> None:
     page.wait("old-notes", ".key-header")
     assert client.get("notes") is None and client.get("old-notes") == "zero one\r\ntwo\r\n"
 
-    # Bytes, edited as such; a lease stays.
+    # A binary value is edited as bytes, and keeps the lease.
     lease = client.call("lease/grant", {"TTL": "600"})["ID"]
     client.call("kv/put", {"key": cluster.text64("bytes"), "value": base64.b64encode(b"\x00\xff").decode(), "lease": lease})
     page.go("#/keys/bytes")
@@ -140,7 +139,7 @@ def search_and_delete(page: Browser, client: cluster.Client) -> None:
     cluster.wait_until(lambda: not client.prefix("services/"), "the keys are deleted")
     page.wait("60 keys were deleted", ".messages")
 
-    # The command for a key that looks like an option works as it stands there.
+    # The command for a key that looks like an option works as shown.
     client.put("-rf", "1")
     page.go("#/keys/-rf")
     page.click(".key-header .icon-button[aria-haspopup]")
@@ -285,7 +284,7 @@ def members_die(page: Browser, members: cluster.Cluster) -> None:
     other = next(member for member in members.members if member.alive())
     assert f"http://{other.endpoint}/console/#/cluster" in page.driver.execute_script(
         "return [...document.querySelectorAll('.banner a')].map((link) => link.href)")
-    # One member of three has no leader, and shows what it knows.
+    # One member of three has no leader, and shows local data.
     known = other.client().call("history/changes", {"key": cluster.text64("old-notes"), "serializable": True}, timeout=5)
     assert known["changes"]
     for member in (follower, page.member):
@@ -328,7 +327,7 @@ def test_users_see_what_is_theirs_until_their_login_ends(new_cluster) -> None:
         page.wait("History", ".key")
         assert "Edit" not in page.text(".key"), "she may not write"
 
-        # A new password ends all her logins; the page says so and goes on where it was.
+        # A new password ends all of ann's sessions. The page reports this, and then resumes in the same view.
         as_root(client, "auth/user/changepw", {"name": "ann", "password": "new"})
         page.wait("Your session has expired.", "dialog")
         log_in(page, "new")
@@ -355,7 +354,7 @@ HOSTILE = "<img src=x onerror=document.title='taken'>"
 
 
 def kubernetes_object() -> bytes:
-    """A pod as the API server stores it: a type and the encoded object."""
+    """A pod in the API server's storage format: a type and the encoded object."""
     def part(number: int, content: bytes) -> bytes:
         return bytes([number << 3 | 2, len(content)]) + content
 

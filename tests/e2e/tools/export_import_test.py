@@ -102,7 +102,7 @@ def test_counts_are_true_after_an_error_or_an_interrupt():
 
 def test_memory_does_not_grow_with_the_values():
     def peak(*arguments):
-        # A child of this process would inherit its high-water mark.
+        # A direct child would inherit this process's peak memory usage.
         done = subprocess.run(["/usr/bin/time", "-f", "%M", KVORUMCTL, "--endpoints", tool.endpoints, "--command-timeout=60s", *arguments],
                               stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True, cwd=tool.folder, check=False)
         assert done.returncode in (0, 1) and "Error" not in done.stderr, done.stderr

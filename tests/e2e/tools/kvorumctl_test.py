@@ -1,4 +1,4 @@
-"""What kvorumctl has beyond etcdctl, on real members: for people at a terminal, and for many keys at once."""
+"""The features that kvorumctl adds to etcdctl, on real members: interactive use and bulk operations."""
 
 import contextlib
 import hashlib
@@ -70,7 +70,7 @@ def test_an_edit_overwrites_nobody() -> None:
         assert tool.run("edit", "k", EDITOR="sed -i s/two/three/", VISUAL="") == "OK\n"
         assert tool.run("get", "k") == "k\none three\n"
         assert tool.run("edit", "k", EDITOR="true", VISUAL="") == "not changed\n"
-        # Somebody writes while the editor is open.
+        # Another client writes while the editor is open.
         script = os.path.join(tool.folder, "editor")
         with open(script, "w", encoding="utf-8") as file:
             file.write(f'#!/bin/sh\n{KVORUMCTL} put k theirs >/dev/null\necho ours >"$1"\n')
@@ -92,7 +92,7 @@ def test_a_doctor_says_what_is_wrong(new_cluster) -> None:
     with tempfile.TemporaryDirectory() as folder:
         tool = Tool(members.members, folder)
         tool.run("put", "shop/a", "1")
-        healthy = tool.run("doctor", status=None)  # slow disks of the machine may be told
+        healthy = tool.run("doctor", status=None)  # doctor may report the test machine's slow disk
         assert "CRITICAL" not in healthy and "1 keys; most are under: shop/ (1)" in healthy, healthy
         top = tool.run("top", "--count", "1", "--interval", "1")
         assert top.count("leader") == 1 and "PUTS/S" in top, top

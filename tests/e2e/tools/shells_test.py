@@ -15,7 +15,7 @@ import cluster
 
 pytestmark = pytest.mark.part("clients")
 
-# What is typed before Tab, and the key that it has to become.
+# The text typed before Tab, and the expected completion.
 KEYS = [("docs/an", "docs/annual report"), ("q1", "q1 it's"), ("q2", 'q2 "x" \\y'), ("run", "run$(touch ran)`touch ran`"),
         ("sem", "semi;colon&|<>#!x"), ("glo", "glob*?[a]{b,c}~"), ("host:8", "host:8080=a b"), ("uml", "umlaut ä ‘x’"),
         ("'sp", "sp ace's"), ('"dq', 'dq "$HOME" x')]
@@ -29,7 +29,7 @@ def environment(tool):
 
 
 def each_key_is_deleted_alone(tool, delete):
-    """`delete(line)` completes the line and runs it."""
+    """`delete(line)` completes and runs the line."""
     client = tool.members[0].client()
     for key in OTHERS:
         client.put(key, "")

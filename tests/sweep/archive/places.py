@@ -1,4 +1,4 @@
-"""Where an archive lies during a run, a bucket or a directory, and how its requests fail."""
+"""The location of an archive during a run, a bucket or a directory, and the faults of each location."""
 
 import os
 import shutil
@@ -14,9 +14,9 @@ PROGRAMS = Path(cluster.KVORUM).parent
 
 
 class InBucket:
-    """A request is one of HTTP."""
+    """Each HTTP request counts as one request."""
 
-    # "errors" and "forbidden" last until heal(). "closed" and "cut" do what was asked for, and then fail to say so.
+    # "errors" and "forbidden" last until heal(). "closed" and "cut" execute the request, and then lose the response.
     FAULTS = ("error", "errors", "403", "forbidden", "404", "page", "silent", "closed", "cut", "kill")
     url = "s3://b/a"
     launcher = ()
@@ -24,10 +24,10 @@ class InBucket:
     def __init__(self, _folder):
         self.bucket = Bucket()
         self.bucket.page = 8
-        self.bucket.server.handle_error = lambda *_: None  # its clients are killed
+        self.bucket.server.handle_error = lambda *_: None  # clients are killed on purpose
         self.bucket.before = self.before
         self.victim = None  # the process that "kill" ends
-        self.closed = ()  # beginnings of names that cannot be read
+        self.closed = ()  # prefixes of the names that cannot be read
         self.ended = threading.Event()
         self.arm()
 
@@ -86,7 +86,7 @@ class InDirectory:
     """A request is an operation on a file, which the fault shim fails."""
 
     FAULTS = ("error", "errors", "full", "kill")
-    # Modes mean nothing to root.
+    # Root would otherwise ignore file modes.
     launcher = ("setpriv", "--bounding-set=-dac_override,-dac_read_search") if os.geteuid() == 0 else ()
 
     def __init__(self, folder):
@@ -109,7 +109,7 @@ class InDirectory:
             (self.path / name).write_bytes(content)
 
     def objects(self):
-        """Without their content."""
+        """The objects, without their content."""
         return {os.path.relpath(f"{folder}/{name}", self.path): None for folder, _, names in os.walk(self.path) for name in names}
 
     def make_unreadable(self, name):

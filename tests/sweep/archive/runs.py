@@ -1,4 +1,4 @@
-"""The kinds of runs, and the rule that judges them."""
+"""The kinds of runs, and the check of their results."""
 
 import json
 import os
@@ -33,12 +33,12 @@ def under_another_key(content):
 
 
 def names_in(objects):
-    """Of the objects and of their folders."""
+    """The names of the objects and of their folders."""
     return sorted({name[:end.end()] for name in objects for end in re.finditer("/|$", name)})
 
 
 class Scene:
-    """One run in a folder of its own."""
+    """One run, in a separate folder."""
 
     def __init__(self, story, folder, place):
         self.story, self.folder, self.place = story, folder, place
@@ -60,7 +60,7 @@ class Scene:
         return Answer(0, error, [pairs.get(revision) for revision in range(2, len(pairs) + 2)])
 
     def ask(self, command, *flags):
-        """A restore answers with what its directory has."""
+        """The result of a restore is the content of the restored directory."""
         flags = (f"--archive-key-file={self.story.keys}", *flags)
         if command != "restore":
             return self.tool(command, self.place.url, *flags)
@@ -96,13 +96,13 @@ def read(scene, command, fault=None, number=0):
         assert sound.status == 0 and (answer.status != 0 or answer == sound), f"{command} says {answer.text}"
     else:
         expect(answer, history, command)
-    # A bucket's client repeats what fails on the way.
+    # The S3 client retries transient failures.
     outlasts = fault is None or (scene.place.url.startswith("s3:") and fault not in ("kill", *LASTING))
     assert answer.status == 0 or not outlasts, f"{command} gives up: {answer.text}"
 
 
 def overtake(scene, command, first, last, number=0):
-    """Before one request of a reader, the writer takes the archive from one picture of the film to a later one."""
+    """Before one request of a reader, the archive advances from one state in `Story.film` to a later state."""
     film, history = scene.story.film, scene.story.stages["pruned"][1]
     scene.place.load(film[first])
     before = scene.ask("export")
@@ -116,7 +116,7 @@ def overtake(scene, command, first, last, number=0):
 
 
 def goals_of(story):
-    """Flags, and the history that they ask for. For a time, that is what the sound archive gives."""
+    """Flags, and the history that they select. For a time, the intact archive gives the expected history."""
     objects, history = story.stages["whole"]
     abandoned, forked = story.stages["abandoned"][1], len(story.stages["forked"][1])
     return [((), history), (("--timeline=1",), abandoned), (("--timeline=2", f"--to-revision={forked}"), history[:forked - 1]),
@@ -124,7 +124,7 @@ def goals_of(story):
 
 
 def harm(scene, how, name):
-    """An object or a folder is harmed at rest."""
+    """Corrupts an object or a folder at rest."""
     objects, place = scene.story.stages["whole"][0], scene.place
     place.load(objects)
     goals = [(flags, history or scene.ask("export", *flags).history) for flags, history in goals_of(scene.story)]
@@ -138,7 +138,7 @@ def harm(scene, how, name):
     if how == "unreadable":
         place.make_unreadable(name)
     if how == "missing" and re.search(r"timeline-[^/]+/$", name):
-        goals = goals[1:]  # nothing tells that there was another (docs/formats.md, "What cannot be detected")
+        goals = goals[1:]  # the missing timeline leaves no trace (docs/formats.md, "What cannot be detected")
     verdict = scene.ask("verify")
     assert how != "stranger" or verdict.status == 0, f"verify minds a stranger's file: {verdict.text}"
     for flags, history in goals:
@@ -146,7 +146,7 @@ def harm(scene, how, name):
         expect(answer, history, f"export {flags}")
         if answer.status == 0 or verdict.status != 0:
             continue
-        # What is missing at the old end may have been pruned.
+        # If the oldest objects are missing, they may have been pruned.
         assert how == "missing" and flags, f"verify finds nothing, but export {flags} fails: {answer.text}"
         for timeline, first in re.findall(r"in    timeline (\S+?)[;\s].*?from .*? revision (\d+)", verdict.text, re.DOTALL):
             told = scene.ask("export", f"--timeline={timeline}", f"--to-revision={first}")
@@ -156,7 +156,7 @@ def harm(scene, how, name):
 class Duty(NamedTuple):
     stage: str
     flag: str
-    is_done: object  # of the names before and now
+    is_done: object  # a predicate on the earlier and the current names
     loses: str = ""  # objects of the newest timeline that are missing at the beginning, or stay unreadable
 
 
@@ -177,7 +177,7 @@ DUTIES = {"begin": Duty("empty", EACH_SECOND, has_new_copy),
 
 
 def write(scene, name, fault=None, number=0):
-    """One request of a member fails. Afterwards it does its duty, and what it reports can be restored."""
+    """One request of a member fails. The member must still finish the task, and the reported revisions must be restorable."""
     duty, story, place = DUTIES[name], scene.story, scene.place
     objects = story.stages["abandoned" if name == "fork" else duty.stage][0]
     lost = [one for one in objects if duty.loses and duty.loses in one and "/timeline-" in one]
@@ -221,7 +221,7 @@ def write(scene, name, fault=None, number=0):
     finally:
         member.kill()
     first = int(told["archive_from_revision"])
-    # A later copy may have taken its place meanwhile.
+    # A later base backup may have replaced the first one meanwhile.
     for flags, history in ((), writer.history), *([((f"--to-revision={first}",), writer.history[:first - 1])] * (name != "prune")):
         answer = scene.ask("export", *flags)
         assert answer.status == 0, f"export {flags} fails: {answer.text}"

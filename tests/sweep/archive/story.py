@@ -1,4 +1,4 @@
-"""What every run begins with: an encrypted archive with two timelines that a real member has written, and the truth about it."""
+"""The initial state of every run: an encrypted archive with two timelines, written by a real member, and the expected contents."""
 
 import secrets
 import shutil
@@ -13,7 +13,7 @@ import cluster
 from cluster import wait_until
 
 QUICK = ["--heartbeat-interval=20", "--election-timeout=200", "--unsafe-no-fsync"]
-EACH_SECOND = "--archive-base-interval=100s"  # the archive is then looked after so often
+EACH_SECOND = "--archive-base-interval=100s"  # archive maintenance then runs every second
 COPY, PRUNE = "--archive-base-interval=2s", "--archive-keep-bytes=1"
 
 
@@ -22,7 +22,7 @@ def copy(source, to):
 
 
 def copies(objects):
-    """Of the newest timeline."""
+    """The base backups of the newest timeline."""
     return sorted(name for name in objects if name.endswith("/info") and "/timeline-" in name)
 
 
@@ -35,7 +35,7 @@ class Writer:
 
     def __init__(self, directory, place, keys, history):
         self.member = cluster.Member("kvorum", "m", str(directory), [*QUICK, f"--archive={place.url}", f"--archive-key-file={keys}"])
-        self.member.advertised_port = 1  # nobody calls it, and it stays the same in every run
+        self.member.advertised_port = 1  # never dialled, and the same in every run
         self.member.environment = place.environment()
         self.place, self.history = place, list(history)
 
@@ -59,7 +59,7 @@ class Writer:
         return metric(self.member, "kvorum_archive_position") >= int(self.member.status()["raftAppliedIndex"]) and not self.is_failing()
 
     def write(self, value, count):
-        """Until there are `count` more pieces. Each second has several writes, so pieces end in the middle of one."""
+        """Writes until there are `count` more pieces. Each second has several writes, so pieces end in the middle of a second."""
         wait_until(self.has_archived, "the archive works")
         wanted = sum("/log/" in name for name in self.place.objects()) + count
         wait_until(lambda: self.put(value) and sum("/log/" in name for name in self.place.objects()) >= wanted, "it is archived")

@@ -1,4 +1,4 @@
-"""Fails each request to an archive in turn, and harms each of its objects at rest. See README.md.
+"""Fails each request to an archive in turn, and corrupts each object at rest. See README.md.
 
 A run is named SUBJECT/PLACE/FAULT/NUMBER, such as restore/bucket/403/7.
 """
@@ -53,7 +53,7 @@ def plan(story, subject, place):
 
 
 def execute(story, run):
-    """What the fault has met, and what went wrong; each may be empty."""
+    """Returns the target that the fault has hit, and the failure. Either may be empty."""
     met = problem = ""
     with scene_of(story, run.place) as scene:
         try:
