@@ -31,7 +31,7 @@ def fill(server: Server, keys: int = KEYS) -> None:
     kvorum_bench(server, "fill", keys=keys, key_bytes=32, value_bytes=256, connections=16, streams=32)
 
 
-def forget_files() -> None:
+def drop_page_cache() -> None:
     """Drops the page cache, if run as root, so that later reads come from the disk."""
     os.sync()
     with contextlib.suppress(OSError), open("/proc/sys/vm/drop_caches", "w", encoding="ascii") as caches:
@@ -42,13 +42,13 @@ def restore(server: Server, arguments: list[str]) -> Figures:
     """Times a restore, and compares the time with that of copying the restored directory on the same disk."""
     directory = os.path.join(server.directory, "restored")
     command = [tool(server, "utl"), *arguments, f"--data-dir={directory}"]
-    forget_files()
+    drop_page_cache()
     begin = time.monotonic()
     done = subprocess.run(command, capture_output=True, text=True, check=False)
     took = time.monotonic() - begin
     if done.returncode != 0:
         fail(f"{server.kind}: {' '.join(arguments)}: {done.stderr}")
-    forget_files()
+    drop_page_cache()
     begin = time.monotonic()
     shutil.copytree(directory, f"{directory}.copy")
     os.sync()

@@ -95,7 +95,7 @@ class Load:
         self.tls = tls
         self.same_frames = same_frames
 
-    def nothing(self, directory: str) -> FileServer | None:
+    def baseline(self, directory: str) -> FileServer | None:
         if self.request is PUT:
             return None
         keys = KEYS if self.request is LIST else 1
@@ -172,4 +172,4 @@ def nothing_for(name: str, directory: str) -> FileServer | bool | None:
     load = LOADS.get(name)
     if load is None or load.request is PUT:
         return None
-    return load.nothing(directory) if directory else True
+    return load.baseline(directory) if directory else True

@@ -41,18 +41,18 @@ class Client:
         self.input.close()
         self.socket.close()
 
-    def call(self, method: str, request: bytes, least_bytes: int = 1, count: int = 1) -> None:
-        """Makes `count` calls at once. A failed call has no response bytes. A watch is cancelled after `least_bytes`."""
+    def call(self, method: str, request: bytes, min_bytes: int = 1, count: int = 1) -> None:
+        """Makes `count` calls at once. A failed call has no response bytes. A watch is cancelled after `min_bytes`."""
         self.received = 0
         is_watch = method == "Watch/Watch"
         for _ in range(count):
             self.begin(method, request, ends=not is_watch)
         while len(self.credit) > 1:
             self.receive()
-            if is_watch and self.received >= least_bytes:
+            if is_watch and self.received >= min_bytes:
                 self.send(RESET, 0, self.last_stream, struct.pack(">I", CANCEL))
                 del self.credit[self.last_stream]
-        if self.received < count * least_bytes:
+        if self.received < count * min_bytes:
             raise RuntimeError(f"{method} returned only {self.received} bytes")
 
     def begin(self, method: str, request: bytes, ends: bool) -> None:

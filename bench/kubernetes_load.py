@@ -23,8 +23,8 @@ import cluster
 
 Figures = dict[str, float]
 
-API_SERVERS, WRITES_UNDER_WAY = 2, 64  # the writes are per API server
-LEAST_SECONDS = 12  # two compactions, and several lists of each kind
+API_SERVERS, WRITES_IN_FLIGHT = 2, 64  # the writes are per API server
+MIN_SECONDS = 12  # two compactions, and several lists of each kind
 SETTLE_SECONDS = 1.5  # until the last writes are in every database
 WRITES_BEFORE_STEADY_RATE = 5000
 
@@ -129,7 +129,7 @@ def api_servers(three: cluster.Cluster, corpus: Path | None = None, **options: i
     """The load generator and the figures of the initial writes, once those are done. The generator uses the leader and the first follower."""
     three.target = f"{three.leader().target},{three.followers()[0].target}"
     process, figures = held(three, "kubernetes", corpus=corpus or kubernetes_corpus.corpus(), cacert=three.authority,
-                            **{"connections": API_SERVERS, "streams": WRITES_UNDER_WAY} | options)
+                            **{"connections": API_SERVERS, "streams": WRITES_IN_FLIGHT} | options)
     with process:
         try:
             yield process, figures
@@ -215,7 +215,7 @@ def history(three: cluster.Cluster, seconds: float) -> Figures:
                                                    "database MiB": int(cluster.status(leader)["dbSize"]) / 2**20}
         cpu = -three.cpu_seconds()
         go_on(process)
-        time.sleep(max(seconds, LEAST_SECONDS / 2))
+        time.sleep(max(seconds, MIN_SECONDS / 2))
         lists = finish(process, three)
         cpu += three.cpu_seconds()
     return figures | {"paged list µs": lists["paged_list_us"], "streamed list µs": lists["streamed_list_us"],
@@ -228,9 +228,9 @@ def replace_under_load(three: cluster.Cluster, seconds: float, *, rate: int = 0)
     leader = three.leader()
     with api_servers(three, rate=rate) as (process, _):
         (spare,) = (member for member in three.members if member.target not in three.target.split(","))
-        end, cpu = time.monotonic() + max(seconds, LEAST_SECONDS), -three.cpu_seconds()
+        end, cpu = time.monotonic() + max(seconds, MIN_SECONDS), -three.cpu_seconds()
         go_on(process)
-        time.sleep(LEAST_SECONDS / 4)
+        time.sleep(MIN_SECONDS / 4)
         cpu += remove(three, spare, leader)
         joined = join(three, leader)
         time.sleep(max(0, end - time.monotonic()))
@@ -250,7 +250,7 @@ def steady_rate(three: cluster.Cluster, seconds: float, *, rate: int, corpus: Ca
         time.sleep(SETTLE_SECONDS)
         before = totals(three)
         go_on(process)
-        time.sleep(max(seconds, LEAST_SECONDS / 2))
+        time.sleep(max(seconds, MIN_SECONDS / 2))
         load = finish(process, three)
     return costs(three, before, load) | {"p50 µs": load["p50_us"], "p99 µs": load["p99_us"]}
 
@@ -259,7 +259,7 @@ def latency(three: cluster.Cluster, seconds: float, *, rate: int) -> Figures:
     with api_servers(three, writes=WRITES_BEFORE_STEADY_RATE, rate=rate) as (process, _):
         time.sleep(SETTLE_SECONDS)
         go_on(process)
-        time.sleep(max(seconds, LEAST_SECONDS / 2))
+        time.sleep(max(seconds, MIN_SECONDS / 2))
         load = finish(process, three)
     return {"per second": load["requests"] / load["seconds"], "p50 µs": load["p50_us"], "p99 µs": load["p99_us"]}
 

@@ -39,7 +39,7 @@ def fill(server: Server, writes: int) -> Iterator[tuple[str, float]]:
 def restore(server: Server, *arguments: str) -> float:
     directory = Path(server.directory, "restored")
     command = [*server.launcher, str(Path(BIN, "kvorumutl")), *arguments, f"--data-dir={directory}", *server.kvorum_flags]
-    backups.forget_files()
+    backups.drop_page_cache()
     seconds = large.seconds_of(lambda: subprocess.run(command, check=True, capture_output=True))
     shutil.rmtree(directory)
     return seconds

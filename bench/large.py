@@ -40,7 +40,7 @@ KEYS_IN_GIGABYTE = (1 << 30) // VALUE_BYTES
 SMALL_GIGABYTES = 1
 CACHED_KEYS = SMALL_GIGABYTES * KEYS_IN_GIGABYTE // 2
 ROUNDS = 5
-PATIENCE_SECONDS = 1800
+TIMEOUT_SECONDS = 1800
 GET = {"workload": "get-linearizable", "connections": 16, "rate": 1000}
 GETS = {"workload": "get-linearizable", "connections": 16, "streams": 8}
 PAGE = {"workload": "page", "connections": 1, "streams": 1}
@@ -140,7 +140,7 @@ def restart(server: Server) -> float:
     """Seconds from the start to the first answer, with nothing in the page cache."""
     server.process.kill()
     server.process.wait()
-    backups.forget_files()
+    backups.drop_page_cache()
     return seconds_of(server.start)
 
 
@@ -149,7 +149,7 @@ def join(server: Server, memory: float) -> Iterator[tuple[str, float]]:
     joiner.cluster_flags.append(server.cluster_flags[-1])
     joiner.kvorum_flags = server.kvorum_flags
     with limited(joiner, memory):
-        yield "a second member joins, s", cluster.join(joiner, int(cluster.status(server)["raftIndex"]), PATIENCE_SECONDS)
+        yield "a second member joins, s", cluster.join(joiner, int(cluster.status(server)["raftIndex"]), TIMEOUT_SECONDS)
         own = cluster.status(joiner)["header"]["member_id"]
         while cluster.ask(server, "/v3/cluster/member/remove", {"ID": own}, timeout=30) is None:
             if joiner.process.poll() is not None:
@@ -199,7 +199,7 @@ def restores(server: Server) -> Iterator[tuple[str, float]]:
 
 def await_copy(archive: str) -> None:
     command = [os.path.join(BIN, "kvorumutl"), "list", archive]
-    deadline = time.monotonic() + PATIENCE_SECONDS
+    deadline = time.monotonic() + TIMEOUT_SECONDS
     while "  base backup  " not in subprocess.run(command, capture_output=True, text=True, check=False).stdout:
         if time.monotonic() > deadline:
             fail("the archive got no base backup")

@@ -51,7 +51,7 @@ def replace(cluster: Cluster, member: Server, member_id: str) -> None:
     member.launch()
 
 
-def damaged_member(cluster: Cluster, _: float) -> dict[str, float]:
+def corrupt_member(cluster: Cluster, _: float) -> dict[str, float]:
     """The time from starting a follower with a flipped bit in the WAL to that follower's first linearizable read."""
     # A new member of etcd that is more than 5,000 entries behind can spin for minutes on "too many requests".
     kvorum_bench(cluster, "fill", keys=4_000, value_bytes=6_400, connections=16, streams=16)
@@ -77,5 +77,5 @@ def damaged_member(cluster: Cluster, _: float) -> dict[str, float]:
 
 MEASUREMENTS = {
     "three members: the leader's disk hangs: no writes for": hanging_leader,
-    "three members: damaged member: serves again after": damaged_member,
+    "three members: damaged member: serves again after": corrupt_member,
 }

@@ -64,7 +64,7 @@ def kubernetes(three: cluster.Cluster, scale: float) -> None:
     kubernetes_corpus.write(corpus, kubernetes_corpus.synthetic_pods(round(3000 * scale), 5))
     with kubernetes_load.api_servers(three, corpus, streams=2) as (process, _):
         kubernetes_load.go_on(process)
-        time.sleep(kubernetes_load.LEAST_SECONDS * scale)
+        time.sleep(kubernetes_load.MIN_SECONDS * scale)
         kubernetes_load.finish(process, three)
 
 

@@ -29,7 +29,7 @@ def test_a_leader_kill_and_a_rolling_restart(new_cluster):
         lock = members.any_client().prefix("lock/")
         assert len(lock) == 1
         for event in disruptions(members):
-            program.wait_for("watched", program.said().count("watched") + 10)
-            program.wait_for("renewed", program.said().count("renewed") + 1)
+            program.wait_for("watched", program.output().count("watched") + 10)
+            program.wait_for("renewed", program.output().count("renewed") + 1)
             assert members.any_client().prefix("lock/") == lock, event
     wait_until(lambda: not members.any_client().prefix("lock/"), "the lock expires")

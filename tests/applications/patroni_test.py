@@ -51,7 +51,7 @@ def running_patroni(api, members):
             try:
                 yield patroni
             finally:
-                print(patroni.said()[-5000:])
+                print(patroni.output()[-5000:])
 
 
 def restart_blocked(members, member, patroni):
@@ -81,10 +81,10 @@ def test_a_member_restarts_behind_a_blocked_peer_port(api):
         patroni.wait_for(IS_LEADER, 2)
         for member in members.members:  # one of them is Patroni's choice
             restart_blocked(members, member, patroni)
-            patroni.wait_for(IS_LEADER, patroni.said().count(IS_LEADER) + 3)
+            patroni.wait_for(IS_LEADER, patroni.output().count(IS_LEADER) + 3)
             members.proxies.heal()
             members.wait_ready()
-        assert "demot" not in patroni.said().lower()
+        assert "demot" not in patroni.output().lower()
 
 
 @with_both_apis("disruptions")
@@ -93,5 +93,5 @@ def test_a_leader_kill_and_a_rolling_restart(new_cluster, api):
     with running_patroni(api, members.members) as patroni:
         patroni.wait_for(IS_LEADER, 2)
         for _ in disruptions(members):
-            patroni.wait_for(IS_LEADER, patroni.said().count(IS_LEADER) + 3)
-        assert "demot" not in patroni.said().lower()
+            patroni.wait_for(IS_LEADER, patroni.output().count(IS_LEADER) + 3)
+        assert "demot" not in patroni.output().lower()

@@ -58,7 +58,7 @@ def test_the_lock_moves_only_when_its_holder_dies(new_cluster):
             secrets[f"secret/{number}"] = {"event": event}
             active.call(f"secret/{number}", {"event": event})
             assert active.is_active() and not standby.is_active(), event
-        assert (active.said() + standby.said()).count("acquired lock") == 1
+        assert (active.output() + standby.output()).count("acquired lock") == 1
 
         active.process.kill()
         wait_until(standby.is_active, "the standby takes over")

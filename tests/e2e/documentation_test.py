@@ -29,7 +29,7 @@ import subprocess
 import sys
 import tempfile
 
-PATIENCE_SECONDS = 150
+TIMEOUT_SECONDS = 150
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 PROGRAMS = pathlib.Path(os.environ.get("KVORUM_PROGRAM") or ROOT / "build/release/bin/kvorum").parent
 BLOCK = re.compile(r"<!-- (prepare)\n()(.*?)^-->|"
@@ -112,7 +112,7 @@ def main() -> None:
                 subprocess.Popen(["bash", folder / ".script"], cwd=folder, env=environment, stdin=subprocess.DEVNULL,
                                  stdout=file, stderr=subprocess.STDOUT, start_new_session=True) as process:
             try:
-                process.wait(PATIENCE_SECONDS)
+                process.wait(TIMEOUT_SECONDS)
             except subprocess.TimeoutExpired:
                 file.write("\n(too long)")
             finally:

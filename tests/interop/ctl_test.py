@@ -47,7 +47,7 @@ RULES = [
 ]
 
 
-def said(tool: str, script: str, member: cluster.Member) -> str:
+def script_output(tool: str, script: str, member: cluster.Member) -> str:
     """The script's output, with `tool` as etcdctl."""
     with tempfile.TemporaryDirectory() as folder:
         programs = os.path.join(folder, "programs")
@@ -78,7 +78,7 @@ def answers(kind: str, tool: str, script: str) -> str:
             # etcd records the storage version up to four seconds late. Until then, statuses and snapshots show an older version.
             cluster.wait_until(lambda: (member.status() or {}).get("storageVersion") == "3.7.0",
                                f"{kind} has the version of its storage")
-            return said(tool, script, member)
+            return script_output(tool, script, member)
         finally:
             member.kill()
 

@@ -274,7 +274,7 @@ class Pair:
         assert not self.differences, f"{len(self.differences)} answers differ:\n" + "\n".join(self.differences)
 
 
-def ask(member: Member, method: str, path: str, body: str | None = None,
+def send_request(member: Member, method: str, path: str, body: str | None = None,
         headers: dict[str, str] | None = None) -> tuple[int, dict[str, str], str]:
     connection = http.client.HTTPConnection("127.0.0.1", member.client_port, timeout=20)
     try:
@@ -300,7 +300,7 @@ def common(answer: Any) -> Any:
 
 
 def answer_to(pair: Pair, member: Member, path: str, request: Any) -> tuple[int, Any]:
-    status, _, text = ask(member, "POST", "/v3/" + path, json.dumps(request))
+    status, _, text = send_request(member, "POST", "/v3/" + path, json.dumps(request))
     for own, name in ((pair.ids[member], "ID"), (str(member.client_port), "CLIENTS"), (str(member.listen_port), "PEERS")):
         text = text.replace(own, name)
     if added := re.search(r'"member":\s*{"ID":\s*"(\d+)"', text):  # the ID depends on the time
@@ -344,7 +344,7 @@ def test_pages_are_alike() -> None:
                 for method in ("GET",) if alarm else ("GET", "POST", "HEAD", "PUT", "OPTIONS"):
                     answers = []
                     for member in (pair.etcd, pair.kvorum):
-                        status, headers, text = ask(member, method, path, "{}" if method == "POST" else None)
+                        status, headers, text = send_request(member, method, path, "{}" if method == "POST" else None)
                         content: Any = sorted(text.splitlines())  # checks are in no order
                         if "json" in headers.get("content-type", ""):
                             content = common(json.loads(text)) if text else ""
@@ -372,7 +372,7 @@ def test_metrics_are_alike() -> None:
             for path, request in KEY_VALUE + LEASES + ALARMS:
                 answer_to(pair, member, path, request)
             for page in ("/health", "/livez", "/readyz", "/metrics"):
-                text = ask(member, "GET", page)[2]
+                text = send_request(member, "GET", page)[2]
             families.append(families_of(text))
         etcd, kvorum = families
         for name, family in sorted(etcd.items()):

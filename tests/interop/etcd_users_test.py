@@ -125,7 +125,7 @@ def ctl(member: cluster.Member, *arguments: str) -> subprocess.CompletedProcess[
                           env=dict(os.environ, ETCDCTL_API="3"), stdin=subprocess.DEVNULL, capture_output=True, check=False)
 
 
-def said(member: cluster.Member, command: str) -> tuple[str, int]:
+def etcdctl_output(member: cluster.Member, command: str) -> tuple[str, int]:
     """etcdctl's output and exit code, without log lines and text that differs between runs."""
     done = ctl(member, *command.split())
     lines = [line for line in (done.stdout + done.stderr).splitlines() if not line.startswith("{")]
@@ -165,7 +165,7 @@ def compare(groups: list[list[cluster.Member]]) -> None:
             if "move-leader" in command and len(groups[0]) > 1:
                 continue  # the response depends on which member leads
             members = [group[number % len(group)] for group in groups]
-            theirs, *ours = pool.map(said, members, [command] * len(members))
+            theirs, *ours = pool.map(etcdctl_output, members, [command] * len(members))
             for group, answer in zip(groups[1:], ours):
                 assert theirs == answer, f"{command}\netcd: {theirs}\n{[m.kind for m in group]}: {answer}"
 
@@ -197,10 +197,10 @@ def test_members_of_both_decide_alike() -> None:
             token = client.call("auth/authenticate", {"name": "alice", "password": "alicepw"})["token"]
             client.close()
             for member in members.members:
-                assert ask(member, "kv/range", {"key": cluster.text64("foo")}, token)["count"] == "1"
+                assert send_request(member, "kv/range", {"key": cluster.text64("foo")}, token)["count"] == "1"
 
 
-def ask(member: cluster.Member, path: str, body: dict[str, Any], token: str) -> Any:
+def send_request(member: cluster.Member, path: str, body: dict[str, Any], token: str) -> Any:
     client = member.client()
     connection = client.connect(10)
     try:
@@ -260,4 +260,4 @@ def test_tokens_that_are_signed_are_one() -> None:
                 client.close()
                 assert token.count(".") == 2, token
                 for member in members.members:
-                    assert ask(member, "kv/range", {"key": cluster.text64("foo")}, token)["count"] == "1"
+                    assert send_request(member, "kv/range", {"key": cluster.text64("foo")}, token)["count"] == "1"

@@ -49,7 +49,7 @@ def test_a_stopped_member_is_defragmented():
             before = tool.run("endpoint", "hashkv")
             with Process([str(KVORUMUTL), *words, "--timeout=0"], tool.folder) as waiting:
                 member.terminate()
-                assert waiting.wait() == 0, waiting.said()
+                assert waiting.wait() == 0, waiting.output()
             assert Path(member.directory, "member", database).stat().st_blocks * 512 < 5_000_000
             member.start()
             cluster.wait_until(member.serves, "it serves")

@@ -96,9 +96,9 @@ def disrupt(members, load):
         members.ctl(leader, f"--endpoints={members.endpoints()}", "move-leader", members.id_of(leader))
         members.crash(chance.choice(members.members[1:]), loses_disk=chance.random() < 0.3)
         for _ in range(3):
-            load.wait_for("checked", load.said().count("checked") + 1)
+            load.wait_for("checked", load.output().count("checked") + 1)
             samples.append(members.usage())
-        print(load.said().splitlines()[-1], samples[-1], flush=True)
+        print(load.output().splitlines()[-1], samples[-1], flush=True)
     return samples
 
 
@@ -111,8 +111,8 @@ def test_nothing_is_lost_and_usage_levels_off():
         members.start().enable_authentication()
         with Process([*command, members.folder, *members.endpoints().split(",")], members.folder) as load:
             samples = disrupt(members, load)
-            assert load.process.poll() is None, load.said()[-2000:]
-        revision = re.findall(r"checked revision (\d+)", load.said())[-1]
+            assert load.process.poll() is None, load.output()[-2000:]
+        revision = re.findall(r"checked revision (\d+)", load.output())[-1]
         hashes = [json.loads(members.ctl(member, "endpoint", "hashkv", f"--rev={revision}", "-w", "json")) for member in members.members]
         assert len({response["HashKV"]["hash"] for (response,) in hashes}) == 1, hashes
         for member in members.members:

@@ -16,9 +16,9 @@ try:
 except ImportError:  # pytest also collects the console's tests on machines that do not run them
     webdriver = Keys = None
 
-__all__ = ["OVERHANGING", "PATIENCE", "Browser", "Keys", "browser"]
+__all__ = ["OVERHANGING", "TIMEOUT_SECONDS", "Browser", "Keys", "browser"]
 
-PATIENCE = 20
+TIMEOUT_SECONDS = 20
 
 # Finds the elements that extend past the right edge of the window.
 OVERHANGING = """
@@ -53,7 +53,7 @@ class Browser:
             return found if text in found else None
 
         try:
-            return cluster.wait_until(shown, f"{selector} shows {text!r}", PATIENCE)
+            return cluster.wait_until(shown, f"{selector} shows {text!r}", TIMEOUT_SECONDS)
         except AssertionError as error:
             raise AssertionError(f"{error}; there is: {self.text()[:2000]!r}; {self.driver.get_log('browser')}") from error
 
@@ -63,7 +63,7 @@ class Browser:
           element.getClientRects().length > 0 && element.textContent.includes(arguments[1]));
           if (found) {{ {then} }}"""
         return cluster.wait_until(lambda: self.driver.execute_script(script, selector, text),
-                                  f"there is {selector} with {text!r}", PATIENCE)
+                                  f"there is {selector} with {text!r}", TIMEOUT_SECONDS)
 
     def click(self, selector: str, text: str = "") -> None:
         self.find(selector, text, "found.click(); return true")

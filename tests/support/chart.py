@@ -19,14 +19,14 @@ from kubernetes import program
 
 import cluster
 
-PATIENCE = 5 * cluster.PATIENCE
+TIMEOUT_SECONDS = 5 * cluster.PATIENCE
 SERVICE = "kvorum.default.svc"
 _job_numbers = itertools.count(1)
 
 
 def wait_until(condition, what):
     """Polls slowly, to limit the load on the API server."""
-    return cluster.wait_until(lambda: condition() or threading.Event().wait(0.3), what, PATIENCE)
+    return cluster.wait_until(lambda: condition() or threading.Event().wait(0.3), what, TIMEOUT_SECONDS)
 
 
 def kubectl(*words, check=True):

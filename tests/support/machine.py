@@ -19,7 +19,7 @@ from collections.abc import Iterator
 CACHE = os.path.join(os.path.expanduser("~"), ".cache", "kvorum")
 MIRROR = "http://deb.debian.org/debian"
 SKIPPED = 77
-PATIENCE_SECONDS = 150
+TIMEOUT_SECONDS = 150
 
 # Packages that scripts may install besides the tested ones, downloaded in advance because the system has no network.
 DOWNLOADED = ["etcd-server", "etcd-client"]
@@ -109,7 +109,7 @@ def run_script(system: str, script: str, files: str, network_flag: str = "--priv
             with open(os.path.join(folder, name), "w", encoding="utf-8") as file:
                 file.write(text)
         # `timeout` also lets the system's processes shut down cleanly.
-        command = ["timeout", "--kill-after=10", str(PATIENCE_SECONDS), "systemd-nspawn", "--quiet", "--volatile=overlay",
+        command = ["timeout", "--kill-after=10", str(TIMEOUT_SECONDS), "systemd-nspawn", "--quiet", "--volatile=overlay",
                    "--register=no", "--keep-unit", network_flag, "--capability=CAP_IPC_LOCK",
                    "--machine=" + os.path.basename(folder).replace("_", "x"), "--directory=" + system,
                    f"--bind={folder}:/test", f"--bind-ro={files}:/files",
@@ -128,6 +128,6 @@ def run_in_chroot(system: str, script: str, files: str) -> str:
         root = os.path.join(folder, "root")
         _run("cp", "--archive", "--reflink=auto", system, root)
         shutil.copytree(files, os.path.join(root, "files"))
-        return _run("timeout", str(PATIENCE_SECONDS), "chroot", root, "/bin/bash", "-e", "-u", "-o", "pipefail", "-c",
+        return _run("timeout", str(TIMEOUT_SECONDS), "chroot", root, "/bin/bash", "-e", "-u", "-o", "pipefail", "-c",
                     "exec 2>&1; cd /tmp\n" + script, DEBIAN_FRONTEND="noninteractive", HOME="/root",
                     PATH="/usr/sbin:/usr/bin:/sbin:/bin")

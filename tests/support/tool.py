@@ -33,18 +33,18 @@ class Process:
             os.killpg(self.process.pid, signal.SIGKILL)
         self.process.wait()
 
-    def said(self) -> str:
+    def output(self) -> str:
         with open(self.path, encoding="utf-8", errors="replace") as file:
             return file.read()
 
     def wait_for(self, text: str, times: int = 1) -> None:
-        def has_said() -> bool:
+        def has_printed() -> bool:
             has_ended = self.process.poll() is not None
-            found = self.said().count(text) >= times
-            assert found or not has_ended, f"{self.words} has ended before {text!r}: {self.said()[-2000:]}"
+            found = self.output().count(text) >= times
+            assert found or not has_ended, f"{self.words} has ended before {text!r}: {self.output()[-2000:]}"
             return found
 
-        cluster.wait_until(has_said, f"{self.words} says {text!r}")
+        cluster.wait_until(has_printed, f"{self.words} says {text!r}")
 
     def wait(self) -> int:
         return self.process.wait(cluster.PATIENCE)

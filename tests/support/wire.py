@@ -20,7 +20,7 @@ class Wire:
     def cut(self) -> None:
         self.whole.clear()
 
-    def mend(self) -> None:
+    def repair(self) -> None:
         """Forwards new connections again. Connections that have lost bytes stay unresponsive, as after a real outage."""
         self.whole.set()
 

@@ -20,7 +20,7 @@ FLAGS = ["--heartbeat-interval=10", "--election-timeout=100", "--snapshot-count=
 OURS = ["--snapshot-catchup-entries=5", "--io-threads=1", "--scrub-interval=20ms", "--backend-batch-interval=10ms"]
 LEASE = 7
 WATCHED_SECONDS = 0.6  # how long to watch a member that neither exits nor makes progress under a fault
-PATIENCE = int(os.environ.get("KVORUM_SWEEP_PATIENCE", cluster.PATIENCE))
+TIMEOUT_SECONDS = int(os.environ.get("KVORUM_SWEEP_PATIENCE", cluster.PATIENCE))
 
 
 @dataclasses.dataclass(frozen=True)
@@ -126,7 +126,7 @@ class Rig:
         with open(self.victim.log_path, "ab") as log:
             done = subprocess.run([PROGRAMS / "kvorumutl", *arguments, "--data-dir", self.victim.directory, *self.log_flags(self.victim)],
                                   env=os.environ | self.disks.environment(self.victim.name, self.may_lose_power),
-                                  stdout=log, stderr=log, timeout=PATIENCE, check=False)
+                                  stdout=log, stderr=log, timeout=TIMEOUT_SECONDS, check=False)
         self.has_succeeded = done.returncode == 0
         assert self.has_succeeded or self.is_hit(), f"kvorumutl {arguments[0]} fails without a fault"
 
@@ -135,7 +135,7 @@ class Rig:
 
     def until(self, condition, what, needs=None):
         """An error from a member counts as "not yet". Only the fault may keep the condition from coming true."""
-        end = time.monotonic() + PATIENCE
+        end = time.monotonic() + TIMEOUT_SECONDS
         while True:
             has_ended = not all(member.alive() for member in ([self.victim] if needs is None else needs))
             with contextlib.suppress(Refused, *LOST):

@@ -77,7 +77,7 @@ def create(key: str, start: int, end: str = "", **more: Any) -> Json:
     return {"create_request": keys(key, end, start_revision=start, **more)}
 
 
-def damage_needle(cluster: Cluster, member: Member) -> None:
+def corrupt_needle(cluster: Cluster, member: Member) -> None:
     member.terminate()
     with open(next(pathlib.Path(member.directory).rglob("data.mdb")), "r+b") as file:
         file.seek(file.read(64 << 20).index(NEEDLE[:3000].encode()) + 3000)
@@ -92,7 +92,7 @@ def test_a_member_that_cannot_compare_repairs_itself(new_cluster) -> None:
     follower = cluster.followers()[0]
     revision = leader.client().put("big", NEEDLE)
     assert follower.client().get("big") == NEEDLE
-    damage_needle(cluster, follower)
+    corrupt_needle(cluster, follower)
     unchanged = [{"key": text64("big"), "target": "MOD", "mod_revision": revision}]
     assert leader.client().call("kv/txn", {"compare": unchanged, "success": [put("swapped")]})["succeeded"]
     wait_until(lambda: "the repair of this member is complete" in follower.log(), "the follower is repaired")
@@ -104,7 +104,7 @@ def test_a_watch_that_needs_a_damaged_record_ends(new_cluster) -> None:
     cluster = new_cluster(["kvorum"])
     (member,) = cluster.start().members
     damaged = member.client().put("big", NEEDLE)
-    damage_needle(cluster, member)
+    corrupt_needle(cluster, member)
     replaced = member.client().put("big", "small")
     assert len(next(watch(member.client(), create("big", replaced)))["events"]) == 1
     for request in (create("big", damaged), create("big", replaced, prev_kv=True)):

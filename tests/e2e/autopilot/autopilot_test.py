@@ -351,7 +351,7 @@ def test_the_same_command_finds_its_own_address():
         words = [cluster.KVORUM, "--join", f"127.0.0.1:{port}", "--listen-client-urls", f"http://127.0.0.1:{cluster.free_port()}"]
         with Process(words, fleet.folder) as process:
             process.wait_for("ready to serve")
-            assert f'"name":"127.0.0.1:{port}"' in process.said() and Path(fleet.folder, "default.etcd/member").exists()
+            assert f'"name":"127.0.0.1:{port}"' in process.output() and Path(fleet.folder, "default.etcd/member").exists()
 
 
 def test_a_cluster_of_etcd_is_switched():

@@ -24,7 +24,7 @@ from cluster import wait_until
 pytestmark = [pytest.mark.part("containers-packages"), pytest.mark.busy, pytest.mark.time_limit(600), pytest.mark.no_tsan]
 
 ROUNDS = 6
-NOTICED = 3  # seconds: three election timeouts
+DETECTION_SECONDS = 3  # seconds: three election timeouts
 
 
 class Client(cluster.Client):
@@ -78,7 +78,7 @@ class Writer(threading.Thread):
 
 def true_status(machines, folder):
     """Empty if there is no response. Fails if the status is impossible."""
-    gone = {one.name for one in machines if one.gone_since and time.monotonic() - one.gone_since > NOTICED}
+    gone = {one.name for one in machines if one.gone_since and time.monotonic() - one.gone_since > DETECTION_SECONDS}
     said = Tool(machines, folder).run("status", "-w", "json", status=None)
     status = json.loads(said.splitlines()[0]) if said.startswith("{") else {}
     assert status.get("service") != "down", said  # one machine is gone at most

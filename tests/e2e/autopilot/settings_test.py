@@ -92,7 +92,7 @@ def test_retention_survives_restarts():
         member.client().put("k", "old")
         tool.run("settings", "set", "retention", "3s")
 
-        def restart_and_look():
+        def restart_and_check():
             member.client().put("k", "new")
             member.terminate()
             member.start("")
@@ -100,7 +100,7 @@ def test_retention_survives_restarts():
             wait_until(lambda: metric(member, "kvorum_cluster_voters") == 1, "the member has run its tasks")
             return metric(member, "etcd_debugging_mvcc_compact_revision") >= 2
 
-        wait_until(restart_and_look, "history is compacted, although no process has run for 3 s")
+        wait_until(restart_and_check, "history is compacted, although no process has run for 3 s")
         assert shown(tool, "auto-compaction-retention")["source"] == "command"
 
 

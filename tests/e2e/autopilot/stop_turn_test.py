@@ -23,13 +23,13 @@ def test_only_spare_members_get_the_turn_to_stop():
             fleet.boot().settles()
             granted = set()
 
-            def all_ask(fleet=fleet, granted=granted, pool=pool, spare=size // 2):
+            def all_request_turn(fleet=fleet, granted=granted, pool=pool, spare=size // 2):
                 granted.update(member for member, answer in zip(fleet.members, pool.map(gets_turn, fleet.members)) if answer)
                 granted.update(member for member in fleet.members if gets_turn(member))
                 assert len(granted) <= spare, "the other members would have no quorum"
                 return len(granted) == spare
 
-            wait_until(all_ask, "all spare members have the turn")
+            wait_until(all_request_turn, "all spare members have the turn")
             needed = [member for member in fleet.members if member not in granted]
             assert {member for member in fleet.members if request(member.listen_port, "GET", "/kvorum/stopping")[1] == "true"} == granted
             for member in granted:

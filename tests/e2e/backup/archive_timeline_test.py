@@ -38,7 +38,7 @@ def fill(member, prefix, count):
     return member.client().revision()
 
 
-def begun(member):
+def await_base_backup(member):
     """Returns `member` once the first base backup exists. No earlier point can be restored."""
     fill(member, "", 0)
     return member
@@ -62,7 +62,7 @@ def exported(place, *flags):
 
 def test_a_forced_cluster_begins_a_timeline():
     with archiving(3) as (members, place):
-        leader = begun(members.start().leader())
+        leader = await_base_backup(members.start().leader())
         behind = members.followers()[0]
         common = fill(leader, "both", 5)
         members.check_same()
@@ -103,7 +103,7 @@ def test_a_snapshot_that_is_restored_with_the_same_ids_begins_a_timeline():
 
 def test_members_are_restored_to_one_point_or_refuse_each_other():
     with archiving(1) as (old, place), cluster.Cluster(["kvorum"] * 3) as members:
-        fill(begun(old.start().members[0]), "key", 10)
+        fill(await_base_backup(old.start().members[0]), "key", 10)
         restore = ("kvorumutl", "restore", place, "--initial-cluster", members.initial_cluster(),
                    "--initial-cluster-token=again")
         run(*restore, "--all-members", "--to-revision=8", "--data-dir", members.folder)

@@ -12,7 +12,7 @@ import cluster
 from cluster import wait_until
 
 
-def stock(tool, keys, size=400):
+def write_keys(tool, keys, size=400):
     """Returns the revision after the last write."""
     Path(tool.folder, "keys").write_text(
         "".join(json.dumps({"key": f"shop/{i:05}", "value": cluster.noise(size)}) + "\n" for i in range(keys)), encoding="ascii")
@@ -24,7 +24,7 @@ def roll_back(*, is_paused):
     with alone("kvorum", "--auto-maintenance", "--quota-backend-bytes=20000000", "--unsafe-no-fsync") as tool:
         keys = 24_000 if is_paused else 20_000
         (member,) = tool.members
-        before = stock(tool, keys)
+        before = write_keys(tool, keys)
         if is_paused:
             tool.run("pause")
         tool.run("del", "--prefix", "shop/")
@@ -50,7 +50,7 @@ def test_a_rollback_is_not_stopped_by_one_members_flag(new_cluster):
         member.flags.append("--auto-maintenance")
     tool = Fleet.tool(members.start(), odd)
     wait_until(lambda: "tolerates 1 failure" in tool.run("status", status=None), "all are known")
-    before = stock(tool, 10_000)
+    before = write_keys(tool, 10_000)
     tool.run("del", "--prefix", "shop/")
     tool.run("rollback", "shop/", "--to", str(before), "--yes")
     assert len(odd.client().prefix("shop/")) == 10_000
@@ -62,7 +62,7 @@ def test_a_rollback_without_room_changes_nothing():
     # Values of 2100 bytes take twice as much.
     for keys, size in ((12_000, 400), (1400, 2100)):
         with alone("kvorum", "--quota-backend-bytes=10000000", "--unsafe-no-fsync") as tool:
-            before = stock(tool, keys, size)
+            before = write_keys(tool, keys, size)
             tool.run("del", "--prefix", "shop/")
             said = tool.run("rollback", "shop/", "--to", str(before), "--yes", status=1)
             assert "nothing was changed" in said and "may have been rolled back" not in said, said
@@ -74,12 +74,12 @@ def test_a_rollback_without_room_changes_nothing():
 def test_a_rollback_on_etcd_outlasts_a_compaction():
     with alone("etcd", "--unsafe-no-fsync") as tool:
         client = tool.members[0].client()
-        before = stock(tool, 20_000)
+        before = write_keys(tool, 20_000)
         tool.run("del", "--prefix", "shop/")
         with tool.running("rollback", "shop/", "--to", str(before), "--yes") as rollback:
             wait_until(lambda: client.get("shop/00000"), "it writes")
             tool.run("compaction", str(client.revision()))
-            assert rollback.wait() == 0, rollback.said()[-500:]
+            assert rollback.wait() == 0, rollback.output()[-500:]
         assert len(client.prefix("shop/")) == 20_000
 
 

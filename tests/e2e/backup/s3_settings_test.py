@@ -79,7 +79,7 @@ CASES = [
 ]
 
 
-class World(Bucket):
+class FakeAws(Bucket):
     """Records each request to S3 and STS: the host, the bucket's path, the key, the region and the token."""
 
     def __init__(self, folder):
@@ -124,7 +124,7 @@ def test_settings_mean_what_they_mean_to_botocore():
     differences, refusals = [], 0
     with tempfile.TemporaryDirectory() as home, subprocess.Popen([python_with("botocore==1.45.9"), "-c", BOTOCORE], stdin=subprocess.PIPE,
                                                                  stdout=subprocess.PIPE, text=True) as botocore:
-        world = World(home)
+        world = FakeAws(home)
         Path(home, ".aws").mkdir()
         Path(home, "token").write_text("a+token")
         Path(home, "process").write_text(json.dumps(keys("process") | {"Version": 1}))

@@ -28,10 +28,10 @@ pytestmark = [
 ]
 
 # Long enough for Kubernetes to begin an operation, counted in the witness's writes.
-A_WHILE = 40
+SETTLE_WRITES = 40
 
 
-class Day:
+class Operations:
     """Each step begins an operation, and yields when the missing pod, if any, may return."""
 
     def __init__(self, release, witness, chance):
@@ -90,7 +90,7 @@ class Day:
         yield
         if is_taken:
             wait_until(lambda: "OOM" in json.dumps([pod["status"] for pod in self.release.pods().values()]), "a pod is killed")
-            self.witness.goes_on(A_WHILE)
+            self.witness.goes_on(SETTLE_WRITES)
             self.release.roll_back()
 
     def change_the_password(self):
@@ -126,7 +126,7 @@ class Day:
         work = step()
         with self.release.pending(self.missing) if is_pod_missing else contextlib.nullcontext():
             next(work)
-            self.witness.goes_on(A_WHILE if is_pod_missing else 1)
+            self.witness.goes_on(SETTLE_WRITES if is_pod_missing else 1)
         self.missing = None
         next(work, None)
         self.release.settles()
@@ -144,7 +144,7 @@ def run_operations(folder, kind):
     assert not release.upgrade()
     release.settles()
     with Witness(release) as witness:
-        day = Day(release, witness, random.Random(seed))
+        day = Operations(release, witness, random.Random(seed))
         alone = [day.delete_all_pods, day.change_the_authority, day.uninstall_and_restore]
         either = [day.upgrade, day.restart, day.roll_back, day.scale, day.drain, day.lose_a_volume, day.exceed_the_memory,
                   day.change_the_password]

@@ -28,7 +28,7 @@ pytestmark = [
     pytest.mark.no_tsan,
 ]
 
-PATIENCE = 3 * cluster.PATIENCE
+TIMEOUT_SECONDS = 3 * cluster.PATIENCE
 
 
 def images(folder):
@@ -77,7 +77,7 @@ class Node:
         container = self.containers[name] = Container(image, spec, self.network, mounts, self.folder / f"{self.name}-{name}.log")
         for probe in ("startupProbe", "livenessProbe", "readinessProbe"):
             wait_until(lambda probe=probe: not container.is_running() or self.network.passes(spec[probe], spec),
-                       f"{name} passes its {probe}", PATIENCE)
+                       f"{name} passes its {probe}", TIMEOUT_SECONDS)
         return container
 
     def replace(self, image):
@@ -108,7 +108,7 @@ class FirstNode(Node):
     def write(self):
         name = f"object{len(self.made)}"
         manifest = json.dumps({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": name}})
-        wait_until(lambda: run(*self.kubectl, "apply", "-f", "-", text=manifest, check=False), f"{name} is made", PATIENCE)
+        wait_until(lambda: run(*self.kubectl, "apply", "-f", "-", text=manifest, check=False), f"{name} is made", TIMEOUT_SECONDS)
         self.made.append(f"configmap/{name}")
         return self.made[-1]
 
@@ -134,7 +134,7 @@ class FirstNode(Node):
             kubeadm.wait_for("Creating static Pod manifest")
             wait_until((node.config / "manifests/etcd.yaml").exists, "kubeadm writes the manifest")
             node.start("etcd", image)
-            assert kubeadm.process.wait(PATIENCE) == 0, kubeadm.said()
+            assert kubeadm.process.wait(TIMEOUT_SECONDS) == 0, kubeadm.output()
         self.publish(node)
         return node
 
@@ -187,7 +187,7 @@ def test_three_members_are_replaced_under_an_api_server():
             for node, image in [(first, ours), *((node, etcd) for node in nodes), (nodes[1], ours), (first, ours)]:
                 node.replace(image)
                 watch.wait_for(first.write())
-            assert watch.said().split() == first.made
+            assert watch.output().split() == first.made
         assert first.has_all_objects()
 
     isolated(test)
@@ -226,7 +226,7 @@ def test_kubeadm_goes_back_to_an_old_etcd_after_a_kill():
         written = []
 
         def serves(version, times=20):
-            wait_until(lambda: f'"version":"{version}' in etcdctl("endpoint", "status", "-w", "json"), f"{version} serves", PATIENCE)
+            wait_until(lambda: f'"version":"{version}' in etcdctl("endpoint", "status", "-w", "json"), f"{version} serves", TIMEOUT_SECONDS)
             assert etcdctl("get", "k", "--prefix", "--keys-only").split() == written
             for _ in range(times):
                 written.append(f"k{len(written):03}")
@@ -241,7 +241,7 @@ def test_kubeadm_goes_back_to_an_old_etcd_after_a_kill():
         kubeadm("3.7.0-kvorum.0.2.0", "etcd", "local")
         serves("3.7")
         os.kill(server(), signal.SIGTERM)
-        wait_until(lambda: "has no newer data" in node.logs("etcd-node0"), "a restart imports nothing", PATIENCE)
+        wait_until(lambda: "has no newer data" in node.logs("etcd-node0"), "a restart imports nothing", TIMEOUT_SECONDS)
         serves("3.7")
 
         os.kill(server(), signal.SIGSTOP)  # so that the kubelet has to kill the server
@@ -250,7 +250,7 @@ def test_kubeadm_goes_back_to_an_old_etcd_after_a_kill():
         assert "updated storage version" in node.logs("etcd-node0")
         manifest = Path("/etc/kubernetes/manifests/etcd.yaml")
         manifest.write_text(manifest.read_text().replace("failureThreshold: 8", "failureThreshold: 9"))
-        wait_until(lambda: "nothing to convert" in node.logs("etcd-node0"), "the patch may stay", PATIENCE)
+        wait_until(lambda: "nothing to convert" in node.logs("etcd-node0"), "the patch may stay", TIMEOUT_SECONDS)
         serves(release)
 
     with_nodes(test)

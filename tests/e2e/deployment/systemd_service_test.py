@@ -26,7 +26,7 @@ pytestmark = pytest.mark.part("features")
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 UNIT = ROOT / "packaging/debian/kvorum.service"
 # `kvorum adopt` and the code of `kvorumutl defrag` make these calls. An administrator runs them, not the service.
-OF_ADOPT = {"setgid", "setgroups", "setuid", "lchown", "capset"}
+ADMIN_CALLS = {"setgid", "setgroups", "setuid", "lchown", "capset"}
 # C library functions that only share their names with system calls of other architectures.
 NO_CALLS = {"gethostname", "syscall"}
 VALUES = {f"/large/{i:03}": noise(60_000) for i in range(200)}
@@ -62,7 +62,7 @@ def test_the_unit_allows_every_call_that_the_program_names() -> None:
     by_number = {name for file in (ROOT / "src").rglob("*.cc") if not file.name.endswith("_test.cc")
                  for name in re.findall(r"\bSYS_(\w+)", file.read_text())}
     assert "fdatasync" in imported and "futex" in by_number, (imported, by_number)
-    forbidden = (imported | by_number) - OF_ADOPT - NO_CALLS - allowed_calls()
+    forbidden = (imported | by_number) - ADMIN_CALLS - NO_CALLS - allowed_calls()
     assert not forbidden, forbidden
 
 

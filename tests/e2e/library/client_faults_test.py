@@ -89,11 +89,11 @@ def test_it_outlives_cuts_of_the_network() -> None:
         for one in wires:
             one.cut()
             wait_for_writes(members)
-            one.mend()
+            one.repair()
         for one in wires:
             one.cut()
         for one in wires:
-            one.mend()
+            one.repair()
         wait_for_writes(members)
 
     under(["kvorum"] * 3, cut, through_wires)

@@ -15,7 +15,7 @@ pytestmark = [pytest.mark.part("clients"), pytest.mark.busy, pytest.mark.time_li
 ROOT = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "..")
 BUILD = os.path.dirname(os.path.dirname(cluster.KVORUM))
 
-SAYS = {
+EXPECTED_OUTPUT = {
     "hello": r"hello world\n",
     "service_registry": r"instance at 10\.0\.0\.1:8080\n",
     "leader_election": r"process \d+ leads\n",
@@ -34,7 +34,7 @@ def run(*words: str, **variables: str) -> str:
     return done.stdout
 
 
-def quicker(folder: str, prefix: str) -> str:
+def precompile_headers(folder: str, prefix: str) -> str:
     """A CMake file that halves the time to build many programs, by parsing the library's headers only once."""
     header, options = os.path.join(folder, "library.h"), os.path.join(folder, "options.cmake")
     with open(header, "w", encoding="utf-8") as file:
@@ -50,13 +50,13 @@ def test_programs_are_built_and_run() -> None:
         prefix, build = os.path.join(folder, "usr"), os.path.join(folder, "build")
         run("cmake", "--install", BUILD, "--prefix", prefix)
         run("cmake", "-S", os.path.join(ROOT, "examples"), "-B", build, "-G", "Ninja", f"-DCMAKE_PREFIX_PATH={prefix}",
-            "-DCMAKE_PROJECT_INCLUDE=" + quicker(folder, prefix))
+            "-DCMAKE_PROJECT_INCLUDE=" + precompile_headers(folder, prefix))
         run("cmake", "--build", build)
         member = cluster.Member("kvorum", "m1", os.path.join(folder, "data"))
         member.start()
         try:
             cluster.wait_until(member.serves, "it serves")
-            for name, text in SAYS.items():
+            for name, text in EXPECTED_OUTPUT.items():
                 said = run(os.path.join(build, name), member.endpoint)
                 assert re.fullmatch(text, said), f"{name} says {said}"
             watches(member, os.path.join(build, "config_watcher"), os.path.join(prefix, "bin", "kvorumctl"))

@@ -71,14 +71,14 @@ class Scene:
 def watches(scene, process):
     while True:
         process.wait_for(scene.keys[-1])
-        assert re.findall(r"^w/\d+", process.said(), re.MULTILINE) == scene.keys
+        assert re.findall(r"^w/\d+", process.output(), re.MULTILINE) == scene.keys
         yield
 
 
 def holds(scene, process, prefix):
     process.wait_for("held")
     while True:
-        assert scene.count(prefix) == 1 and process.process.poll() is None and "lost" not in process.said(), process.said()
+        assert scene.count(prefix) == 1 and process.process.poll() is None and "lost" not in process.output(), process.output()
         yield
 
 
@@ -88,8 +88,8 @@ def keeps_alive(scene):
     process.wait_for("keepalived")
     while not (yield):
         if int(scene.ttl) < 60:
-            process.wait_for("keepalived", process.said().count("keepalived") + 1)
-        assert "remaining" in scene.ctl("lease", "timetolive", lease) and process.process.poll() is None, process.said()
+            process.wait_for("keepalived", process.output().count("keepalived") + 1)
+        assert "remaining" in scene.ctl("lease", "timetolive", lease) and process.process.poll() is None, process.output()
     yield
 
 
@@ -98,7 +98,7 @@ def waits_in_queue(scene, name, start, sign):
     process = start()
     wait_until(lambda: scene.count(f"{name}/") == 2, f"{name} waits")
     while not (yield):
-        assert scene.count(f"{name}/") == 2 and sign not in process.said() and process.process.poll() is None, process.said()
+        assert scene.count(f"{name}/") == 2 and sign not in process.output() and process.process.poll() is None, process.output()
     scene.ctl("del", f"{name}/first")
     process.wait_for(sign)
     yield
@@ -106,7 +106,7 @@ def waits_in_queue(scene, name, start, sign):
 
 def waits_for(scene, process, *command):
     while not (yield):
-        assert process.process.poll() is None, process.said()
+        assert process.process.poll() is None, process.output()
     scene.ctl(*command)
     process.wait_for("through")
     yield
@@ -126,7 +126,7 @@ def mirrors(scene):
     process = scene.command("make-mirror", "--prefix=w/", "--dest-prefix=copy/", "--dest-user=root:root", scene.tool.endpoints)
     while True:
         wait_until(lambda: scene.count("copy/") == len(scene.keys) or process.process.poll() is not None, "the copy follows")
-        assert process.process.poll() is None, process.said()
+        assert process.process.poll() is None, process.output()
         yield
 
 
@@ -274,7 +274,7 @@ def test_all_catch_up_with_a_backlog():
 def test_what_cannot_go_on_ends_with_an_error():
     def fail(processes, text):
         for process in processes:
-            assert process.wait() != 0 and re.search(text, process.said()), process.said()
+            assert process.wait() != 0 and re.search(text, process.output()), process.output()
 
     def watchers():
         started = [scene.command("watch", "--prefix", "w/", "--rev=1"), scene.call("watch", "w/")]
@@ -332,4 +332,4 @@ def test_a_restore_is_noticed_although_the_revision_has_caught_up():
             member.start()
             scene.write(20)
             scene.signal(signal.SIGCONT)
-            assert watch.wait() != 0 and "now holds a different change" in watch.said(), watch.said()
+            assert watch.wait() != 0 and "now holds a different change" in watch.output(), watch.output()

@@ -22,7 +22,7 @@ pytestmark = pytest.mark.part("clients")
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 MONITORING = ROOT / "monitoring"
 # These alerts depend on latency, and a busy test machine may be slow.
-OF_SPEED = {"KvorumDiskSlow", "KvorumNetworkSlow"}
+LATENCY_ALERTS = {"KvorumDiskSlow", "KvorumNetworkSlow"}
 
 
 def without_waiting(text: str) -> str:
@@ -71,7 +71,7 @@ class Prometheus:
         return [(labels, value) for labels, value in found if not math.isnan(value)]
 
     def alerts(self) -> set[str]:
-        return {labels["alertname"] for labels, _ in self.values('ALERTS{alertstate="firing"}')} - OF_SPEED
+        return {labels["alertname"] for labels, _ in self.values('ALERTS{alertstate="firing"}')} - LATENCY_ALERTS
 
 
 def expressions() -> list[str]:

@@ -14,7 +14,7 @@ from cluster import wait_until
 pytestmark = pytest.mark.part("features")
 
 
-def doctor_says(fleet, text, *members):
+def doctor_reports(fleet, text, *members):
     return wait_until(lambda: text in (said := fleet.tool(*members).run("doctor", status=None)) and said, f"doctor says {text!r}")
 
 
@@ -39,10 +39,10 @@ def test_the_advice_on_a_silent_member_works():
         fleet.boot().says("tolerates 1 failure")
         victim = fleet.followers()[0]
         victim.kill()
-        doctor_says(fleet, "restart the member with its existing data directory")
+        doctor_reports(fleet, "restart the member with its existing data directory")
         fleet.boot(victim).says("tolerates 1 failure")
         wipe(victim)
-        doctor_says(fleet, "start a new machine with --join")
+        doctor_reports(fleet, "start a new machine with --join")
         fleet.boot(victim).says("tolerates 1 failure; autopilot is on and has nothing to do")
 
 
@@ -53,7 +53,7 @@ def test_the_advice_on_a_lost_majority_destroys_nothing_if_the_view_was_wrong():
         last.client().put("k", "v")
         for member in others:
             member.kill()
-        said = doctor_says(fleet, "may have lost quorum: as seen from")
+        said = doctor_reports(fleet, "may have lost quorum: as seen from")
         assert "Restart the failed members with their existing data directories" in said and "remove it" not in said
         assert fleet.status()["service"] == "unknown"
         fleet.boot(*others).says("tolerates 1 failure")

@@ -26,7 +26,7 @@ def collector(port, folder):
 
 
 def spans(process):
-    return [json.loads(line) for line in process.said().splitlines(keepends=True) if line.startswith('{"') and line.endswith("\n")]
+    return [json.loads(line) for line in process.output().splitlines(keepends=True) if line.startswith('{"') and line.endswith("\n")]
 
 
 def call(member, method, message, trace, flags="01"):

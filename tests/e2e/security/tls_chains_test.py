@@ -73,7 +73,7 @@ def running(kind: str, forge: Forge, flags: Sequence[str], initial_cluster: str 
         member.kill()
 
 
-def talks(port: int, forge: Forge, chain: Sequence[Certificate]) -> bool:
+def accepts_chain(port: int, forge: Forge, chain: Sequence[Certificate]) -> bool:
     """Whether the server responds to a client that presents this chain."""
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.check_hostname = False
@@ -129,9 +129,9 @@ def test_clients_get_in_as_with_etcd() -> None:
             # A trusted CA alone also makes client certificates mandatory.
             with running(kind, forge, [f"--trusted-ca-file={trusted}", f"--peer-trusted-ca-file={trusted}"]) as member:
                 for port in (member.client_port, member.listen_port):
-                    found += differences(kind, [nobody], [talks(port, forge, nobody.chain)])
-                found += differences(kind, chains.rows, [talks(member.client_port, forge, row.chain) for row in chains.rows])
-                found += differences(kind, members, [talks(member.listen_port, forge, row.chain) for row in members])
+                    found += differences(kind, [nobody], [accepts_chain(port, forge, nobody.chain)])
+                found += differences(kind, chains.rows, [accepts_chain(member.client_port, forge, row.chain) for row in chains.rows])
+                found += differences(kind, members, [accepts_chain(member.listen_port, forge, row.chain) for row in members])
     check(found)
 
 
@@ -176,8 +176,8 @@ def test_names_are_allowed_as_by_etcd() -> None:
                     "--client-cert-auth", f"--trusted-ca-file={trusted}", f"--client-cert-allowed-hostname={hosts}",
                     "--peer-client-cert-auth", f"--peer-trusted-ca-file={trusted}", "--peer-cert-allowed-cn=right,other",
                     "--peer-skip-client-san-verification"]) as member:
-                found += differences(kind, clients, [talks(member.client_port, forge, row.chain) for row in clients])
-                found += differences(kind, members, [talks(member.listen_port, forge, row.chain) for row in members])
+                found += differences(kind, clients, [accepts_chain(member.client_port, forge, row.chain) for row in clients])
+                found += differences(kind, members, [accepts_chain(member.listen_port, forge, row.chain) for row in members])
     check(found)
 
 
@@ -218,7 +218,7 @@ def test_revoked_ones_are_refused_as_by_etcd() -> None:
                 for content, rows in lists:
                     os.replace(forge.write("new.crl", content), revoked)
                     for port in (member.client_port, member.listen_port):
-                        found += differences(kind, rows, [talks(port, forge, row.chain) for row in rows])
+                        found += differences(kind, rows, [accepts_chain(port, forge, row.chain) for row in rows])
     check(found)
 
 

@@ -38,7 +38,7 @@ def flip(path, offset, bit=0):
         file.write(bytes([byte[0] ^ 1 << bit]) if byte else b"")
 
 
-def damage(member, pattern, text):
+def corrupt(member, pattern, text):
     """Flips a bit in each copy of `text`, as soon as the file has one."""
     content = wait_until(lambda: text in (found := file_of(member, pattern).read_bytes()) and found, "it is written")
     at = -1
@@ -55,7 +55,7 @@ def test_damage_in_any_file_is_found_and_repaired_in_the_same_process(new_cluste
         text = f"damage{count}"
         for _ in range(25):
             sick.client().put("changing", text)
-        damage(sick, pattern, b"members" if pattern.endswith("snap") else text.encode())
+        corrupt(sick, pattern, b"members" if pattern.endswith("snap") else text.encode())
         await_repair(sick, count)
         assert sick.client().prefix("fixed/", serializable=True) == keys
         assert pattern.split("/")[0] + "/" in json.dumps(call(sick, "console/members")), "the reason is shown"
@@ -84,7 +84,7 @@ def test_a_directory_of_an_earlier_release_is_repaired_without_flags_that_name_t
         sick.client().put("changing", f"damage{count}")
         sick.terminate()
         Path(sick.directory, "member/identity").unlink()
-        damage(sick, pattern, b"members_removed" if count == 1 else b"damage2")
+        corrupt(sick, pattern, b"members_removed" if count == 1 else b"damage2")
         sick.start()
         wait_until(lambda count=count: sick.log().count("the repair of this member is complete") == count, "it is repaired")
         await_repair(sick)
@@ -101,7 +101,7 @@ def test_a_repair_does_not_force_a_new_cluster_again(new_cluster):
         members.wait_ready()
         members.add("kvorum")
     members.wait_ready()
-    damage(first, "backend/data.mdb", b"value007")
+    corrupt(first, "backend/data.mdb", b"value007")
     await_repair(first)
     assert len(first.client().members()) == 3 and first.client().prefix("fixed/") == keys
 
@@ -110,7 +110,7 @@ def test_a_single_member_that_is_damaged_stops_and_names_the_restore(new_cluster
     members = new_cluster(["kvorum"], flags=SCRUB)
     member = members.start().members[0]
     fill(member)
-    damage(member, "backend/data.mdb", b"value007")
+    corrupt(member, "backend/data.mdb", b"value007")
     assert member.wait() == 1
     last = member.log().splitlines()[-1]
     assert "checksum mismatch" in last and "kvorumutl snapshot restore" in last, last
@@ -130,7 +130,7 @@ def test_a_member_with_a_damaged_log_serves_until_it_can_be_repaired(new_cluster
     members.wait_ready()
     keys = fill(sick)
     down.kill()
-    damage(sick, "wal/*.wal", b"value007")
+    corrupt(sick, "wal/*.wal", b"value007")
     wait_until(lambda: "the repair is postponed" in sick.log(), "the damage is found")
     wait_until(sick.serves, "it goes on serving")
     assert metric(sick, "kvorum_server_awaits_repair") == 1
@@ -143,7 +143,7 @@ def test_a_single_member_with_a_damaged_log_is_restored_from_its_database(new_cl
     members = new_cluster(["kvorum"], flags=SCRUB)
     member = members.start().members[0]
     keys = fill(member)
-    damage(member, "wal/*.wal", b"value007")
+    corrupt(member, "wal/*.wal", b"value007")
     wait_until(lambda: page(member, "/health")[0] == 503, "it says so")
     member.terminate()
     member.start()
@@ -174,8 +174,8 @@ def test_without_room_for_both_a_member_erases_only_after_a_proof():
         members.move_leader(leader)
         keys = fill(down)
         down.terminate()
-        damage(leader, "backend/data.mdb", b"value010")
-        damage(small, "backend/data.mdb", b"value020")
+        corrupt(leader, "backend/data.mdb", b"value010")
+        corrupt(small, "backend/data.mdb", b"value020")
         with contextlib.suppress(Refused, *LOST):
             small.client().get("fixed/020")
         wait_until(lambda: "no other member has verified" in small.log(), "it waits")
@@ -208,7 +208,7 @@ def loses_all_files(flags, harm_database):
 
 
 def test_a_member_whose_files_are_all_damaged_still_finds_the_others():
-    loses_all_files([*cluster.STABLE_LEADER, *SCRUB], lambda sick: damage(sick, "backend/data.mdb", b"peerURLs"))
+    loses_all_files([*cluster.STABLE_LEADER, *SCRUB], lambda sick: corrupt(sick, "backend/data.mdb", b"peerURLs"))
     loses_all_files(cluster.STABLE_LEADER, lambda sick: os.truncate(file_of(sick, "backend/data.mdb"), 8192))
 
 

@@ -15,7 +15,7 @@ import time
 import calls
 import pytest
 import secure
-from browser import OVERHANGING, PATIENCE, Browser, Keys, browser
+from browser import OVERHANGING, TIMEOUT_SECONDS, Browser, Keys, browser
 from tool import Tool
 
 import cluster
@@ -180,7 +180,7 @@ def a_member_joins_by_the_steps_shown(page: Browser, members: cluster.Cluster) -
     page.click(f"[aria-label='Actions for {joining.name}']")
     page.click(".menu button", "Remove this member")
     page.click("dialog footer .button", "Remove")
-    assert cluster.wait_until(lambda: joining.process.poll() is not None, "the removed member ends", PATIENCE)
+    assert cluster.wait_until(lambda: joining.process.poll() is not None, "the removed member ends", TIMEOUT_SECONDS)
     members.members.remove(joining)
 
 
@@ -290,7 +290,7 @@ def members_die(page: Browser, members: cluster.Cluster) -> None:
     for member in (follower, page.member):
         member.start(members.initial_cluster())
     page.wait("All members are reachable", "main")
-    cluster.wait_until(lambda: page.text(".banner") == "", "the banner is gone", PATIENCE)
+    cluster.wait_until(lambda: page.text(".banner") == "", "the banner is gone", TIMEOUT_SECONDS)
 
 
 def test_users_see_what_is_theirs_until_their_login_ends(new_cluster) -> None:
@@ -331,7 +331,7 @@ def test_users_see_what_is_theirs_until_their_login_ends(new_cluster) -> None:
         as_root(client, "auth/user/changepw", {"name": "ann", "password": "new"})
         page.wait("Your session has expired.", "dialog")
         log_in(page, "new")
-        cluster.wait_until(lambda: "Log in" not in page.text(), "logged in again", PATIENCE)
+        cluster.wait_until(lambda: "Log in" not in page.text(), "logged in again", TIMEOUT_SECONDS)
         page.wait("History", ".key")
         cookies = page.driver.get_cookies()
         assert not cookies, cookies

@@ -92,7 +92,7 @@ def test_counts_are_true_after_an_error_or_an_interrupt():
         with tool.running("import", "keys", "--max-txn-ops=1") as importing:
             cluster.wait_until(lambda: stored(tool), "it writes")
             importing.process.send_signal(signal.SIGINT)
-            assert importing.wait() == 5 and written(importing.said()) == len(stored(tool)) < 100_000
+            assert importing.wait() == 5 and written(importing.output()) == len(stored(tool)) < 100_000
         for command in ("del --prefix k/", "role add r", "role grant-permission r readwrite k/000000 k/000300", "user add u:pw",
                         "user grant-role u r", "user add root:pw", "auth enable"):
             tool.run(*command.split())

@@ -313,7 +313,7 @@ def test_a_lock_passes_signals_on_and_is_given_back() -> None:
             with tool.running("lock", "--ttl=600", "job", "echo", "ran") as waiter:
                 cluster.wait_until(lambda: len(tool.run("ls", "job/").split()) == 2, "it waits")
                 waiter.process.terminate()
-                assert waiter.wait() == 1 and "ran" not in waiter.said() and len(tool.run("ls", "job/").split()) == 1
+                assert waiter.wait() == 1 and "ran" not in waiter.output() and len(tool.run("ls", "job/").split()) == 1
             holder.process.send_signal(signal.SIGHUP)
             holder.wait_for("reloaded")
             holder.process.terminate()
@@ -334,7 +334,7 @@ def test_a_lost_lock_is_told_at_once() -> None:
             with tool.running("lock", "--stop-when-lost", "--kill-after=200ms", "job", "--", "sh", "-c", stubborn) as holder:
                 holder.wait_for("held")
                 tool.run(*lose(tool.run("ls", "job/").strip()))
-                assert holder.wait() != 0 and "stopping the program" in holder.said()
+                assert holder.wait() != 0 and "stopping the program" in holder.output()
             state = f"ps -o state= -p $(cat {tool.folder}/child)"
             cluster.wait_until(lambda state=state: subprocess.getoutput(state) in ("", "Z"), "what it started has ended")
 

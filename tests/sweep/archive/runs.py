@@ -59,7 +59,7 @@ class Scene:
         pairs = {int(pair["key"]): pair["value"] for pair in map(json.loads, out.splitlines())}
         return Answer(0, error, [pairs.get(revision) for revision in range(2, len(pairs) + 2)])
 
-    def ask(self, command, *flags):
+    def run_tool(self, command, *flags):
         """The result of a restore is the content of the restored directory."""
         flags = (f"--archive-key-file={self.story.keys}", *flags)
         if command != "restore":
@@ -89,9 +89,9 @@ def read(scene, command, fault=None, number=0):
     """One request of a reader fails."""
     objects, history = scene.story.stages["whole"]
     scene.place.load(objects)
-    sound = scene.ask(command) if command in ("list", "verify") else None
+    sound = scene.run_tool(command) if command in ("list", "verify") else None
     scene.place.arm(fault, number)
-    answer = scene.ask(command)
+    answer = scene.run_tool(command)
     if sound:
         assert sound.status == 0 and (answer.status != 0 or answer == sound), f"{command} says {answer.text}"
     else:
@@ -105,11 +105,11 @@ def overtake(scene, command, first, last, number=0):
     """Before one request of a reader, the archive advances from one state in `Story.film` to a later state."""
     film, history = scene.story.film, scene.story.stages["pruned"][1]
     scene.place.load(film[first])
-    before = scene.ask("export")
+    before = scene.run_tool("export")
     expect(before, history[:len(before.history or ())], "an archive whose writer was killed")
     assert before.status == 0, f"an archive whose writer was killed is of no use: {before.text}"
     scene.place.arm(number and (lambda: scene.place.load(film[last])), number)
-    answer = scene.ask(command)
+    answer = scene.run_tool(command)
     assert answer.status == 0, f"{command} fails beside the writer: {answer.text}"
     if command == "export":
         expect(answer, history[:max(len(answer.history), len(before.history))], command)
@@ -127,7 +127,7 @@ def harm(scene, how, name):
     """Corrupts an object or a folder at rest."""
     objects, place = scene.story.stages["whole"][0], scene.place
     place.load(objects)
-    goals = [(flags, history or scene.ask("export", *flags).history) for flags, history in goals_of(scene.story)]
+    goals = [(flags, history or scene.run_tool("export", *flags).history) for flags, history in goals_of(scene.story)]
     assert all(history for _, history in goals), "the sound archive cannot be restored"
     hit = {one: content for one, content in objects.items() if one.startswith(name)}
     stem = name.rstrip("/")
@@ -139,17 +139,17 @@ def harm(scene, how, name):
         place.make_unreadable(name)
     if how == "missing" and re.search(r"timeline-[^/]+/$", name):
         goals = goals[1:]  # the missing timeline leaves no trace (docs/formats.md, "What cannot be detected")
-    verdict = scene.ask("verify")
+    verdict = scene.run_tool("verify")
     assert how != "stranger" or verdict.status == 0, f"verify minds a stranger's file: {verdict.text}"
     for flags, history in goals:
-        answer = scene.ask("export", *flags)
+        answer = scene.run_tool("export", *flags)
         expect(answer, history, f"export {flags}")
         if answer.status == 0 or verdict.status != 0:
             continue
         # If the oldest objects are missing, they may have been pruned.
         assert how == "missing" and flags, f"verify finds nothing, but export {flags} fails: {answer.text}"
         for timeline, first in re.findall(r"in    timeline (\S+?)[;\s].*?from .*? revision (\d+)", verdict.text, re.DOTALL):
-            told = scene.ask("export", f"--timeline={timeline}", f"--to-revision={first}")
+            told = scene.run_tool("export", f"--timeline={timeline}", f"--to-revision={first}")
             assert told.status == 0, f"verify says that revision {first} can be restored: {told.text}"
 
 
@@ -223,9 +223,9 @@ def write(scene, name, fault=None, number=0):
     first = int(told["archive_from_revision"])
     # A later base backup may have replaced the first one meanwhile.
     for flags, history in ((), writer.history), *([((f"--to-revision={first}",), writer.history[:first - 1])] * (name != "prune")):
-        answer = scene.ask("export", *flags)
+        answer = scene.run_tool("export", *flags)
         assert answer.status == 0, f"export {flags} fails: {answer.text}"
         expect(answer, history, f"export {flags}")
-    verdict = scene.ask("verify")
+    verdict = scene.run_tool("verify")
     assert duty.loses or verdict.status == 0, f"verify says {verdict.text}"
     return counts

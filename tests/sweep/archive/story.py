@@ -75,12 +75,12 @@ class Story:
         place = InBucket(folder)
         writer = Writer(folder / "m", place, self.keys, [])
         try:
-            self.tell(writer, place)
+            self.write_stages(writer, place)
         finally:
             writer.member.kill()
             place.close()
 
-    def tell(self, writer, place):
+    def write_stages(self, writer, place):
         def stop(stage):
             wait_until(writer.has_archived, "the archive has everything")
             writer.member.terminate()
