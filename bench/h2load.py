@@ -15,25 +15,18 @@ from typing import Any
 
 import certificates
 from harness import Running, fail, free_port, kvorum_bench
+from http2_client import message
 
 Figures = dict[str, float]
 
 KEYS = 10_000
 CONNECTIONS = 2_000
 
-
-def field(number: int, data: bytes) -> bytes:
-    """One length-delimited field of a message; sizes below 128 and up to 16,383."""
-    size = len(data)
-    head = bytes([number << 3 | 2, size]) if size < 128 else bytes([number << 3 | 2, size & 127 | 128, size >> 7])
-    return head + data
-
-
 ONE_KEY = b"bench/" + b"0" * 26
 SERIALIZABLE = b"\x38\x01"
-GET = ("/etcdserverpb.KV/Range", field(1, ONE_KEY) + SERIALIZABLE)
-LIST = ("/etcdserverpb.KV/Range", field(1, b"bench/") + field(2, b"bench0") + SERIALIZABLE)
-PUT = ("/etcdserverpb.KV/Put", field(1, ONE_KEY) + field(2, b"v" * 256))
+GET = ("/etcdserverpb.KV/Range", message({1: ONE_KEY}) + SERIALIZABLE)
+LIST = ("/etcdserverpb.KV/Range", message({1: b"bench/", 2: b"bench0"}) + SERIALIZABLE)
+PUT = ("/etcdserverpb.KV/Put", message({1: ONE_KEY, 2: b"v" * 256}))
 
 
 class FileServer(Running):  # type: ignore[misc]  # harness.py has no types

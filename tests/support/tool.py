@@ -1,4 +1,4 @@
-"""kvorumctl on real members."""
+"""Runs programs, and kvorumctl on real members."""
 
 import contextlib
 import os
@@ -13,6 +13,12 @@ from typing import Self
 import cluster
 
 KVORUMCTL = os.path.join(os.path.dirname(cluster.KVORUM), "kvorumctl")
+
+
+def run(*words: str, **variables: str) -> str:
+    done = subprocess.run(words, text=True, capture_output=True, env=dict(os.environ, **variables), check=False)
+    assert done.returncode == 0, f"{words}: {done.stdout[-3000:]}{done.stderr[-3000:]}"
+    return done.stdout
 
 
 class Process:

@@ -5,22 +5,18 @@ A run is named PROCEDURE/SETUP/FAULT/NUMBER or STATE/SETUP/HARM/NUMBER, such as 
 
 import argparse
 import collections
-import concurrent.futures
 import contextlib
-import fnmatch
-import itertools
 import os
-import random
 import signal
 import sys
 import tempfile
-import time
 from pathlib import Path
 
 sys.path[1:1] = [str(Path(__file__).resolve().parents[1] / folder) for folder in ("support", "robustness")]
 from disks import COUNT, FAULTS, HARMS
 from procedures import AT_REST, PROCEDURES
 from rig import Rig, Setup, Stuck
+from runner import is_named, run_sweep
 
 import cluster
 
@@ -152,14 +148,6 @@ def execute(folder, run):
         return met or "".join(what for _, what in rig.disks.trace()), problem
 
 
-def name_of(run):
-    return "/".join(map(str, run))
-
-
-def is_named(parts, patterns):
-    return any(all(map(fnmatch.fnmatchcase, map(str, parts), pattern.split("/"))) for pattern in patterns)
-
-
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("patterns", nargs="*", default=["*"], help="beginnings of names, such as 'repair/*/full'")
@@ -173,18 +161,7 @@ def main():
     pairs = [pair for pair in pairs if is_named(pair, given.patterns)]
     if not pairs:
         parser.error(f"nothing has such a name; there are {', '.join(sizes)}")
-    began, chance, runs, tally = time.monotonic(), random.Random(given.seed), [], collections.Counter()
-    with tempfile.TemporaryDirectory(prefix="kvorum-sweep-") as folder, concurrent.futures.ProcessPoolExecutor(given.jobs) as pool:
-        for planned in pool.map(plan, itertools.repeat(folder), *zip(*pairs, strict=True)):
-            named = [run for run in planned if is_named(run, given.patterns)]
-            tally["planned"] += len(named)
-            runs += chance.sample(named, min(given.sample, len(named))) if given.sample else named
-        for run, (met, problem) in zip(runs, pool.map(execute, itertools.repeat(folder), runs), strict=True):
-            tally.update(met=bool(met), failed=bool(problem))
-            if problem:
-                print(f"FAILED {name_of(run)} ({met}): {problem}", flush=True)
-    print(f"{len(runs)} of {tally['planned']} runs in {time.monotonic() - began:.0f} s: {tally['met']} met their fault, {tally['failed']} failed")
-    return 0 if tally["met"] and not tally["failed"] else 1
+    return run_sweep(given, pairs, plan, execute)
 
 
 if __name__ == "__main__":

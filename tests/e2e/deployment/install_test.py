@@ -8,11 +8,11 @@ import json
 import os
 import re
 import shutil
-import subprocess
 import tempfile
 
 import machine
 import pytest
+from tool import run
 
 import cluster
 
@@ -27,12 +27,6 @@ sudo() { "$@"; }
 apt() { apt-get --yes --quiet=2 "$@" 2>&1 | grep -v '^(Reading database'; }
 cp /files/*.deb .
 """
-
-
-def run(*words: str, **variables: str) -> str:
-    done = subprocess.run(words, text=True, capture_output=True, env=dict(os.environ, **variables), check=False)
-    assert done.returncode == 0, f"{words}: {done.stdout[-3000:]}{done.stderr[-3000:]}"
-    return done.stdout
 
 
 def newer(package: str, folder: str) -> None:

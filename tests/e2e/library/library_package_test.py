@@ -6,7 +6,7 @@ import subprocess
 import tempfile
 
 import pytest
-from tool import alone
+from tool import alone, run
 
 import cluster
 
@@ -26,12 +26,6 @@ EXPECTED_OUTPUT = {
     "key_sizes": r"1\d{4} keys, \d+ bytes\n",
     "coroutine": r"renamed\n",
 }
-
-
-def run(*words: str, **variables: str) -> str:
-    done = subprocess.run(words, text=True, capture_output=True, env=dict(os.environ, **variables), check=False)
-    assert done.returncode == 0, f"{words}: {done.stdout[-3000:]}{done.stderr[-3000:]}"
-    return done.stdout
 
 
 def precompile_headers(folder: str, prefix: str) -> str:

@@ -5,19 +5,16 @@ A run is named SUBJECT/PLACE/FAULT/NUMBER, such as restore/bucket/403/7.
 
 import argparse
 import collections
-import concurrent.futures
 import contextlib
-import fnmatch
 import os
-import random
 import sys
 import tempfile
-import time
 from pathlib import Path
 
 sys.path[1:1] = [str(Path(__file__).resolve().parents[2] / folder) for folder in ("sweep", "support", "robustness")]
 import runs
 from places import PLACES
+from runner import is_named, run_sweep
 from story import Story
 
 READERS = ("restore", "export", "verify", "list")
@@ -71,10 +68,6 @@ def execute(story, run):
         return met or scene.place.hit(), problem
 
 
-def is_named(parts, patterns):
-    return any(all(map(fnmatch.fnmatchcase, map(str, parts), pattern.split("/"))) for pattern in patterns)
-
-
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("patterns", nargs="*", default=["*"], help="beginnings of names, such as 'rest/*/missing'")
@@ -85,19 +78,7 @@ def main():
     pairs = [pair for pair in SUBJECTS if is_named(pair, given.patterns)]
     if not pairs:
         parser.error(f"nothing has such a name; there are {', '.join(dict(SUBJECTS))}")
-    began, chance, chosen, tally = time.monotonic(), random.Random(given.seed), [], collections.Counter()
-    with tempfile.TemporaryDirectory(prefix="kvorum-sweep-") as folder, concurrent.futures.ProcessPoolExecutor(given.jobs) as pool:
-        story = Story(Path(folder))
-        for planned in pool.map(plan, [story] * len(pairs), *zip(*pairs, strict=True)):
-            named = [run for run in planned if is_named(run, given.patterns)]
-            tally["planned"] += len(named)
-            chosen += chance.sample(named, min(given.sample, len(named))) if given.sample else named
-        for run, (met, problem) in zip(chosen, pool.map(execute, [story] * len(chosen), chosen), strict=True):
-            tally.update(met=bool(met), failed=bool(problem))
-            if problem:
-                print(f"FAILED {'/'.join(map(str, run))} ({met}): {problem}", flush=True)
-    print(f"{len(chosen)} of {tally['planned']} runs in {time.monotonic() - began:.0f} s: {tally['met']} met their fault, {tally['failed']} failed")
-    return 0 if tally["met"] and not tally["failed"] else 1
+    return run_sweep(given, pairs, plan, execute, lambda folder: Story(Path(folder)))
 
 
 if __name__ == "__main__":
