@@ -46,7 +46,7 @@ class RaftLoop {
     metrics::Registry* metrics = nullptr;
     StageTimes* stage_times = nullptr;           ///< may be null
     std::function<void(absl::Status)> on_fatal;  ///< see Fail; may be null
-    /// Reports another member's conflicting claim (identity/claims.h). May be null.
+    /// Reports another member's conflicting claim (recovery/claims.h). May be null.
     std::function<void(const raft::Message& message, std::string evidence)> on_conflict = nullptr;
   };
   static absl::StatusOr<std::unique_ptr<RaftLoop>> Create(const Core::Setup& setup,

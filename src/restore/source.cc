@@ -127,7 +127,7 @@ class DirectoryOpener {
     }
     if (lost.ok()) return raft::Snapshot();
     const wal::SnapshotRecord& newest = noted.back();
-    if (!newest.conf_state || identity_file_.peers.value_or(bootstrap::Peers()).has_v2_keys)
+    if (!newest.conf_state || identity_file_.peers.value_or(recovery::Peers()).has_v2_keys)
       return noted.front().index == raft::Index(0) ? absl::StatusOr<raft::Snapshot>(raft::Snapshot()) : lost;
     KVORUM_LOG(ports_.logger, kWarn, "continuing without a snapshot file",
                {"error", std::string(lost.message())});
@@ -177,7 +177,7 @@ class DirectoryOpener {
   Env& env_;
   const bootstrap::Layout layout_;
   const wal::Options wal_;
-  bootstrap::Record identity_file_;
+  recovery::IdentityRecord identity_file_;
 };
 
 }  // namespace
