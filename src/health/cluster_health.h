@@ -39,7 +39,7 @@ struct Stall {
   Part part = Part::kNone;
   Degree degree = Degree::kSlow;
   std::chrono::nanoseconds time{0};
-  std::chrono::nanoseconds recent_max{0};  ///< the longest recent stall, including this one
+  std::chrono::nanoseconds recent_max{0};  ///< the longest recent stall; capped after a recovery
 
   /// The reason in words for the operator; empty below kStalled.
   std::string_view Why() const { return degree == Degree::kSlow ? "" : Describe(part); }

@@ -11,6 +11,7 @@ using Degree = health::Stall::Degree;
 constexpr int kChecksPerElectionTimeout = 4;
 /// A stall is remembered for one to two such periods.
 constexpr uint64_t kChecksPerPeriod = uint64_t{30} * kChecksPerElectionTimeout;
+constexpr uint64_t kChecksToRecover = 6;
 
 }  // namespace
 
@@ -62,10 +63,20 @@ void StallMonitor::Check() {
       worst = {.part = watched.part, .degree = DegreeOf(watched), .time = watched.time};
     }
   }
-  if (++checks_ % kChecksPerPeriod == 0) longest_ = {{{}, longest_[0]}};
-  longest_[0] = std::max(longest_[0], worst.time);
-  worst.recent_max = std::max(longest_[0], longest_[1]);
+  worst.recent_max = UpdateRecentMax(worst.time);
   Publish(worst);
+}
+
+std::chrono::nanoseconds StallMonitor::UpdateRecentMax(std::chrono::nanoseconds stall) {
+  if (++checks_ % kChecksPerPeriod == 0) longest_ = {{{}, longest_[0]}};
+  longest_[0] = std::max(longest_[0], stall);
+  const Work progress = ports_.apply_progress();
+  if (std::exchange(last_progress_, progress) != progress) ++fast_checks_;
+  if (stall.count() > 0) fast_checks_ = 0;
+  const std::chrono::nanoseconds longest = std::max(longest_[0], longest_[1]);
+  // A leader tolerates four times this result. A stall that is over must not keep a hung leader in office.
+  const std::chrono::nanoseconds after_recovery = 3 * options_.election_timeout / 4;
+  return fast_checks_ < kChecksToRecover ? longest : std::min(longest, after_recovery);
 }
 
 void StallMonitor::Publish(const health::Stall& stall) {

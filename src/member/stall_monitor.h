@@ -52,6 +52,7 @@ class StallMonitor {
   };
 
   void Check();
+  std::chrono::nanoseconds UpdateRecentMax(std::chrono::nanoseconds stall);
   /// Returns null if `thread` has run the last ping, and `progress` otherwise.
   static Work Ping(Executor& thread, std::atomic<bool>& is_waiting, Work progress);
   health::Stall::Degree DegreeOf(const Watched& watched) const;
@@ -69,6 +70,8 @@ class StallMonitor {
   std::array<Watched, 4> watched_{{{Part::kLog}, {Part::kDatabase}, {Part::kApply}, {Part::kRaft}}};
   std::array<std::chrono::nanoseconds, 2> longest_{};  // in this period, and the one before
   uint64_t checks_ = 0;
+  uint64_t fast_checks_ = 0;  // since the last stall, the checks that found newly applied entries
+  Work last_progress_;
 
   mutable absl::Mutex mutex_;
   health::Stall current_ ABSL_GUARDED_BY(mutex_);

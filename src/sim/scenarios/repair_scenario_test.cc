@@ -619,6 +619,21 @@ TEST(StallScenario, ALeaderHandsOverWhenItsDiskHangs) {
   EXPECT_TRUE(scene.Until([&leader] { return !leader.member()->status().is_leader; }, 10 * kSecond));
 }
 
+TEST(StallScenario, EarlierStallsOfTheFollowersDoNotKeepAHungLeader) {
+  Scene scene;
+  Node& leader = scene.Leader();
+  Node& follower = scene.Other(leader);
+  for (Node* node : {&follower, &scene.Other(leader, &follower), &leader}) {
+    node->disk().Hang(true);
+    for (int i = 0; i < 20; ++i) {
+      scene.Put(node == &leader ? follower : leader, "k", "v");
+      scene.Let(kSecond / 4);
+    }
+    node->disk().Hang(false);
+  }
+  EXPECT_FALSE(leader.member()->status().is_leader);
+}
+
 TEST(StallScenario, LeadershipStaysIfAllDisksAreSlow) {
   Scene scene;
   Node& leader = scene.Leader();
