@@ -67,8 +67,7 @@ class RevisionTimes {
   bool has_records_ = false;
 
   mutable absl::Mutex mutex_;
-  std::vector<Stamp> stamps_
-      ABSL_GUARDED_BY(mutex_);  ///< sorted by revision; the last of equals wins
+  std::vector<Stamp> stamps_ ABSL_GUARDED_BY(mutex_);  ///< sorted by revision; the last of equals wins
 };
 
 }  // namespace kvorum::apply
