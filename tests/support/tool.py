@@ -34,10 +34,12 @@ class Process:
     def __enter__(self) -> Self:
         return self
 
-    def __exit__(self, *_: object) -> None:
+    def __exit__(self, failure: object, *_: object) -> None:
         with contextlib.suppress(ProcessLookupError):
             os.killpg(self.process.pid, signal.SIGKILL)
         self.process.wait()
+        if failure:
+            print(f"---- {self.words[0]}\n{self.output()[-2000:]}")
 
     def output(self) -> str:
         with open(self.path, encoding="utf-8", errors="replace") as file:

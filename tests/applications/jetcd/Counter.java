@@ -7,10 +7,13 @@ import io.etcd.jetcd.options.GetOption;
 import io.etcd.jetcd.options.PutOption;
 import io.etcd.jetcd.options.WatchOption;
 import io.etcd.jetcd.support.Observers;
+import java.nio.channels.ClosedChannelException;
+import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicLong;
 
 /** Holds a lock, increments a key's version, and expects each version from a watch. The arguments are the endpoints. */
 public class Counter {
@@ -38,14 +41,27 @@ public class Counter {
     }
   }
 
+  /** jetcd resumes a watch, unless gRPC's Java library finds the socket closed during a write and reports UNKNOWN. */
+  static void watch(Client client, long revision, BlockingQueue<Long> versions) {
+    var next = new AtomicLong(revision);
+    client.getWatchClient().watch(KEY, WatchOption.builder().withRevision(revision).build(),
+        response -> response.getEvents().forEach(event -> {
+          next.set(event.getKeyValue().getModRevision() + 1);
+          versions.add(event.getKeyValue().getVersion());
+        }),
+        error -> {
+          System.out.println("interrupted: " + error);
+          if (error.getCause() instanceof ClosedChannelException) watch(client, next.get(), versions);
+        });
+  }
+
   public static void main(String[] endpoints) throws Exception {
     try (Client client = Client.builder().endpoints(endpoints).build()) {
       long lease = client.getLeaseClient().grant(TTL_SECONDS).get().getID();
       client.getLeaseClient().keepAlive(lease, Observers.observer(response -> System.out.println("renewed")));
       client.getLockClient().lock(ByteSequence.from("lock".getBytes()), lease).get();
       var versions = new LinkedBlockingQueue<Long>();
-      client.getWatchClient().watch(KEY, WatchOption.builder().withRevision(1).build(),
-          response -> response.getEvents().forEach(event -> versions.add(event.getKeyValue().getVersion())));
+      watch(client, 1, versions);
       for (long version = 1; ; version++) {
         write(client, version);
         check(versions.take() == version, "an event is lost or repeated");
