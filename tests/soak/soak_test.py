@@ -9,6 +9,7 @@ import os
 import random
 import re
 import shutil
+import statistics
 import subprocess
 import sys
 import time
@@ -24,7 +25,8 @@ from tool import KVORUMCTL, Process
 from cluster import KVORUM, LONG_TIMEOUTS, wait_until
 
 SECONDS = int(os.environ.get("KVORUM_SOAK_SECONDS", "3600"))
-MAX_GROWTH = 1.25  # of the peak, from the second third of the run to the last
+MAX_GROWTH = 1.25  # of the mean, from the second third of the run to the last; a leak could hide below the rare peaks
+ARCHIVE_MEBIBYTES = 100
 
 pytestmark = [pytest.mark.part("soak"), pytest.mark.alone, pytest.mark.time_limit(SECONDS + 1800)]
 
@@ -46,7 +48,7 @@ def disk_mebibytes(folder):
 
 class SoakCluster(SecureCluster):
     def __init__(self):
-        super().__init__(["kvorum"] * 3, flags=["--archive={folder}/archive", f"--archive-keep-bytes={100 << 20}"])
+        super().__init__(["kvorum"] * 3, flags=["--archive={folder}/archive", f"--archive-keep-bytes={ARCHIVE_MEBIBYTES << 20}"])
 
     def ctl(self, member, *arguments):
         """Repeats the command until it succeeds. With authentication, the JSON gateway does not accept client certificates."""
@@ -119,8 +121,9 @@ def test_nothing_is_lost_and_usage_levels_off():
             member.terminate()
         subprocess.run([f"{KVORUM}utl", "verify", members.path("archive")], check=True)
 
+    assert max(sample["archive MiB"] for sample in samples) <= 1.25 * ARCHIVE_MEBIBYTES  # with room for a new base backup
     third = len(samples) // 3
     for name in samples[0]:
-        before, after = (max(sample[name] for sample in part) for part in (samples[third:-third], samples[-third:]))
-        print(f"{name}: {before} in the second third, {after} in the last")
+        before, after = (statistics.mean(sample[name] for sample in part) for part in (samples[third:-third], samples[-third:]))
+        print(f"{name}: {before:.0f} in the second third, {after:.0f} in the last")
         assert after <= MAX_GROWTH * before, f"{name} keeps growing"

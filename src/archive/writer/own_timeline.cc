@@ -22,6 +22,19 @@ constexpr uint64_t kScrubBytes = uint64_t{2} << 20;
 /// After a listing, at most this many pieces from other writers are compared with the local log.
 constexpr int kMaxComparedPieces = 4;
 
+/// Pruning frees only what precedes a base backup, so a size limit needs several of them within the limit.
+/// These additional backups never take more space than the log between them.
+bool NeedsBaseToFit(const Catalog& catalog, uint64_t keep_bytes) {
+  if (keep_bytes == 0) return false;
+  const BaseBackup& newest = catalog.bases.back();
+  uint64_t log_bytes = 0;
+  for (const LogPiece& piece : catalog.log) {
+    if (piece.last.index > newest.at.index) log_bytes += piece.bytes;
+  }
+  constexpr uint64_t kMinLogBytes = uint64_t{1} << 20;
+  return log_bytes >= std::max({keep_bytes / 4, newest.bytes, kMinLogBytes});
+}
+
 }  // namespace
 
 // ---- The end of the timeline.
@@ -154,8 +167,8 @@ bool OwnTimeline::WantsBase() const {
   if (!timeline_.head.has_from()) return options_.clock->Now() >= upkeep_.next_repair;
   const Position& last = timeline_.catalog.bases.back().at;
   // A backup with a future time was written while the clock was wrong.
-  return end() > last.index &&
-         std::abs(options_.now_ms() - last.unix_ms) >= Milliseconds(options_.base_interval);
+  const bool is_due = std::abs(options_.now_ms() - last.unix_ms) >= Milliseconds(options_.base_interval);
+  return end() > last.index && (is_due || NeedsBaseToFit(timeline_.catalog, options_.keep_bytes));
 }
 
 Link OwnTimeline::LinkOf(const member::StateCopy& copy) {
@@ -237,6 +250,8 @@ absl::Status OwnTimeline::RunUpkeep(absl::FunctionRef<absl::Status()> check_not_
     KVORUM_RETURN_IF_ERROR(MergePieces(target, &timeline_, upkeep_.merged_to, end(), options_.codec()));
   }
   timeline_.NoteTime(options_.now_ms(), timeline_.LastWritten());
+  const bool is_too_large = options_.keep_bytes > 0 && timeline_.catalog.bytes() > options_.keep_bytes;
+  if (!std::exchange(upkeep_.was_too_large, is_too_large) && is_too_large) upkeep_.next_cleanup = {};
   if (now < upkeep_.next_cleanup || !timeline_.RestorableFrom(end())) return absl::OkStatus();
   absl::Status cleaned = PruneAndMerge(target);
   // Back off after a failure, so that storage that forbids deletion still receives the log.
@@ -254,7 +269,8 @@ absl::Status OwnTimeline::PruneAndMerge(Target& target) {
       .now_ms = now_ms,
       .keep_ms = now_ms < timeline_.head.hold_until_unix_ms() ? 0 : Milliseconds(options_.keep),
       .keep_bytes = options_.keep_bytes,
-      .silent_ms = options_.silent_ms()};
+      .silent_ms = options_.silent_ms(),
+      .grace_ms = Milliseconds(options_.base_interval)};
   KVORUM_RETURN_IF_ERROR(Prune(target, &timeline_, retention, *options_.logger));
   const std::vector<BaseBackup> bases = timeline_.catalog.bases;
   // The previous writer may have been interrupted while merging. Looking further back would cost more than it

@@ -76,6 +76,7 @@ class OwnTimeline {
     std::string unfinished{};               ///< the folder of the last base backup, if that backup failed
     MonotonicTime next_scrub{};
     MonotonicTime next_cleanup{};
+    bool was_too_large = false;                   ///< crossing the size limit starts a cleanup at once
     std::chrono::nanoseconds cleanup_backoff{0};  ///< back-off after the last failure
     MonotonicTime next_repair{};                  ///< earliest time for a backup that repairs corruption
     std::chrono::nanoseconds repair_backoff{0};   ///< back-off after that backup

@@ -189,7 +189,9 @@ class Pruner {
     if (written_ms > retention_.now_ms - silent_ms) return absl::OkStatus();
     KVORUM_RETURN_IF_ERROR(Shorten(&*timeline, listed));
     const bool is_too_old = IsTooOld(bases.front().at.unix_ms) && IsTooOld(written_ms);
-    if (!is_too_old && !(IsTooLarge() && bases.size() > 1)) return absl::OkStatus();
+    const bool is_superseded =
+        bases.size() > 1 && timeline->LastWritten() <= retention_.now_ms - retention_.grace_ms;
+    if (!is_too_old && !(IsTooLarge() && is_superseded)) return absl::OkStatus();
     KVORUM_ASSIGN_OR_RETURN(const bool is_replaced, VerifyBase(own, bases.back()));
     if (!is_replaced) return absl::OkStatus();
     // Remove the head first, so that readers treat the remaining objects as pruned, not as corrupt.

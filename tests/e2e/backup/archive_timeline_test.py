@@ -189,6 +189,47 @@ def test_a_copy_is_read_before_an_older_one_is_removed():
         assert exported(place) == {"key": 1}
 
 
+def rewrite_large_value(member, size):
+    """The archived log grows, and the database does not. Returns the revision of the write, once the write is archived."""
+    revision = member.client().put("large", secrets.token_urlsafe(size))
+    member.client().call("kv/deleterange", {"key": cluster.text64("large")})
+    member.client().call("kv/compaction", {"revision": revision + 1, "physical": True})
+    fill(member, "", 0)
+    return revision
+
+
+def test_the_size_limit_holds_between_scheduled_base_backups():
+    limit, value_bytes = 6 << 20, 700_000
+
+    def fits():
+        with contextlib.suppress(FileNotFoundError):  # pruned meanwhile
+            return sum(path.stat().st_size for path in Path(place).rglob("*") if path.is_file()) <= limit
+        return False
+
+    with archiving(1, f"--archive-keep-bytes={limit}") as (members, place):
+        member = await_base_backup(members.start().members[0])
+        revisions = []
+        for _ in range(2 * limit // value_bytes):
+            revisions.append(rewrite_large_value(member, value_bytes))
+            wait_until(fits, "the archive is within its limit")
+        member.terminate()
+        run("kvorumutl", "verify", place)
+        assert exported(place, f"--to-revision={revisions[-3]}")
+
+
+def test_the_size_limit_spares_the_timeline_of_a_cluster_that_was_just_wiped():
+    with archiving(1) as (members, place):
+        member = members.start(extra=[QUICK]).members[0]
+        fill(member, "key", 3)
+        member.kill()
+        shutil.rmtree(member.directory)
+        start(member, "--archive-keep-bytes=1")
+        # Pruning this often takes longer than the old timeline counts as active.
+        wait_until(lambda: rewrite_large_value(member, 1_100_000) and member.log().count("removed the oldest part") > 10, "the member prunes",
+                   2 * cluster.PATIENCE)
+        assert exported(place, "--timeline=1") == {"key": 3}
+
+
 def test_a_member_that_has_got_a_snapshot_stays_on_the_timeline():
     with archiving(3, QUICK, "--snapshot-count=10", "--snapshot-catchup-entries=1") as (members, place):
         leader = members.start().leader()
