@@ -21,19 +21,8 @@ constexpr int kPiecesToMerge = 64;
 constexpr uint64_t kScrubBytes = uint64_t{2} << 20;
 /// After a listing, at most this many pieces from other writers are compared with the local log.
 constexpr int kMaxComparedPieces = 4;
-
-/// Pruning frees only what precedes a base backup, so a size limit needs several of them within the limit.
-/// These additional backups never take more space than the log between them.
-bool NeedsBaseToFit(const Catalog& catalog, uint64_t keep_bytes) {
-  if (keep_bytes == 0) return false;
-  const BaseBackup& newest = catalog.bases.back();
-  uint64_t log_bytes = 0;
-  for (const LogPiece& piece : catalog.log) {
-    if (piece.last.index > newest.at.index) log_bytes += piece.bytes;
-  }
-  constexpr uint64_t kMinLogBytes = uint64_t{1} << 20;
-  return log_bytes >= std::max({keep_bytes / 4, newest.bytes, kMinLogBytes});
-}
+/// Even a tiny size limit causes no base backup for less log than this.
+constexpr uint64_t kMinLogBytesPerBase = uint64_t{1} << 20;
 
 }  // namespace
 
@@ -168,7 +157,24 @@ bool OwnTimeline::WantsBase() const {
   const Position& last = timeline_.catalog.bases.back().at;
   // A backup with a future time was written while the clock was wrong.
   const bool is_due = std::abs(options_.now_ms() - last.unix_ms) >= Milliseconds(options_.base_interval);
-  return end() > last.index && (is_due || NeedsBaseToFit(timeline_.catalog, options_.keep_bytes));
+  return end() > last.index && (is_due || WantsBaseToFit());
+}
+
+// Pruning frees only what precedes a base backup.
+bool OwnTimeline::WantsBaseToFit() const {
+  const Catalog& catalog = timeline_.catalog;
+  const uint64_t limit = options_.keep_bytes;
+  // A second base backup allows Prune to remove earlier timelines, which may hold data that was wiped by
+  // mistake. The operator therefore gets the whole interval.
+  if (limit == 0 || (catalog.bases.size() == 1 && upkeep_.earlier_bytes != 0)) return false;
+  const BaseBackup& newest = catalog.bases.back();
+  uint64_t log_bytes = 0;
+  for (const LogPiece& piece : catalog.log) {
+    if (piece.last.index > std::max(newest.at.index, upkeep_.written_base)) log_bytes += piece.bytes;
+  }
+  if (log_bytes < std::max(newest.bytes, kMinLogBytesPerBase)) return false;
+  // A backup that is large for the limit displaces much history, so it waits until the limit is reached.
+  return newest.bytes <= limit / 4 ? log_bytes >= limit / 4 : newest.bytes + log_bytes > limit;
 }
 
 Link OwnTimeline::LinkOf(const member::StateCopy& copy) {
@@ -216,6 +222,7 @@ absl::Status OwnTimeline::AddBase(member::StateCopy copy, const Link& link, std:
     timeline_ = *std::move(next);
     ResetUpkeep();
   }
+  upkeep_.written_base = at.index;
   if (begins || end() < link.index) {
     MoveEnd({.link = link,
              .at = {.index = at.index,
@@ -250,10 +257,10 @@ absl::Status OwnTimeline::RunUpkeep(absl::FunctionRef<absl::Status()> check_not_
     KVORUM_RETURN_IF_ERROR(MergePieces(target, &timeline_, upkeep_.merged_to, end(), options_.codec()));
   }
   timeline_.NoteTime(options_.now_ms(), timeline_.LastWritten());
-  const bool is_too_large = options_.keep_bytes > 0 && timeline_.catalog.bytes() > options_.keep_bytes;
-  if (!std::exchange(upkeep_.was_too_large, is_too_large) && is_too_large) upkeep_.next_cleanup = {};
-  if (now < upkeep_.next_cleanup || !timeline_.RestorableFrom(end())) return absl::OkStatus();
+  const bool is_due = now >= upkeep_.next_cleanup || (!upkeep_.was_too_large && IsTooLarge());
+  if (!is_due || !timeline_.RestorableFrom(end())) return absl::OkStatus();
   absl::Status cleaned = PruneAndMerge(target);
+  upkeep_.was_too_large = IsTooLarge();
   // Back off after a failure, so that storage that forbids deletion still receives the log.
   upkeep_.cleanup_backoff = cleaned.ok() ? nanoseconds(0)
                                          : std::clamp<nanoseconds>(2 * upkeep_.cleanup_backoff,
@@ -263,15 +270,19 @@ absl::Status OwnTimeline::RunUpkeep(absl::FunctionRef<absl::Status()> check_not_
   return cleaned;
 }
 
+bool OwnTimeline::IsTooLarge() const {
+  return options_.keep_bytes > 0 &&
+         timeline_.catalog.bytes() + upkeep_.earlier_bytes.value_or(0) > options_.keep_bytes;
+}
+
 absl::Status OwnTimeline::PruneAndMerge(Target& target) {
   const int64_t now_ms = options_.now_ms();
   const Retention retention{
       .now_ms = now_ms,
       .keep_ms = now_ms < timeline_.head.hold_until_unix_ms() ? 0 : Milliseconds(options_.keep),
       .keep_bytes = options_.keep_bytes,
-      .silent_ms = options_.silent_ms(),
-      .grace_ms = Milliseconds(options_.base_interval)};
-  KVORUM_RETURN_IF_ERROR(Prune(target, &timeline_, retention, *options_.logger));
+      .silent_ms = options_.silent_ms()};
+  KVORUM_ASSIGN_OR_RETURN(upkeep_.earlier_bytes, Prune(target, &timeline_, retention, *options_.logger));
   const std::vector<BaseBackup> bases = timeline_.catalog.bases;
   // The previous writer may have been interrupted while merging. Looking further back would cost more than it
   // saves.

@@ -62,6 +62,9 @@ class OwnTimeline {
  private:
   absl::Status DiscardForeignPieces(Timeline* timeline);
   absl::Status PruneAndMerge(Target& target);
+  bool IsTooLarge() const;
+  /// Whether the size limit needs a base backup before the scheduled one.
+  bool WantsBaseToFit() const;
   void MoveEnd(const Tip& end);
   /// Recomputes the start of the restorable range from the catalog, and publishes the range.
   void UpdateRange();
@@ -76,7 +79,9 @@ class OwnTimeline {
     std::string unfinished{};               ///< the folder of the last base backup, if that backup failed
     MonotonicTime next_scrub{};
     MonotonicTime next_cleanup{};
-    bool was_too_large = false;                   ///< crossing the size limit starts a cleanup at once
+    std::optional<uint64_t> earlier_bytes{};  ///< of earlier timelines, at the last pruning
+    bool was_too_large = false;               ///< after the last cleanup
+    uint64_t written_base = 0;  ///< this member's last base backup, even if that turned out corrupt
     std::chrono::nanoseconds cleanup_backoff{0};  ///< back-off after the last failure
     MonotonicTime next_repair{};                  ///< earliest time for a backup that repairs corruption
     std::chrono::nanoseconds repair_backoff{0};   ///< back-off after that backup

@@ -86,7 +86,7 @@ class Pruner {
   Pruner(Target* target, const Retention& retention, Logger* logger)
       : target_(*target), retention_(retention), logger_(*logger) {}
 
-  absl::Status Run(Timeline* own) {
+  absl::StatusOr<uint64_t> Run(Timeline* own) {
     KVORUM_ASSIGN_OR_RETURN(std::vector<Catalog> all, ReadCatalogs(target_, own->catalog.cluster));
     std::erase_if(all,
                   [own](const Catalog& candidate) { return candidate.timeline > own->catalog.timeline; });
@@ -101,7 +101,11 @@ class Pruner {
       const bool is_own = catalog.timeline == own->catalog.timeline;
       KVORUM_RETURN_IF_ERROR(is_own ? Shorten(own, &catalog) : PruneEarlier(&catalog, own));
     }
-    return absl::OkStatus();
+    uint64_t earlier_bytes = 0;
+    for (const Catalog& catalog : all) {
+      if (catalog.timeline != own->catalog.timeline) earlier_bytes += catalog.bytes();
+    }
+    return earlier_bytes;
   }
 
  private:
@@ -189,9 +193,7 @@ class Pruner {
     if (written_ms > retention_.now_ms - silent_ms) return absl::OkStatus();
     KVORUM_RETURN_IF_ERROR(Shorten(&*timeline, listed));
     const bool is_too_old = IsTooOld(bases.front().at.unix_ms) && IsTooOld(written_ms);
-    const bool is_superseded =
-        bases.size() > 1 && timeline->LastWritten() <= retention_.now_ms - retention_.grace_ms;
-    if (!is_too_old && !(IsTooLarge() && is_superseded)) return absl::OkStatus();
+    if (!is_too_old && !(IsTooLarge() && bases.size() > 1)) return absl::OkStatus();
     KVORUM_ASSIGN_OR_RETURN(const bool is_replaced, VerifyBase(own, bases.back()));
     if (!is_replaced) return absl::OkStatus();
     // Remove the head first, so that readers treat the remaining objects as pruned, not as corrupt.
@@ -280,7 +282,7 @@ absl::Status MergePieces(Target& target, Timeline* timeline, uint64_t after, uin
   return absl::OkStatus();
 }
 
-absl::Status Prune(Target& target, Timeline* own, const Retention& retention, Logger& logger) {
+absl::StatusOr<uint64_t> Prune(Target& target, Timeline* own, const Retention& retention, Logger& logger) {
   return Pruner(&target, retention, &logger).Run(own);
 }
 

@@ -24,11 +24,11 @@ struct Retention {
   int64_t keep_ms = 0;      ///< 0: forever
   uint64_t keep_bytes = 0;  ///< 0: no limit
   int64_t silent_ms = 0;    ///< a closed timeline counts as ended after this long
-  int64_t grace_ms = 0;     ///< the size limit spares the end of an earlier timeline for this long
 };
 /// Removes the oldest parts of `own` and of earlier timelines, and abandoned base backups. A base backup is
-/// verified before an older one is removed in its favour. REQUIRES: the end of `own` can be restored
-absl::Status Prune(Target& target, Timeline* own, const Retention& retention, Logger& logger);
+/// verified before an older one is removed in its favour. Returns the bytes that remain in earlier timelines.
+/// REQUIRES: the end of `own` can be restored
+absl::StatusOr<uint64_t> Prune(Target& target, Timeline* own, const Retention& retention, Logger& logger);
 
 /// Verifies a timeline continuously, one object at a time. Every second object is one that is needed to
 /// restore the newest state.

@@ -199,7 +199,7 @@ def rewrite_large_value(member, size):
 
 
 def test_the_size_limit_holds_between_scheduled_base_backups():
-    limit, value_bytes = 6 << 20, 700_000
+    limit, value_bytes = 7 << 20, 700_000
 
     def fits():
         with contextlib.suppress(FileNotFoundError):  # pruned meanwhile
@@ -224,9 +224,8 @@ def test_the_size_limit_spares_the_timeline_of_a_cluster_that_was_just_wiped():
         member.kill()
         shutil.rmtree(member.directory)
         start(member, "--archive-keep-bytes=1")
-        # Pruning this often takes longer than the old timeline counts as active.
-        wait_until(lambda: rewrite_large_value(member, 1_100_000) and member.log().count("removed the oldest part") > 10, "the member prunes",
-                   2 * cluster.PATIENCE)
+        for _ in range(14):  # each takes a turn of the archiver; the old timeline counts as active for nine turns
+            rewrite_large_value(member, 1_100_000)
         assert exported(place, "--timeline=1") == {"key": 3}
 
 
