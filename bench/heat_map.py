@@ -20,10 +20,15 @@ def text(x: int, y: int, words: str, anchor: str = "middle") -> str:
     return f'<text x="{x}" y="{y}" text-anchor="{anchor}">{words}</text>'
 
 
+def format_ratio(ratio: float) -> str:
+    """Two significant digits, so that a small loss does not look like a tie."""
+    return f"{ratio:.{0 if ratio >= 10 else 1 if round(ratio, 2) >= 1 else 2}f}"
+
+
 def cell(x: int, y: int, ratio: float) -> str:
     colour, opacity = BETTER if ratio >= 1 else WORSE, min(1, abs(math.log(ratio, 8)))
     return (f'<rect x="{x}" y="{y}" width="{WIDTH - 1}" height="{HEIGHT - 1}" fill="{colour}" opacity="{opacity:.2f}"/>'
-            + text(x + WIDTH // 2, y + 15, f"{ratio:.0f}" if ratio >= 10 else f"{ratio:.1f}"))
+            + text(x + WIDTH // 2, y + 15, format_ratio(ratio)))
 
 
 def draw(figures: dict[tuple[str, str], tuple[float, float]]) -> str:

@@ -66,7 +66,7 @@ def wait_for(api: http.client.HTTPSConnection, path: str) -> None:
 
 
 @contextlib.contextmanager
-def api_server(folder: Path, store_url: str) -> Iterator[http.client.HTTPSConnection]:
+def api_server(folder: Path, store_url: str, *flags: str) -> Iterator[http.client.HTTPSConnection]:
     """An API server that encrypts secrets and never compacts."""
     key, tokens, encryption, port = folder / "key.pem", folder / "tokens.csv", folder / "encryption.json", free_port()
     subprocess.run(["openssl", "genrsa", "-out", key], check=True, capture_output=True)
@@ -74,7 +74,7 @@ def api_server(folder: Path, store_url: str) -> Iterator[http.client.HTTPSConnec
     provider = {"aescbc": {"keys": [{"name": "key1", "secret": base64.b64encode(os.urandom(32)).decode()}]}}
     encryption.write_text(json.dumps({"apiVersion": "apiserver.config.k8s.io/v1", "kind": "EncryptionConfiguration",
                                       "resources": [{"resources": ["secrets"], "providers": [provider]}]}), encoding="ascii")
-    command = [str(API_SERVER), f"--etcd-servers={store_url}", "--etcd-compaction-interval=0", "--watch-cache=false",
+    command = [str(API_SERVER), f"--etcd-servers={store_url}", "--etcd-compaction-interval=0", *flags,
                "--bind-address=127.0.0.1", "--advertise-address=127.0.0.1", "--endpoint-reconciler-type=none", f"--secure-port={port}",
                f"--cert-dir={folder}", f"--token-auth-file={tokens}", f"--encryption-provider-config={encryption}",
                f"--service-account-key-file={key}", f"--service-account-signing-key-file={key}", "--service-account-issuer=bench",
@@ -141,7 +141,7 @@ def make(path: Path) -> None:
         store.cluster_flags.append("--unsafe-no-fsync")
         store.start()
         try:
-            with api_server(Path(folder), store.client_url) as api:
+            with api_server(Path(folder), store.client_url, "--watch-cache=false") as api:
                 for request in prepare(api):
                     call(api, request)
             history = puts(store.target, int(cluster.status(store)["header"]["revision"]))

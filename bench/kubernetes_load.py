@@ -252,25 +252,15 @@ def steady_rate(three: cluster.Cluster, seconds: float, *, rate: int, corpus: Ca
         go_on(process)
         time.sleep(max(seconds, MIN_SECONDS / 2))
         load = finish(process, three)
-    return costs(three, before, load) | {"p50 µs": load["p50_us"], "p99 µs": load["p99_us"]}
-
-
-def latency(three: cluster.Cluster, seconds: float, *, rate: int) -> Figures:
-    with api_servers(three, writes=WRITES_BEFORE_STEADY_RATE, rate=rate) as (process, _):
-        time.sleep(SETTLE_SECONDS)
-        go_on(process)
-        time.sleep(max(seconds, MIN_SECONDS / 2))
-        load = finish(process, three)
-    return {"per second": load["requests"] / load["seconds"], "p50 µs": load["p50_us"], "p99 µs": load["p99_us"]}
+    return costs(three, before, load) | {"per second": load["requests"] / load["seconds"], "p50 µs": load["p50_us"], "p99 µs": load["p99_us"]}
 
 
 MEASUREMENTS = {
-    "Kubernetes at 150 writes a second": functools.partial(steady_rate, rate=150),
+    **{latency_plot.measurement(rate): functools.partial(steady_rate, rate=rate) for rate in latency_plot.RATES},
     "Kubernetes at 150 writes a second, encrypted": functools.partial(steady_rate, rate=150, corpus=kubernetes_corpus.encrypted_corpus),
-    "Kubernetes at 1,000 writes a second": functools.partial(steady_rate, rate=1000),
     "Kubernetes at 1,000 writes a second, encrypted": functools.partial(steady_rate, rate=1000, corpus=kubernetes_corpus.encrypted_corpus),
     "Kubernetes at 1,000 writes a second, without prev_kv": functools.partial(steady_rate, rate=1000, prev_kv=0),
     "Kubernetes' history": history,
     "Kubernetes at full speed": replace_under_load,
     "Kubernetes at equal load": functools.partial(replace_under_load, rate=500),
-} | {latency_plot.measurement(rate): functools.partial(latency, rate=rate) for rate in latency_plot.RATES}
+}

@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 from collections.abc import Mapping
 
-RATES = (150, 300, 500, 750, 1000, 1500, 2000)
+RATES = (150, 500, 1000, 1500, 2000)
 SUSTAINED_SHARE = 0.95  # of the offered rate; a server that handles less has no point there
 DECADES = 3  # from 1 ms
 WIDTH, HEIGHT, LEFT, RIGHT, TOP, BOTTOM = 720, 360, 70, 600, 40, 305
@@ -15,7 +15,7 @@ Results = Mapping[tuple[str, str], tuple[float, float]]  # {(measurement, figure
 
 
 def measurement(rate: int) -> str:
-    return f"Kubernetes latency at {rate} writes a second"
+    return f"Kubernetes at {rate:,} writes a second"
 
 
 def x_of(rate: float) -> float:

@@ -36,6 +36,7 @@ CPU, DISK = "CPU ms per 1,000", "disk bytes per write"
 AT_150, AT_1000 = "Kubernetes at 150 writes a second", "Kubernetes at 1,000 writes a second"
 FULL_SPEED, HISTORY = "Kubernetes at full speed", "Kubernetes' history"
 EQUAL_LOAD, PLAIN_HISTORY = "Kubernetes at equal load", "uncompressed: history"
+API_SERVER = "one member under a real kube-apiserver"
 HEADLINES = (
     Headline("three members: get, linearizable, on any, 16 × 8", "per second", 1, "256-byte values: linearizable reads per second",
              "256 字节的值：每秒线性一致读取次数"),
@@ -57,8 +58,7 @@ HEADLINES = (
              "Kubernetes, 1,000 writes/s of encrypted values: data written to each member's disk per write (KiB)",
              "Kubernetes，每秒 1,000 次加密值写入：每次写入在每个成员上的磁盘写入量（KiB）"),
     Headline(f"{AT_1000}, without prev_kv", CPU, 1,
-             "Kubernetes, 1,000 writes/s without `prev_kv`: CPU time per write, all members (µs)",
-             "Kubernetes，每秒 1,000 次写入，不带 `prev_kv`：每次写入的 CPU 时间，所有成员合计（微秒）"),
+             "Kubernetes, 1,000 writes/s without `prev_kv`: CPU time per write, all members (µs)"),
     Headline(AT_150, "p99 µs", 1000, "Kubernetes, 150 writes/s: p99 write latency (ms)"),
     Headline(AT_150, CPU, 1, "Kubernetes, 150 writes/s: CPU time per write, all members (µs)"),
     Headline(AT_150, DISK, 1024, "Kubernetes, 150 writes/s: data written to each member's disk per write (KiB)"),
@@ -69,6 +69,8 @@ HEADLINES = (
     Headline(HISTORY, "database MiB", 1, "Kubernetes: database size with full history (MiB)", "Kubernetes：含完整历史的数据库大小（MiB）"),
     Headline(HISTORY, "MiB in use after a compaction", 1, "Kubernetes: database size in use after compaction (MiB)"),
     Headline(HISTORY, "peer bytes per write", 1024, "Kubernetes: peer traffic per write (KiB)"),
+    Headline(API_SERVER, CPU, 1, "One member under a real kube-apiserver: CPU time per request (µs)"),
+    Headline(API_SERVER, "database MiB", 1, "One member under a real kube-apiserver: database size (MiB)"),
     Headline("uncompressed: at full speed", "per second", 1, "`--compression=false`, maximum load: writes per second"),
     Headline(PLAIN_HISTORY, "paged list µs", 1000, "`--compression=false`: paginated list of 3,000 pods (ms)"),
     Headline(PLAIN_HISTORY, "streamed list µs", 1000, "`--compression=false`: streamed list of 3,000 pods (ms)"),
@@ -84,8 +86,7 @@ def ratio(figure: str, ours: float, theirs: float) -> str:
     """How many times better than etcd; empty where a figure is not above zero."""
     if ours <= 0 or theirs <= 0:
         return ""
-    times = ours / theirs if any(word in figure for word in HIGHER) else theirs / ours
-    return f"{times:.0f}" if times >= 10 else f"{times:.1f}"
+    return heat_map.format_ratio(ours / theirs if any(word in figure for word in HIGHER) else theirs / ours)
 
 
 class Row(NamedTuple):

@@ -33,7 +33,7 @@ class Write(unittest.TestCase):
         rows = report.read_rows(self.root)
         readme = report.headlines(rows, report.README).splitlines()
         for line in report.headlines(rows, report.PAGE).splitlines():
-            if re.search(r"\| 0\.\d× \|", line) and "--compression" not in line:
+            if (ratio := re.search(r"\| ([\d.]+)× \|", line)) and float(ratio[1]) < 0.95 and "--compression" not in line:
                 self.assertIn(line, readme)
 
     def test_replaces_one_measurement_and_keeps_the_others(self) -> None:
@@ -43,10 +43,10 @@ class Write(unittest.TestCase):
         report.write(report.rows_of(PUTS, "3.7.3", rounds), self.root)
         data, *pages, _, _ = self.texts()
         self.assertEqual([line for line in data.splitlines() if line.startswith(f'"{PUTS}"')],
-                         [f'"{PUTS}",per second,1500,2000,0.8,,3.7.3,3,0.5 to 10', f'"{PUTS}",p99 µs,50,5,0.1,,3.7.3,3,0.1 to 0.1'])
+                         [f'"{PUTS}",per second,1500,2000,0.75,,3.7.3,3,0.50 to 10', f'"{PUTS}",p99 µs,50,5,0.10,,3.7.3,3,0.10 to 0.10'])
         self.assertEqual([row for row in report.read_rows(self.root) if row.measurement != PUTS], others)
         for page in pages:
-            self.assertIn("| 1,500 | 2,000 | 0.8× | 0.5–10 |", page)
+            self.assertIn("| 1,500 | 2,000 | 0.75× | 0.50–10 |", page)
 
     def test_a_ratio_is_that_of_the_numbers_shown(self) -> None:
         rounds = [{"kvorum": {"p50 µs": 1004.0}, "etcd": {"p50 µs": 9960.0}}]
