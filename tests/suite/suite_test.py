@@ -83,7 +83,7 @@ class Judging(unittest.TestCase):
         self.assertTrue(self.summary(may_skip={"skips": "a reason"}).is_good())
 
     def test_an_earlier_run_does_not_count(self):
-        self.add("once", "test -e done && kill -9 $PPID; touch done")
+        self.add("once", "if test -e done; then kill -9 $PPID; else touch done; fi")
         self.assertEqual(self.outcomes(), {"once": "passed"})
         self.assertEqual(self.outcomes(), {"once": "failed"})
 
