@@ -33,6 +33,7 @@ export class Recount {
   constructor(count) {
     this.count = count;
     this.stop = new AbortController();
+    this.lastDuration = 0;
     this.run();
   }
 
@@ -43,10 +44,14 @@ export class Recount {
     // After an error, the old result stays, and the page shows that the member is unreachable.
     await this.count(this.stop.signal).catch(() => (this.isDue = true));
     if (this.stop.signal.aborted) return;
+    // A single slow count may only have waited for an election or the network, and must not freeze the view.
+    const duration = performance.now() - began;
+    const cost = Math.min(duration, this.lastDuration);
+    this.lastDuration = duration;
     this.timer = setTimeout(() => {
       this.isBusy = false;
       if (this.isDue) this.run();
-    }, Math.max(RECOUNT_MS, Math.min(IDLE_SHARE * (performance.now() - began), 600000)));
+    }, Math.max(RECOUNT_MS, Math.min(IDLE_SHARE * cost, 600000)));
   }
 
   soon() {

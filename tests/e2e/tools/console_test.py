@@ -272,6 +272,26 @@ def test_a_prefix_is_measured_exported_and_undone() -> None:
             page.check_quiet()
 
 
+def test_one_slow_response_does_not_freeze_a_prefix() -> None:
+    with cluster.Cluster(["kvorum"]) as members, browser(members.start().members[0]) as page:
+        client = members.any_client()
+        for key in ("zoo/first", "zoo/second", "other/key"):
+            client.put(key, "1")
+        page.open()
+        page.wait("zoo/", ".biggest")
+        # The next count takes a minute by the page's clock.
+        page.driver.execute_script("""
+          const [send, now] = [fetch, performance.now.bind(performance)];
+          window.fetch = (url, options) => {
+            if (String(url).endsWith('/usage')) performance.now = () => now() + 60000;
+            return send(url, options);
+          };""")
+        page.click(".biggest button", "zoo/")
+        page.wait("second", ".prefix .versions")
+        client.put("zoo/third", "1")
+        page.wait("third", ".prefix .versions")
+
+
 def members_die(page: Browser, members: cluster.Cluster) -> None:
     page.go("#/cluster")
     page.wait("All members are reachable", "main")
