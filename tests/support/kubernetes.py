@@ -98,7 +98,10 @@ class Kubernetes:
             subprocess.Popen([program(name), *flags], stdout=log, stderr=log)
 
     def is_ready(self) -> bool:
+        """The API server answers before it is ready, but the controller manager exits after waiting ten seconds for readiness."""
+        request = urllib.request.Request("https://127.0.0.1:6443/readyz", headers={"Authorization": "Bearer token"})
         try:
+            urllib.request.urlopen(request, context=self.tls, timeout=cluster.PATIENCE).close()
             return bool(self.call("GET", "/api/v1/namespaces/default"))
         except OSError:
             return False
