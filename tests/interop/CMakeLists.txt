@@ -3,7 +3,7 @@ kvorum_pytest_tests()
 set(support ${PROJECT_SOURCE_DIR}/tests/support)
 
 # One cluster of Kvorum's processes and Debian's etcd.
-kvorum_cluster_tests(etcd_cluster etcd_cluster_test.py EXCEPT the_v2_api_waits_for_etcd BUSY rolling_migration PART etcd)
+kvorum_cluster_tests(etcd_cluster etcd_cluster_test.py EXCEPT the_v2_api_waits_for_etcd BUSY "rolling_migration|big_snapshot" PART etcd)
 kvorum_cluster_tests(etcd_tls etcd_tls_test.py PART etcd)
 
 if(NOT KVORUM_HAS_UNSANITIZED_TESTS)
@@ -18,7 +18,7 @@ function(with_etcd release)
   foreach(script ${arg_UNPARSED_ARGUMENTS})
     string(REGEX REPLACE "^(etcd_)?([a-z]+).*" "\\2" topic ${script})
     kvorum_cluster_tests(etcd_${release}_${topic} ${script} ETCD ${release} PART ${arg_PART} EXCEPT ${arg_EXCEPT}
-                         BUSY rolling_migration)
+                         BUSY "rolling_migration|big_snapshot")
   endforeach()
 endfunction()
 
