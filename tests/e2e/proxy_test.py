@@ -226,6 +226,7 @@ class Writers:
         self.stopping = False
         self.acknowledged = {}
         self.refused = {}
+        self.messages = set()  # of the refusals
         self.bad = []
         self.threads = [threading.Thread(target=self._run, args=(i,), daemon=True) for i in range(count)]
         for thread in self.threads:
@@ -248,6 +249,7 @@ class Writers:
                 self.acknowledged[key] = value
                 return True
             self.refused[answer.status] = self.refused.get(answer.status, 0) + 1
+            self.messages.add(answer.body.get("message"))
             if answer.status < 500:
                 self.bad.append(answer)
         return False
@@ -301,21 +303,25 @@ def writes_survive_etcd_members_that_die():
     members_die_and_come_back("etcd")
 
 
-def a_dead_follower_is_not_noticed():
-    """Nothing but a member's own answer reaches a client while a majority with its leader lives."""
+def a_dead_follower_fails_only_writes_in_flight():
+    """The proxy must not resend those writes, because the follower may have proposed them."""
     with three() as cluster:
         cluster.start()
-        with Proxy("kvorum", cluster, FAST) as proxy:
-            writers = Writers(proxy)
-            for _ in range(4):
-                member = random.choice(cluster.followers())
+        with Proxy("kvorum", cluster, [*FAST, "--proxy-refresh-interval=600000"]) as proxy:
+            for member in cluster.members:  # without a refresh, the proxy keeps preferring one of them
+                cluster.move_leader(next(other for other in cluster.members if other is not member))
+                writers = Writers(proxy)
                 writers.wait_for(200)
                 member.kill()
+                assert v2(proxy, timeout=20).get("/load", quorum=True).status == 200
                 writers.wait_for(200)
+                refused = writers.stop().refused
+                assert set(refused) <= {502} and refused.get(502, 0) <= len(writers.threads), refused
+                assert all("may have executed" in message for message in writers.messages), writers.messages
                 member.start(cluster.initial_cluster())
                 cluster.wait_ready([member])
-            assert not writers.stop().refused, writers.refused
-            writers.check(cluster.members[0])
+                writers.check(member)
+                assert v2(member, timeout=20).delete("/load", recursive=True).status == 200
 
 
 def members_are_replaced_under_load():
@@ -755,7 +761,7 @@ TESTS = [
     etcdctl_3_through_a_proxy_of_etcd_members, answers_are_as_through_etcds_proxy,
     answers_are_as_through_etcds_proxy_of_etcd_members, answers_are_as_through_etcds_read_only_proxy,
     requests_of_http_2_go_on_as_those_of_http_1,
-    writes_survive_members_that_die, writes_survive_etcd_members_that_die, a_dead_follower_is_not_noticed,
+    writes_survive_members_that_die, writes_survive_etcd_members_that_die, a_dead_follower_fails_only_writes_in_flight,
     members_are_replaced_under_load, v3_watches_go_on_when_members_die, long_polls_and_streams_pass,
     reads_share_connections_of_kvorum, reads_share_connections_of_etcd,
     a_read_timeout_ends_what_is_silent, a_frozen_member_is_left_in_time, a_client_that_does_not_read_holds_little,
