@@ -42,7 +42,7 @@ if(TEST v2_clients.node_etcd)
 endif()
 kvorum_cluster_tests(grpc_proxy grpc_proxy_test.py SANITIZED UNSANITIZED etcd BUSY while_members_die
                      PART features IN_CI "acknowledged|namespaces_are_apart")
-kvorum_cluster_tests(proxy proxy_test.py SANITIZED UNSANITIZED etcd BUSY "under_load|survive_members|connections_of_kvorum"
+kvorum_cluster_tests(proxy proxy_test.py SANITIZED UNSANITIZED etcd BUSY "under_load|survive_|connections_of_kvorum|etcdctl_2"
                      PART features IN_CI "survive_members|read_only")
 kvorum_cluster_tests(v2_abuse v2_abuse_test.py SANITIZED PART features)
 kvorum_cluster_tests(v2_backup v2_backup_test.py)

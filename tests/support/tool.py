@@ -68,6 +68,8 @@ class Tool:
 
     def run(self, *arguments: str, text: str = "", status: int | None = 0, **variables: str) -> str:
         environment = dict(os.environ, ETCDCTL_ENDPOINTS=self.endpoints, **variables)
+        if status is not None and any(argument.startswith("--user") for argument in arguments):
+            environment["ETCDCTL_DIAL_TIMEOUT"] = "30s"  # see cluster.LONG_TIMEOUTS
         done = subprocess.run([KVORUMCTL, *arguments], input=text, text=True, env=environment, cwd=self.folder,
                               capture_output=True, timeout=60, check=False)
         assert status in (None, done.returncode), f"{arguments} ends with {done.returncode}: {done.stdout}{done.stderr}"

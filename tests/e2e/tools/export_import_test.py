@@ -100,6 +100,7 @@ def test_counts_are_true_after_an_error_or_an_interrupt():
         assert len(tool.run("ls", "k/", "--user=root:pw").split()) == 256
 
 
+@pytest.mark.busy
 def test_memory_does_not_grow_with_the_values():
     def peak(*arguments):
         # A direct child would inherit this process's peak memory usage.
