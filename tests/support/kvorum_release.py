@@ -10,7 +10,6 @@ import pathlib
 import shutil
 import subprocess
 import sys
-import tempfile
 
 COMMITS = {"0.1": "eb7a725", "0.2": "49bd350", "0.3": "1b16e33", "0.4": "2d48838"}
 ROOT = pathlib.Path(__file__).resolve().parents[2]
@@ -26,7 +25,10 @@ def program(version: str = "0.1", name: str = "kvorum") -> str:
         fcntl.flock(lock, fcntl.LOCK_EX)
         if path.exists():
             return str(path)
-        with tempfile.TemporaryDirectory(prefix="kvorum-release-") as source:
+        source = folder / "source"  # a fixed path, so that ccache serves the release's other programs and an interrupted build
+        shutil.rmtree(source, ignore_errors=True)
+        source.mkdir()
+        try:
             # -O1 without debug information compiles in about half the time of a release build.
             for command in (["git", "clone", "--quiet", "--no-checkout", str(ROOT), "."],
                             ["git", "checkout", "--quiet", COMMITS[version]],
@@ -36,7 +38,9 @@ def program(version: str = "0.1", name: str = "kvorum") -> str:
                 done = subprocess.run(command, cwd=source, capture_output=True, text=True, check=False)
                 if done.returncode != 0:
                     raise RuntimeError(f"{' '.join(command)}: {(done.stdout + done.stderr).strip()[-2000:]}")
-            shutil.copy(pathlib.Path(source) / "build" / "bin" / name, path.with_suffix(".part"))
+            shutil.copy(source / "build" / "bin" / name, path.with_suffix(".part"))
+        finally:
+            shutil.rmtree(source)
         path.with_suffix(".part").rename(path)
     return str(path)
 

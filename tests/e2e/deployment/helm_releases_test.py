@@ -23,9 +23,10 @@ SECRETS = ("kvorum-tls", "kvorum-root", "kvorum-server", "kvorum-peer")
 
 
 def install_old(folder, version, programs, *values, rendered=False):
-    image = image_of(folder / "old.tar", "localhost/old:0.2.0", {f"/usr/bin/{name}": kvorum_release.program(version, name) for name in programs})
-    release = release_on(folder, *values, more_images=[image])
     run("sh", "-ec", f"git -C {kvorum_release.ROOT} archive {kvorum_release.COMMITS[version]} packaging/helm | tar -xC {folder}")
+    tag = re.search(r'^appVersion: "?([\w.-]+)', (folder / "packaging/helm/kvorum/Chart.yaml").read_text(), re.MULTILINE)[1]
+    image = image_of(folder / "old.tar", f"localhost/old:{tag}", {f"/usr/bin/{name}": kvorum_release.program(version, name) for name in programs})
+    release = release_on(folder, *values, more_images=[image])
     arguments = ["kvorum", folder / "packaging/helm/kvorum", *(f"--set={value}" for value in ("image.repository=localhost/old", *values))]
     if rendered:
         run(program("kubectl"), "apply", "--filename=-", text=run(program("helm"), "template", *arguments))
@@ -107,6 +108,20 @@ def test_applied_manifests_of_0_3_keep_their_secrets():
             assert not rendered.upgrade() and not rendered.secrets_job()
             rendered.settles()
             assert 'job.batch "secrets-now" deleted' in run_from_manual("kubectl create job")
+            assert secrets == [release.secret(name) for name in SECRETS]
+
+    with_nodes(test)
+
+
+def test_a_release_of_0_4_keeps_its_secrets_and_its_memory_budget():
+    def test(folder):
+        release = install_old(folder, "0.4", ["kvorum", "kvorumctl"])
+        secrets = [release.secret(name) for name in SECRETS]
+        with Witness(release):
+            upgrade_with_old_values(release)
+            assert "--memory-budget-bytes" not in str(release.group()["spec"])
+            release.roll_back(1)
+            release.settles()
             assert secrets == [release.secret(name) for name in SECRETS]
 
     with_nodes(test)
