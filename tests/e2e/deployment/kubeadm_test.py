@@ -204,7 +204,7 @@ def test_kubeadm_goes_back_to_an_old_etcd_after_a_kill():
                                                           image_of(folder / "old.tar", f"localhost/etcd:{release}.0-0", {"/usr/bin/etcd": old})],
                         staticPodPath="/etc/kubernetes/manifests")
         ours = next(name for name in node.ctr("images", "list", "--quiet").split() if "/kvorum-etcd:" in name and "@" not in name)
-        node.ctr("images", "tag", ours, "localhost/etcd:3.7.0-kvorum.0.2.0")
+        node.ctr("images", "tag", ours, "localhost/etcd:3.7.0-kvorum.VERSION")
         patch = re.search(r"```yaml\n(spec:\n  initContainers.*?)```", manual, re.DOTALL)[1]
         (folder / "patches").mkdir()
         (folder / "patches/etcd.yaml").write_text(patch.replace("REGISTRY", "localhost").replace("3.5", release))
@@ -238,7 +238,7 @@ def test_kubeadm_goes_back_to_an_old_etcd_after_a_kill():
         kubeadm(f"{release}.0-0", "certs", "all")
         kubeadm(f"{release}.0-0", "etcd", "local")
         serves(release)
-        kubeadm("3.7.0-kvorum.0.2.0", "etcd", "local")
+        kubeadm("3.7.0-kvorum.VERSION", "etcd", "local")
         serves("3.7")
         os.kill(server(), signal.SIGTERM)
         wait_until(lambda: "has no newer data" in node.logs("etcd-node0"), "a restart imports nothing", TIMEOUT_SECONDS)
