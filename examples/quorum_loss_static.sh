@@ -30,7 +30,7 @@ done
 # prints: promoted
 # prints: promoted
 
-retry kvorumctl endpoint health --cluster
+ETCDCTL_ENDPOINTS=127.0.0.1:2379,127.0.0.2:2379,127.0.0.3:2379 retry kvorumctl endpoint health
 # prints:  is healthy
 # prints:  is healthy
 # prints:  is healthy

@@ -23,7 +23,7 @@ start_with_tls() {
 
 # With --join, the peer certificates decide which machines may join.
 start_with_tls --join https://127.0.0.1:2380,https://127.0.0.2:2380,https://127.0.0.3:2380
-retry kvorumctl endpoint health --cluster
+retry kvorumctl endpoint health
 # prints:  is healthy
 # prints:  is healthy
 # prints:  is healthy
