@@ -49,6 +49,21 @@ TEST(ClusterHealth, CallsAMajorityLostOnlyIfTheSilentCannotBeOne) {
   EXPECT_EQ(DescribeOutage(alone), "has lost quorum: m2 is waiting, m3 is unreachable");
 }
 
+TEST(ClusterHealth, AFollowersViewWithoutProgressIsNotSufficient) {
+  ClusterHealth view = ClusterFromLetters("VVV");
+  EXPECT_TRUE(IsSufficientView(view));
+  view.local.id = MemberId(2);
+  view.members[1].progress = {.is_heard = true, .confirms = true};
+  EXPECT_TRUE(IsSufficientView(view));
+  view.members[1].progress.reset();
+  EXPECT_EQ(view.service(), ClusterHealth::Service::kAvailable);
+  EXPECT_FALSE(IsSufficientView(view));
+  EXPECT_TRUE(IsBetterView(ClusterFromLetters("VVV"), view));
+  view.members[0].versions = Versions{.server = "3.7.1"};
+  EXPECT_TRUE(IsSufficientView(view)) << "etcd reports no progress";
+  EXPECT_FALSE(IsSufficientView(ClusterFromLetters("Vdd")));
+}
+
 TEST(ClusterHealth, BelievesRaftOverAnswers) {
   ClusterHealth health = ClusterFromLetters("VVd");
   health.members[1].progress = {.is_heard = true};

@@ -207,4 +207,17 @@ bool IsBetterView(const ClusterHealth& a, const ClusterHealth& b) {
   return rank(a) > rank(b);
 }
 
+bool IsSufficientView(const ClusterHealth& view) {
+  if (view.service() != Service::kAvailable) return false;
+  const auto runs_etcd = [](const MemberHealth& member) {
+    return member.versions && member.versions->kvorum.empty();
+  };
+  const MemberHealth* const observer = view.Find(view.local.id);
+  if (observer == nullptr || observer == view.leader() || runs_etcd(*observer) || runs_etcd(*view.leader()))
+    return true;
+  // Only the progress in the leader's report shows which members receive heartbeats but no entries.
+  return std::ranges::any_of(view.members,
+                             [](const MemberHealth& member) { return member.progress.has_value(); });
+}
+
 }  // namespace kvorum::health

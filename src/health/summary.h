@@ -53,5 +53,7 @@ std::string Summary(const ClusterHealth& health);
 
 /// Whether view `a` is more reliable than view `b`, which comes from another member of the same cluster.
 bool IsBetterView(const ClusterHealth& a, const ClusterHealth& b);
+/// Whether the other members need not be asked for a better view.
+bool IsSufficientView(const ClusterHealth& view);
 
 }  // namespace kvorum::health

@@ -667,6 +667,7 @@ class Proxies:
     def __init__(self):
         self.blocked = set()  # pairs (from, to) of member names
         self.names = {}  # id in hex -> name
+        self.lost = {}  # bytes -> the member whose connections break when they carry these bytes
         self.change = threading.Condition()
         self.listeners = []
         self.closing = False
@@ -735,7 +736,7 @@ class Proxies:
             return
         link = Link(member.name)
         link.look(head)
-        if not self._wait_open(link):
+        if self._loses(link, head) or not self._wait_open(link):
             connection.close()
             return
         try:
@@ -754,7 +755,7 @@ class Proxies:
             while True:
                 data = a.recv(262144)
                 link.look(data)
-                if not data or not self._wait_open(link):
+                if not data or self._loses(link, data) or not self._wait_open(link):
                     break
                 b.sendall(data)
         except OSError:
@@ -765,6 +766,10 @@ class Proxies:
             except OSError:
                 pass
             end.close()
+
+    def _loses(self, link, data):
+        ends = (self.names.get(link.source), link.target)
+        return any(member.name in ends and text in data for text, member in self.lost.items())
 
     def _open(self, link):
         return (self.names.get(link.source, "?"), link.target) not in self.blocked

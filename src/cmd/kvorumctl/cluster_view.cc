@@ -137,7 +137,7 @@ absl::StatusOr<ClusterView> ReadView(Session& session) {
     KVORUM_ASSIGN_OR_RETURN(cli::Connection * connection, session.Connect());
     best = ViewThrough(session, *connection);
   }
-  if (!best.ok() || best->health.service() == ClusterHealth::Service::kAvailable) return best;
+  if (!best.ok() || health::IsSufficientView(best->health)) return best;
   std::set<std::string> others;
   for (const health::MemberHealth& member : best->health.members) {
     if (member.id != best->health.local.id && member.votes() && !member.client_urls.empty() &&

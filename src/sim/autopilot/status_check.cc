@@ -44,8 +44,7 @@ void StatusCheck::Query(Done done) {
   stage_.scheduler().After(kQueryTimeout, [this, views, done = std::move(done)] {
     if (views->empty()) return;
     const health::ClusterHealth& first = views->at(stage_.scheduler().chance().Below(views->size()));
-    const bool is_available = first.service() == health::ClusterHealth::Service::kAvailable;
-    done(is_available ? first : *std::ranges::min_element(*views, &health::IsBetterView));
+    done(health::IsSufficientView(first) ? first : *std::ranges::min_element(*views, &health::IsBetterView));
   });
 }
 

@@ -115,6 +115,17 @@ def test_no_voter_may_stop_just_after_another_has_ended():
             fleet.boot(ended)
 
 
+def test_a_member_that_receives_only_heartbeats_is_not_called_healthy():
+    with cluster.Cluster(["kvorum"] * 3, proxied=True).start() as members:
+        leader, (other, congested) = members.leader(), members.followers()
+        members.proxies.lost = {b"large entry": congested, b"/kvorum/report": leader}
+        leader.client().put("large entry", "v")
+        wait_until(lambda: "tolerates 0 failures" in Fleet.tool(members, leader).run("status"), "the leader knows")
+        tool = Fleet.tool(members, congested)
+        assert f"{congested.name} is lagging" in tool.run("status")
+        assert "must not be stopped" in tool.run("status", other.name, status=1)
+
+
 def test_members_that_reach_only_their_clients_are_not_called_dead():
     with cluster.Cluster(["kvorum"] * 3, proxied=True).start() as members:
         tool = Fleet.tool(members, members.leader())
