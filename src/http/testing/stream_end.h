@@ -71,7 +71,7 @@ class End final : public ByteStream::User, public std::enable_shared_from_this<E
   }
   void OnWritable() override {
     waiting_ = false;
-    Flush();
+    if (stream_ != nullptr) Flush();  // the notification of a Close can outlive the stream
   }
 
   std::string AwaitBytes(size_t count) {
