@@ -1,6 +1,7 @@
 #include "http/tls/context.h"
 
 #include <openssl/err.h>
+#include <openssl/x509v3.h>
 
 #include <algorithm>
 
@@ -371,6 +372,10 @@ absl::Status SslContext::LoadCas(SSL_CTX* context, const std::vector<CrlPtr>& li
                  {"common-name", PeerOf(ca.get()).common_name});
       continue;
     }
+    // Parses the extensions before threads share the CA. OpenSSL would otherwise publish them later, through
+    // an atomic flag that ThreadSanitizer cannot see.
+    X509_get_extension_flags(ca.get());
+    ERR_clear_error();
     if (X509_STORE_add_cert(SSL_CTX_get_cert_store(context), ca.get()) != 1 ||
         (side_ == Side::kServer && SSL_CTX_add_client_CA(context, ca.get()) != 1)) {
       return absl::InvalidArgumentError(
