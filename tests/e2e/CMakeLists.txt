@@ -54,14 +54,16 @@ kvorum_cluster_tests(dns dns_test.py PART features)
 # For library/long_running_calls_test.py.
 kvorum_program(client_that_waits UNSANITIZED SRCS library/client_that_waits.cc LIBS kvorum_public_client)
 
-foreach(seed RANGE 1 12)
-  set(part sweeps)
-  if(seed EQUAL 1)
-    set(part "")
-  endif()
-  kvorum_add_test(compression_property.seed_${seed} PART ${part} NEEDS etcdutl_3.7 TIMEOUT 600 ENVIRONMENT KVORUM_TEST_SEED=${seed}
-                  COMMAND ${KVORUM_PYTEST} ${CMAKE_CURRENT_SOURCE_DIR}/storage/compression_property_test.py)
-endforeach()
+if(KVORUM_HAS_UNSANITIZED_TESTS)
+  foreach(seed RANGE 1 12)
+    set(part sweeps)
+    if(seed EQUAL 1)
+      set(part "")
+    endif()
+    kvorum_add_test(compression_property.seed_${seed} PART ${part} NEEDS etcdutl_3.7 TIMEOUT 600 ENVIRONMENT KVORUM_TEST_SEED=${seed}
+                    COMMAND ${KVORUM_PYTEST} ${CMAKE_CURRENT_SOURCE_DIR}/storage/compression_property_test.py)
+  endforeach()
+endif()
 
 # TLS of members.
 kvorum_cluster_tests(tls tls_test.py SANITIZED BUSY cluster_lives)
