@@ -41,6 +41,8 @@ configure_package_config_file(cmake/KvorumConfig.cmake.in ${PROJECT_BINARY_DIR}/
 write_basic_package_version_file(${PROJECT_BINARY_DIR}/package/KvorumConfigVersion.cmake COMPATIBILITY AnyNewerVersion)
 install(FILES ${PROJECT_BINARY_DIR}/package/KvorumConfig.cmake ${PROJECT_BINARY_DIR}/package/KvorumConfigVersion.cmake
         DESTINATION ${CMAKE_INSTALL_LIBDIR}/cmake/Kvorum COMPONENT library)
+# `cmake --install --prefix` may choose another prefix later.
+cmake_path(RELATIVE_PATH CMAKE_INSTALL_PREFIX BASE_DIRECTORY ${CMAKE_INSTALL_FULL_LIBDIR}/pkgconfig OUTPUT_VARIABLE relative_prefix)
 configure_file(cmake/kvorum-client.pc.in ${PROJECT_BINARY_DIR}/package/kvorum-client.pc @ONLY)
 install(FILES ${PROJECT_BINARY_DIR}/package/kvorum-client.pc DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig COMPONENT library)
 

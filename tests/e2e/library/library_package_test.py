@@ -72,8 +72,7 @@ def test_pkg_config_knows_it() -> None:
     with tempfile.TemporaryDirectory() as folder:
         run("cmake", "--install", BUILD, "--prefix", folder, "--component", "library")
         (found,) = [root for root, _, files in os.walk(folder) if "kvorum-client.pc" in files]
-        flags = run("pkg-config", "--cflags", "--libs", f"--define-variable=prefix={folder}", "kvorum-client",
-                    PKG_CONFIG_PATH=found).split()
+        flags = run("pkg-config", "--cflags", "--libs", "kvorum-client", PKG_CONFIG_PATH=found).split()
         program = os.path.join(folder, "hello")
         run("c++", "-std=c++20", os.path.join(ROOT, "examples", "hello.cc"), "-o", program, *flags)
         assert subprocess.run([program, "127.0.0.1"], capture_output=True, timeout=60, check=False).returncode == 1
@@ -97,8 +96,7 @@ def test_other_programs_link_it() -> None:
         folder = tool.folder
         run("cmake", "--install", BUILD, "--prefix", folder, "--component", "library")
         (found,) = [root for root, _, files in os.walk(folder) if "kvorum-client.pc" in files]
-        flags = run("pkg-config", "--cflags", "--libs", f"--define-variable=prefix={folder}", "kvorum-client",
-                    PKG_CONFIG_PATH=found).split()
+        flags = run("pkg-config", "--cflags", "--libs", "kvorum-client", PKG_CONFIG_PATH=found).split()
         messages = [f"-I{BUILD}/gen", "-Wl,--whole-archive", f"{BUILD}/proto/libkvorum_proto.a", "-Wl,--no-whole-archive"]
         sources = [(OWN_MESSAGES, messages)]
         # The others are the same as today's.
