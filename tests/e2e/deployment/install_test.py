@@ -8,6 +8,7 @@ import json
 import os
 import re
 import shutil
+import tarfile
 import tempfile
 
 import machine
@@ -55,8 +56,10 @@ def packages() -> str:
         if file.read() == state:
             return folder
         shutil.rmtree(folder, ignore_errors=True)
-        run(os.path.join(ROOT, "scripts", "release"), "--as-built", "--arch", "amd64", "--output", folder, GZIP="-1",
-            DPKG_DEB_COMPRESSOR_TYPE="none")
+        os.makedirs(folder)
+        # The files must work for ordinary users even if they were built with a strict umask.
+        run("sh", "-c", 'umask 027; exec "$0" "$@"', os.path.join(ROOT, "scripts", "release"), "--as-built", "--arch", "amd64",
+            "--output", folder, GZIP="-1", DPKG_DEB_COMPRESSOR_TYPE="none")
         os.makedirs(os.path.join(folder, "newer"))
         newer(*glob.glob(os.path.join(folder, "kvorum_*.deb")), os.path.join(folder, "newer"))
         file.truncate(0)
@@ -107,6 +110,12 @@ def test_commands_of_the_page() -> None:
         # Hides the libraries that Debian's package needs, because the tarball bundles them. Also clears the shell's
         # cache of program paths.
         "tarball": "cp /files/*.tar.gz* . && rm /usr/lib/x86_64-linux-gnu/libabsl* && userdel kvorum && hash -r\n"})
+
+
+def test_every_user_can_read_what_the_tarball_installs() -> None:
+    (path,) = glob.glob(os.path.join(packages(), "*.tar.gz"))
+    with tarfile.open(path) as tarball:
+        assert {entry.mode for entry in tarball} == {0o644, 0o755}
 
 
 # Runs the unit's command in the unit's directory, without systemd.
