@@ -51,6 +51,8 @@ if(KVORUM_SANITIZE)
   add_link_options(-fsanitize=${KVORUM_SANITIZE})
 endif()
 
+# Otherwise, with CMake 3.27 or later, ninja notices that scripts/pgo has replaced the server, and links an ordinary one.
+set(CMAKE_LINK_DEPENDS_USE_LINKER OFF)
 if(KVORUM_PGO AND NOT CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   message(FATAL_ERROR "A profile-guided build needs GCC, not ${CMAKE_CXX_COMPILER_ID}")
 elseif(KVORUM_PGO STREQUAL "generate")
