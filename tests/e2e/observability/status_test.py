@@ -123,6 +123,7 @@ def test_a_member_that_receives_only_heartbeats_is_not_called_healthy():
         wait_until(lambda: "tolerates 0 failures" in Fleet.tool(members, leader).run("status"), "the leader knows")
         tool = Fleet.tool(members, congested)
         assert f"{congested.name} is lagging" in tool.run("status")
+        assert f"{congested.name} is lagging" in tool.run("doctor", status=None)
         assert "must not be stopped" in tool.run("status", other.name, status=1)
 
 
