@@ -28,13 +28,17 @@ PAGE = 4096
 SECRET = re.compile(rb"PASSWORD-[0-9a-f]{16}")
 DICTIONARY_MAGIC, FRAME_MAGIC = b"\x37\xa4\x30\xec", b"\x28\xb5\x2f\xfd"
 PAGE_HEADER = 16
+LEAF_FLAG = 2
 # The sizes of two databases with the same content differ by the tables' roots and by the chance of sampling.
 SLACK = 300_000
 
 
 def dictionaries_in(content):
     """The offset and the size of each dictionary, found through the nodes of LMDB's table of tables."""
-    nodes = re.findall(rb"(....)\x01\x00\x0d\x00dictionary/\d\d(.{8})", content, re.DOTALL)
+    # The unused end of a value's page can hold a partly overwritten copy of a node.
+    leaves = b"".join(content[at:at + PAGE] for at in range(0, len(content), PAGE)
+                      if struct.unpack_from("<Q2xH", content, at) == (at // PAGE, LEAF_FLAG))
+    nodes = re.findall(rb"(....)\x01\x00\x0d\x00dictionary/\d\d(.{8})", leaves, re.DOTALL)
     places = {(struct.unpack("<Q", page)[0] * PAGE + PAGE_HEADER, struct.unpack("<I", size)[0] - 4) for size, page in nodes}
     return sorted(place for place in places if content.startswith(DICTIONARY_MAGIC, place[0]))
 
