@@ -102,7 +102,8 @@ class Repairer {
     const std::optional<OwnLog> own = ReadOwnState();
     absl::StatusOr<health::ClusterHealth> health = PollMembers();
     const absl::StatusOr<recovery::Verdict> verdict =
-        health.ok() ? recovery::JudgeRecovery(*health, own, has_waited) : health.status();
+        health.ok() ? recovery::JudgeRecovery(*health, own, has_waited, FetchVotersLists(*health))
+                    : health.status();
     if (absl::IsUnavailable(verdict.status())) return Wait(own, verdict.status().message());
     if (absl::IsAlreadyExists(verdict.status()))
       return absl::FailedPreconditionError(verdict.status().message());
@@ -266,6 +267,18 @@ class Repairer {
       reports[i] = absl::UnavailableError("this member");
     }
     return HealthOf(known_, std::move(members), reports);
+  }
+
+  recovery::MemberLists FetchVotersLists(const health::ClusterHealth& health) const {
+    std::vector<Urls> addresses;
+    for (const health::MemberHealth& member : health.members) {
+      if (member.votes() && recovery::HasIntactData(member)) addresses.push_back(member.peer_urls);
+    }
+    recovery::MemberLists lists;
+    for (const auto& answer :
+         CallEach<member::PeerMembers>(options_, addresses, &member::PeerCalls::Members)->All())
+      lists.push_back(answer.value_or(member::PeerMembers()).members);
+    return lists;
   }
 
   recovery::DiskSpace MeasureDiskSpace() const {

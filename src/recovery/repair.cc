@@ -13,7 +13,7 @@ Turn JudgeTurn(health::ClusterHealth health, MonotonicTime asked_at) {
     member.report.reset();
     member.answers = false;
   }
-  const absl::Status possible = JudgeRecovery(health, std::nullopt, true).status();
+  const absl::Status possible = JudgeRecovery(health, std::nullopt, true, {}).status();
   if (possible == OnlyVoterError()) return {Turn::Kind::kOnlyVoter};
   if (!possible.ok()) return {.why = std::string(possible.message())};
   if (health.local.report.integrity.has_hash_mismatch)
@@ -123,9 +123,7 @@ const health::MemberHealth* FindSource(const health::ClusterHealth& health) {
   std::tuple<bool, uint64_t> best;
   bool has_hash_mismatch = false;
   for (const health::MemberHealth& member : health.members) {
-    if (!member.votes() || !member.report || !member.report->log || member.report->log->is_waiting ||
-        member.report->log->is_refilling)
-      continue;
+    if (!member.votes() || !HasIntactData(member)) continue;
     const std::tuple<bool, uint64_t> rank(member.report->leader == member.id, member.report->applied_index);
     if (source != nullptr && rank <= best) continue;
     source = &member;

@@ -160,6 +160,7 @@ absl::Status StartSteps::Recover(const World& world, const bootstrap::Heard& hea
   }
   health::ClusterHealth health;
   health.local.id = record.id;
+  recovery::MemberLists voters_lists;
   for (const cluster::Member& member : members) {
     health::MemberHealth& candidate = health.members.emplace_back();
     static_cast<cluster::Member&>(candidate) = member;
@@ -178,9 +179,10 @@ absl::Status StartSteps::Recover(const World& world, const bootstrap::Heard& hea
     }
     report.log = {
         .last_term = end.term.value(), .last_index = end.index.value(), .is_refilling = end != applied};
+    if (member.votes() && recovery::HasIntactData(candidate)) voters_lists.push_back(answer->members);
   }
   const absl::StatusOr<recovery::Verdict> verdict =
-      recovery::JudgeRecovery(health, std::nullopt, /*has_waited=*/true);
+      recovery::JudgeRecovery(health, std::nullopt, /*has_waited=*/true, voters_lists);
   if (!verdict.ok()) return verdict.status();
   record.repair.stage = recovery::Repair::Stage::kResyncing;
   record.repair.min_log_end = verdict->bounds.min_log_end;

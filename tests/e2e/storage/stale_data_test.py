@@ -51,6 +51,31 @@ def test_a_member_that_has_forgotten_waits_for_the_one_with_the_write():
             wait_until(forgetful.serves, "it votes again")
 
 
+def test_an_empty_member_does_not_resync_from_a_voter_that_missed_a_removal(new_cluster):
+    members = new_cluster(["kvorum"] * 3, flags=[*cluster.STABLE_LEADER, "--strict-reconfig-check=false"]).start()
+    leader, (removed, lagging) = members.leader(), members.followers()
+    learner = members.add("kvorum", learner=True)
+    wait_until(learner.status, "the learner runs")
+    lagging.terminate()
+    leader.client().put("k", "acknowledged")
+    call(leader, "cluster/member/remove", {"ID": str(removed.id())})
+    removed.wait()
+    applied = int(leader.status()["raftIndex"])
+    wait_until(lambda: int(learner.status()["raftAppliedIndex"]) >= applied, "the learner knows of the removal")
+    leader.kill()
+    shutil.rmtree(leader.directory)
+    lagging.start()
+    leader.start(",".join(f"{member.name}={member.peer_url}" for member in (leader, lagging, learner)), state="existing")
+    wait_until(lambda: "latest membership change" in leader.log() or "repairing this member" in leader.log(), "the empty member decides")
+    assert "repairing this member" not in leader.log()
+    for member in (leader, lagging, learner):
+        member.terminate()
+    learner.flags.append("--force-new-cluster")
+    learner.start()
+    members.wait_ready([learner])
+    assert learner.client().get("k") == "acknowledged"
+
+
 def test_an_empty_member_that_is_started_as_new_says_what_to_do(new_cluster):
     members = new_cluster(["kvorum"] * 3, flags=cluster.STABLE_LEADER)
     members.start()
