@@ -318,9 +318,16 @@ bool LacksMajority(const Model& model, const World& world, size_t i) {
         entry.index > newest->index)
       newest = &entry;
   }
+  // If every copy of a committed entry is gone, a resyncing member must not vote. That is a quorum loss.
+  const auto has_lost_source = [&](const recovery::Repair& repair) {
+    return repair.is_under_way() && std::ranges::all_of(world.machines, [&](const Machine& source) {
+             return model[source.disk.log].id() < repair.min_log_end;
+           });
+  };
   const auto runs = [&](const cluster::Member& member) {
     return member.votes() && std::ranges::any_of(world.machines, [&](const Machine& machine) {
              return machine.runs != 0 && model.RecordOf(machine).id == member.id &&
+                    !has_lost_source(model.RecordOf(machine).repair) &&
                     identity::Match(model.RecordOf(machine).history, newest->history);
            });
   };

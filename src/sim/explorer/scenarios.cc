@@ -40,6 +40,7 @@ std::vector<Scenario> Scenarios(bool deeper) {
       {"token-on-one", {{.list = {1}, .token = "ours"}, {.list = {1}, .keeps_token = false}}, kWipe, 1},
       {"left-over", {all, all, all, left_over}, kWipe, 1, kBootstrapped},
       {"lost-data", {all, all, all}, kWipe | kLoseLog | kCorruptLog | kRemove, 1, kBootstrapped},
+      {"removal", {all, all, all}, kCorruptLog | kRemove, 2, kBootstrapped},
       {"forcing", {all, all, all}, kForce, 1, kBootstrapped},
       {"forcing-twice", {first, first}, kForce, 2},
   };

@@ -7,6 +7,7 @@ import tempfile
 
 from calls import call, request
 from storage_helpers import await_repair, ctl, fill, page, restore
+from tool import Tool
 
 import cluster
 from cluster import LOST, wait_until
@@ -74,6 +75,31 @@ def test_an_empty_member_does_not_resync_from_a_voter_that_missed_a_removal(new_
     learner.start()
     members.wait_ready([learner])
     assert learner.client().get("k") == "acknowledged"
+
+
+def test_losing_the_only_source_of_a_resync_is_reported_as_quorum_loss():
+    with cluster.Cluster(["kvorum"] * 3, flags=cluster.STABLE_LEADER, proxied=True).start() as members:
+        leader, (resyncing, lagging) = members.leader(), members.followers()
+        leader.client().put("early", "v")
+        wait_until(lambda: lagging.client().get("early"), "all members have the first write")
+        members.proxies.lost = {b"second write": lagging}
+        leader.client().put("second write", "v")
+        resyncing.kill()
+        shutil.rmtree(resyncing.directory)
+        members.proxies.lost = {b"second write": leader}
+        resyncing.start(members.initial_cluster(), state="existing")
+        tool = Tool([lagging], members.folder)
+        wait_until(lambda: "resyncing" in tool.run("status", status=None), "the resync has begun")
+        leader.kill()
+        members.proxies.lost = {}
+        said = wait_until(lambda: "has lost quorum" in (said := tool.run("status", status=None)) and said, "status knows")
+        assert f"{resyncing.name} is resyncing" in said and "--force-new-cluster" in said, said
+        for member in (resyncing, lagging):
+            member.terminate()
+        lagging.flags.append("--force-new-cluster")
+        lagging.start()
+        members.wait_ready([lagging])
+        assert lagging.client().get("early") == "v"
 
 
 def test_an_empty_member_that_is_started_as_new_says_what_to_do(new_cluster):
