@@ -70,6 +70,7 @@ void Encode(const Peers& peers, kvorumpb::RecordedPeers& out) {
   out.set_has_v2_keys(peers.has_v2_keys);
   out.set_only_voter_since(peers.only_voter_since);
   out.set_removed_members(peers.removed_members);
+  out.set_applied_index(peers.applied_index);
 }
 
 Peers Decode(const kvorumpb::RecordedPeers& in) {
@@ -77,7 +78,8 @@ Peers Decode(const kvorumpb::RecordedPeers& in) {
               .compresses = in.compresses(),
               .has_v2_keys = in.has_v2_keys(),
               .only_voter_since = in.only_voter_since(),
-              .removed_members = in.removed_members()};
+              .removed_members = in.removed_members(),
+              .applied_index = in.applied_index()};
   for (const kvorumpb::RecordedPeers::Peer& message : in.others()) {
     peers.others[MemberId(message.id())] = {.urls = {message.urls().begin(), message.urls().end()},
                                             .votes = message.votes(),

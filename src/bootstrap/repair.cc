@@ -101,9 +101,9 @@ class Repairer {
   absl::Status Decide(bool has_waited) {
     const std::optional<OwnLog> own = ReadOwnState();
     absl::StatusOr<health::ClusterHealth> health = PollMembers();
+    const recovery::VoterLists lists = VoterListsOf(known_, answers_);
     const absl::StatusOr<recovery::Verdict> verdict =
-        health.ok() ? recovery::JudgeRecovery(*health, own, has_waited, FetchVotersLists(*health))
-                    : health.status();
+        health.ok() ? recovery::JudgeRecovery(*health, own, has_waited, &lists) : health.status();
     if (absl::IsUnavailable(verdict.status())) return Wait(own, verdict.status().message());
     if (absl::IsAlreadyExists(verdict.status()))
       return absl::FailedPreconditionError(verdict.status().message());
@@ -212,6 +212,23 @@ class Repairer {
     return SameUrls(options_, member.peer_urls, options_.advertise_peer_urls).ok();
   }
 
+  /// Fills `answers_` from `known`, and from any further voters that the newest list names.
+  void FetchLists(std::set<Urls> known) {
+    for (std::vector<Urls> next(known.begin(), known.end()); !next.empty();) {
+      auto reports = CallEach<health::Report>(options_, next, &member::PeerCalls::Report)->All();
+      auto lists = CallEach<member::PeerMembers>(options_, next, &member::PeerCalls::Members)->All();
+      for (size_t i = 0; i < next.size(); ++i)
+        answers_.push_back({std::move(reports[i]), std::move(lists[i])});
+      next.clear();
+      const PeerAnswer* const newest = FindNewest(known_, answers_);
+      if (newest == nullptr) return;
+      for (const cluster::Member& member : newest->members->members) {
+        if (member.votes() && known.insert(member.peer_urls).second && !IsSelf(member))
+          next.push_back(member.peer_urls);
+      }
+    }
+  }
+
   /// The member list of the peer with the highest applied index.
   absl::StatusOr<std::vector<cluster::Member>> FindMembers() {
     const std::set<Urls> known = Addresses();
@@ -219,14 +236,8 @@ class Repairer {
       return absl::FailedPreconditionError(
           "the member list is lost (if the cluster has other members, list them in --initial-cluster)");
     if (known.empty() || options_.calls == nullptr) return recovery::OnlyVoterError();
-    const std::vector<Urls> addresses(known.begin(), known.end());
-    auto reports = CallEach<health::Report>(options_, addresses, &member::PeerCalls::Report)->All();
-    auto lists = CallEach<member::PeerMembers>(options_, addresses, &member::PeerCalls::Members)->All();
-    std::vector<PeerAnswer> answers;
-    answers.reserve(addresses.size());
-    for (size_t i = 0; i < addresses.size(); ++i)
-      answers.push_back({std::move(reports[i]), std::move(lists[i])});
-    const PeerAnswer* const newest = FindNewest(known_, answers);
+    FetchLists(known);
+    const PeerAnswer* const newest = FindNewest(known_, answers_);
     if (newest == nullptr) {
       if (std::vector<cluster::Member> members = RememberedMembers(known_); !members.empty()) return members;
       return absl::UnavailableError("no member with intact data is reachable");
@@ -267,18 +278,6 @@ class Repairer {
       reports[i] = absl::UnavailableError("this member");
     }
     return HealthOf(known_, std::move(members), reports);
-  }
-
-  recovery::MemberLists FetchVotersLists(const health::ClusterHealth& health) const {
-    std::vector<Urls> addresses;
-    for (const health::MemberHealth& member : health.members) {
-      if (member.votes() && recovery::HasIntactData(member)) addresses.push_back(member.peer_urls);
-    }
-    recovery::MemberLists lists;
-    for (const auto& answer :
-         CallEach<member::PeerMembers>(options_, addresses, &member::PeerCalls::Members)->All())
-      lists.push_back(answer.value_or(member::PeerMembers()).members);
-    return lists;
   }
 
   recovery::DiskSpace MeasureDiskSpace() const {
@@ -339,6 +338,7 @@ class Repairer {
   IdentityFile& file_;
   IdentityRecord known_;  // includes what this attempt has learned
   const ClusterMap others_;
+  std::vector<PeerAnswer> answers_;
   Repair repair_ = known_.repair;
 };
 

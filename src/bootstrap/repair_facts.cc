@@ -5,21 +5,42 @@
 #include "member/errors.h"
 
 namespace kvorum::bootstrap {
+namespace {
+
+bool HasUsableList(const IdentityRecord& record, const PeerAnswer& answer) {
+  if (!answer.members.ok() ||
+      (record.cluster != ClusterId(0) && answer.members->cluster_id != record.cluster))
+    return false;
+  const health::Report report = answer.report.value_or(health::Report());
+  return report.IsOfHistory(record.history) && !(report.log && report.log->is_refilling);
+}
+
+}  // namespace
 
 const PeerAnswer* FindNewest(const IdentityRecord& record, const std::vector<PeerAnswer>& answers) {
   const PeerAnswer* newest = nullptr;
   uint64_t applied_index = 0;
   for (const PeerAnswer& answer : answers) {
-    if (!answer.members.ok() ||
-        (record.cluster != ClusterId(0) && answer.members->cluster_id != record.cluster))
-      continue;
+    if (!HasUsableList(record, answer)) continue;
     const health::Report report = answer.report.value_or(health::Report());
-    if (!report.IsOfHistory(record.history) || (report.log && report.log->is_refilling)) continue;
     if (newest != nullptr && report.applied_index <= applied_index) continue;
     newest = &answer;
     applied_index = report.applied_index;
   }
   return newest;
+}
+
+recovery::VoterLists VoterListsOf(const IdentityRecord& record, const std::vector<PeerAnswer>& answers) {
+  recovery::VoterLists lists{.remembered = record.peers.value_or(Peers())};
+  for (const PeerAnswer& answer : answers) {
+    const health::Report report = answer.report.value_or(health::Report());
+    if (!HasUsableList(record, answer) || !report.log || report.log->is_waiting) continue;
+    lists.reported.push_back(
+        {.source = report.id,
+         .applied = {.term = raft::Term(report.log->last_term), .index = raft::Index(report.applied_index)},
+         .members = answer.members->members});
+  }
+  return lists;
 }
 
 std::vector<cluster::Member> RememberedMembers(const IdentityRecord& record) {

@@ -5,6 +5,7 @@
 #include "absl/status/statusor.h"
 #include "bootstrap/plan.h"
 #include "member/ports.h"
+#include "recovery/voter_lists.h"
 
 namespace kvorum::bootstrap {
 
@@ -17,6 +18,7 @@ struct PeerAnswer {
 };
 /// The member of the same cluster and history with the highest applied index; null if none has intact data.
 const PeerAnswer* FindNewest(const IdentityRecord& record, const std::vector<PeerAnswer>& answers);
+recovery::VoterLists VoterListsOf(const IdentityRecord& record, const std::vector<PeerAnswer>& answers);
 
 /// The members that the identity file lists, if any.
 std::vector<cluster::Member> RememberedMembers(const IdentityRecord& record);

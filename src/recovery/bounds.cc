@@ -1,11 +1,11 @@
 #include "recovery/bounds.h"
 
 #include <algorithm>
-#include <set>
 #include <string>
 #include <vector>
 
 #include "base/planted_bug.h"
+#include "base/status.h"
 #include "fmt/format.h"
 #include "fmt/ranges.h"
 
@@ -16,14 +16,6 @@ using health::MemberHealth;
 
 bool ReportsLog(const MemberHealth& member) { return member.report && member.report->log; }
 bool IsRunning(const MemberHealth& member) { return ReportsLog(member) && !member.report->log->is_waiting; }
-
-std::set<MemberId> VotersIn(const auto& members) {
-  std::set<MemberId> voters;
-  for (const cluster::Member& member : members) {
-    if (member.votes()) voters.insert(member.id);
-  }
-  return voters;
-}
 
 raft::EntryId EndOf(const MemberHealth& member) {
   return {.term = raft::Term(member.report->log->last_term),
@@ -82,12 +74,8 @@ absl::Status WhyWait(const Tally& tally) {
 
 }  // namespace
 
-bool HasIntactData(const MemberHealth& member) {
-  return IsRunning(member) && !member.report->log->is_refilling;
-}
-
 absl::StatusOr<Verdict> JudgeRecovery(const health::ClusterHealth& health, std::optional<OwnLog> own,
-                                      bool has_waited, const MemberLists& voters_lists) {
+                                      bool has_waited, const VoterLists* lists) {
   Tally tally(health);
   if (tally.others() == 0) return OnlyVoterError();
   // The leader must support being notified of a lost WAL.
@@ -122,11 +110,7 @@ absl::StatusOr<Verdict> JudgeRecovery(const health::ClusterHealth& health, std::
     return absl::UnavailableError(
         "no running member has all the data; if no such member comes back, see \"Disaster recovery\" in the "
         "manual for --force-new-cluster");
-  const auto is_current = [&](const auto& list) { return VotersIn(list) == VotersIn(health.members); };
-  if (!voters_lists.empty() && std::ranges::none_of(voters_lists, is_current))
-    return absl::UnavailableError(
-        "no running voter has confirmed the latest membership change; if this persists, use "
-        "--force-new-cluster on the member with the newest data, which may be a learner");
+  if (lists != nullptr) KVORUM_RETURN_IF_ERROR(CheckVoters(health, *lists, tally.highest.min_log_end));
   return Verdict{tally.highest};
 }
 

@@ -1,11 +1,11 @@
 #pragma once
 
 #include <optional>
-#include <vector>
 
 #include "absl/status/statusor.h"
 #include "health/cluster_health.h"
 #include "raft/types.h"
+#include "recovery/voter_lists.h"
 
 namespace kvorum::recovery {
 
@@ -29,8 +29,7 @@ namespace kvorum::recovery {
 //   old vote. So every leader that a response names must have responded, and the member waits two election
 //   timeouts, after which any candidacy has ended.
 //
-// Both arguments cover only the entries that the current voters have committed. A member that is no longer a
-// voter may have committed earlier ones, so one responder must also have applied the current list of voters.
+// Both arguments require that the responders have not missed a change of the voters (voter_lists.h).
 //
 // A voter that is itself waiting for a repair does not count as a responder. But if all voters respond, and
 // the waiting ones can still read their WALs, every existing entry is known. This recovers a cluster in which
@@ -39,7 +38,8 @@ namespace kvorum::recovery {
 // Not covered:
 // - with more than three voters, a candidate or leader with such a vote that is paused for the whole wait,
 //   and resumes before receiving any message;
-// - entries that were committed after a change of the voters that no reachable member has applied;
+// - entries that were committed after a change of the voters that no reachable member has applied, if
+//   the identity file does not show that change either;
 // - entries that every member of their majority has lost;
 // - a stale data directory that has every index that the peers remember (replication::AckedIndexes).
 //
@@ -68,18 +68,13 @@ struct Verdict {
   bool keeps_files = false;  ///< no other member has newer data
 };
 
-/// Whether the member responds, and neither waits for a repair nor is resyncing.
-bool HasIntactData(const health::MemberHealth& member);
-
-using MemberLists = std::vector<std::vector<cluster::Member>>;
-
 /// `health` has the members and their reports; `health.local.id` is the member to be repaired. `has_waited`
-/// is true once that member has been down for two election timeouts. `voters_lists` has the member list of
-/// each voter with intact data, or an empty list if that request failed.
+/// is true once that member has been down for two election timeouts. Without `lists`, the result is only a
+/// forecast for a member that still runs.
 ///
 /// Errors: Unavailable if the member must wait, and FailedPrecondition if waiting would not help.
 absl::StatusOr<Verdict> JudgeRecovery(const health::ClusterHealth& health, std::optional<OwnLog> own,
-                                      bool has_waited, const MemberLists& voters_lists);
+                                      bool has_waited, const VoterLists* lists);
 
 /// JudgeRecovery's error for a member without another voter.
 inline absl::Status OnlyVoterError() { return absl::FailedPreconditionError("there is no other voter"); }

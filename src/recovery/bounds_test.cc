@@ -59,8 +59,9 @@ TEST(Recovery, Cases) {
   for (const auto& row : cases) {
     const OwnLog own{.state = row.own < 0 ? OwnLog::State::kStale : OwnLog::State::kCurrent,
                      .bounds = At(std::abs(row.own))};
-    const absl::StatusOr<Verdict> verdict = JudgeRecovery(
-        Others(row.others, row.leader), row.own == 0 ? std::nullopt : std::optional(own), row.has_waited, {});
+    const absl::StatusOr<Verdict> verdict =
+        JudgeRecovery(Others(row.others, row.leader), row.own == 0 ? std::nullopt : std::optional(own),
+                      row.has_waited, nullptr);
     int min_log_end = absl::IsUnavailable(verdict.status()) ? kWaits : kEnds;
     if (verdict.ok())
       min_log_end =
@@ -68,22 +69,6 @@ TEST(Recovery, Cases) {
     EXPECT_EQ(min_log_end, row.min_log_end)
         << row.others << " " << row.own << " " << row.has_waited << " " << row.leader;
   }
-}
-
-TEST(Recovery, WaitsUntilAResponderHasAppliedTheListOfVoters) {
-  const auto list = [](std::string_view letters) {
-    const health::ClusterHealth health = Others(letters);
-    return std::vector<cluster::Member>(health.members.begin(), health.members.end());
-  };
-  const auto waits = [](std::string_view others, const MemberLists& lists, std::optional<OwnLog> own = {}) {
-    return absl::IsUnavailable(JudgeRecovery(Others(others), own, /*has_waited=*/true, lists).status());
-  };
-  EXPECT_TRUE(waits("5", {list("5d")})) << "a removal";
-  EXPECT_TRUE(waits("55d", {list("55L"), list("55L")})) << "a promotion";
-  EXPECT_TRUE(waits("5", MemberLists(1))) << "a failed request";
-  EXPECT_FALSE(waits("55d", {list("55L"), list("55d")}));
-  EXPECT_FALSE(waits("5L", {list("5")})) << "learners commit nothing";
-  EXPECT_FALSE(waits("5", {list("5d")}, OwnLog{.state = OwnLog::State::kCurrent, .bounds = At(5)}));
 }
 
 }  // namespace

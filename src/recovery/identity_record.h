@@ -30,6 +30,7 @@ struct Peers {
   /// The number of removed members at `only_voter_since`. A change invalidates that index, because there may
   /// have been other voters in between.
   uint64_t removed_members = 0;
+  uint64_t applied_index = 0;  ///< when `others` was current; 0 if unknown
 
   bool has_voter() const;
   bool operator==(const Peers&) const = default;

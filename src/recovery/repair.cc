@@ -13,7 +13,7 @@ Turn JudgeTurn(health::ClusterHealth health, MonotonicTime asked_at) {
     member.report.reset();
     member.answers = false;
   }
-  const absl::Status possible = JudgeRecovery(health, std::nullopt, true, {}).status();
+  const absl::Status possible = JudgeRecovery(health, std::nullopt, true, nullptr).status();
   if (possible == OnlyVoterError()) return {Turn::Kind::kOnlyVoter};
   if (!possible.ok()) return {.why = std::string(possible.message())};
   if (health.local.report.integrity.has_hash_mismatch)

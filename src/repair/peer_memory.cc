@@ -44,7 +44,8 @@ void PeerMemory::Update() {
   if (!member_.status().ready) return;
   Peers before = known_.peers.value_or(Peers());
   Peers peers{.compresses = backend_.compression().is_enabled(),
-              .has_v2_keys = before.has_v2_keys || member_.v2_store().HasUserKeys()};
+              .has_v2_keys = before.has_v2_keys || member_.v2_store().HasUserKeys(),
+              .applied_index = health.local.report.applied_index};
   for (const health::MemberHealth& member : health.members) {
     if (member.id == member_.id()) {
       peers.own_urls = member.peer_urls;
@@ -75,6 +76,7 @@ void PeerMemory::Update() {
 bool PeerMemory::DiffersFromSaved() const {
   const auto coarse = [](Known known) {
     if (known.peers) {
+      known.peers->applied_index = 0;
       for (auto& [id, peer] : known.peers->others) peer.acked_index = std::min<uint64_t>(peer.acked_index, 1);
     }
     known.revision_ages.clear();

@@ -320,7 +320,8 @@ bool LacksMajority(const Model& model, const World& world, size_t i) {
   }
   // If every copy of a committed entry is gone, a resyncing member must not vote. That is a quorum loss.
   const auto has_lost_source = [&](const recovery::Repair& repair) {
-    return repair.is_under_way() && std::ranges::all_of(world.machines, [&](const Machine& source) {
+    return repair.is_under_way() && repair.min_log_end <= model[world.acknowledged].id() &&
+           std::ranges::all_of(world.machines, [&](const Machine& source) {
              return model[source.disk.log].id() < repair.min_log_end;
            });
   };

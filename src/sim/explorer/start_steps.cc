@@ -153,14 +153,19 @@ absl::Status StartSteps::Recover(const World& world, const bootstrap::Heard& hea
            !greeting.members.empty();
   };
   raft::Index newest;
+  recovery::VoterLists lists;
   for (const bootstrap::Heard::Reply& reply : heard.replies) {
-    if (!reply.greeting.ok() || !runs(*reply.greeting) || reply.greeting->applied_index <= newest) continue;
-    newest = reply.greeting->applied_index;
+    if (!reply.greeting.ok() || !runs(*reply.greeting)) continue;
+    const raft::Index applied = reply.greeting->applied_index;
+    lists.reported.push_back({.source = reply.greeting->id,
+                              .applied = {.term = raft::Term(applied.value()), .index = applied},
+                              .members = reply.greeting->members});
+    if (applied <= newest) continue;
+    newest = applied;
     members = reply.greeting->members;
   }
   health::ClusterHealth health;
   health.local.id = record.id;
-  recovery::MemberLists voters_lists;
   for (const cluster::Member& member : members) {
     health::MemberHealth& candidate = health.members.emplace_back();
     static_cast<cluster::Member&>(candidate) = member;
@@ -179,10 +184,9 @@ absl::Status StartSteps::Recover(const World& world, const bootstrap::Heard& hea
     }
     report.log = {
         .last_term = end.term.value(), .last_index = end.index.value(), .is_refilling = end != applied};
-    if (member.votes() && recovery::HasIntactData(candidate)) voters_lists.push_back(answer->members);
   }
   const absl::StatusOr<recovery::Verdict> verdict =
-      recovery::JudgeRecovery(health, std::nullopt, /*has_waited=*/true, voters_lists);
+      recovery::JudgeRecovery(health, std::nullopt, /*has_waited=*/true, &lists);
   if (!verdict.ok()) return verdict.status();
   record.repair.stage = recovery::Repair::Stage::kResyncing;
   record.repair.min_log_end = verdict->bounds.min_log_end;

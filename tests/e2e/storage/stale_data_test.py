@@ -6,7 +6,7 @@ import signal
 import tempfile
 
 from calls import call, request
-from storage_helpers import await_repair, ctl, fill, page, restore
+from storage_helpers import await_repair, ctl, file_of, fill, page, restore
 from tool import Tool
 
 import cluster
@@ -68,13 +68,35 @@ def test_an_empty_member_does_not_resync_from_a_voter_that_missed_a_removal(new_
     lagging.start()
     leader.start(",".join(f"{member.name}={member.peer_url}" for member in (leader, lagging, learner)), state="existing")
     wait_until(lambda: "latest membership change" in leader.log() or "repairing this member" in leader.log(), "the empty member decides")
-    assert "repairing this member" not in leader.log()
+    assert f"--force-new-cluster on {learner.name}" in leader.log()
     for member in (leader, lagging, learner):
         member.terminate()
     learner.flags.append("--force-new-cluster")
     learner.start()
     members.wait_ready([learner])
     assert learner.client().get("k") == "acknowledged"
+
+
+def test_a_member_without_its_wal_waits_for_a_voter_that_only_its_identity_file_lists(new_cluster):
+    members = new_cluster(["kvorum"] * 2, flags=[*cluster.STABLE_LEADER, "--strict-reconfig-check=false"]).start()
+    first, lagging = members.members
+    lagging.terminate()
+    image = shutil.copytree(lagging.directory, members.folder + "/image")
+    lagging.start()
+    members.wait_ready()
+    added = members.add("kvorum")
+    members.wait_ready()
+    first.client().put("k", "acknowledged")
+    wait_until(lambda: added.client().get("k") and added.peer_url.encode() in file_of(first, "identity").read_bytes(), "the change is stored")
+    for member in members.members:
+        member.kill()
+    shutil.rmtree(lagging.directory)
+    shutil.copytree(image, lagging.directory)
+    shutil.rmtree(file_of(first, "wal"))
+    lagging.start()
+    first.start(members.initial_cluster(), state="existing")
+    wait_until(lambda: "latest membership change" in first.log() or "repairing this member" in first.log(), "the member decides")
+    assert f"no response from {added.peer_url}" in first.log()
 
 
 def test_losing_the_only_source_of_a_resync_is_reported_as_quorum_loss():

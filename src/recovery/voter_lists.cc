@@ -1,0 +1,78 @@
+#include "recovery/voter_lists.h"
+
+#include <algorithm>
+#include <set>
+#include <string>
+
+#include "fmt/format.h"
+#include "fmt/ranges.h"
+
+namespace kvorum::recovery {
+namespace {
+
+std::set<MemberId> VotersIn(const auto& members) {
+  std::set<MemberId> voters;
+  for (const cluster::Member& member : members) {
+    if (member.votes()) voters.insert(member.id);
+  }
+  return voters;
+}
+
+const VoterLists::Reported* ListFrom(const VoterLists& lists, MemberId source) {
+  const auto found = std::ranges::find(lists.reported, source, &VoterLists::Reported::source);
+  return found == lists.reported.end() ? nullptr : &*found;
+}
+
+/// REQUIRES: no reported list is newer than the remembered one
+absl::Status CheckRememberedVoters(const health::ClusterHealth& health, const VoterLists& lists) {
+  std::set<MemberId> reported = VotersIn(health.members);
+  reported.erase(health.local.id);
+  std::set<MemberId> remembered;
+  std::vector<std::string> missing;
+  for (const auto& [id, peer] : lists.remembered.others) {
+    if (!peer.votes) continue;
+    remembered.insert(id);
+    if (ListFrom(lists, id) == nullptr) missing.insert(missing.end(), peer.urls.begin(), peer.urls.end());
+  }
+  if (remembered == reported || missing.empty()) return absl::OkStatus();
+  return absl::UnavailableError(fmt::format(
+      "no response from {}, and the running members have missed the latest membership change; if quorum is "
+      "permanently lost, use --force-new-cluster on a member with intact data",
+      fmt::join(missing, ", ")));
+}
+
+}  // namespace
+
+bool HasIntactData(const health::MemberHealth& member) {
+  return member.report && member.report->log && !member.report->log->is_waiting &&
+         !member.report->log->is_refilling;
+}
+
+absl::Status CheckVoters(const health::ClusterHealth& health, const VoterLists& lists,
+                         raft::EntryId best_copy) {
+  bool is_applied = false;
+  for (const health::MemberHealth& member : health.members) {
+    if (!member.votes() || !HasIntactData(member)) continue;
+    // A voter that has started just now may know a newer list.
+    const VoterLists::Reported* const list = ListFrom(lists, member.id);
+    if (list == nullptr)
+      return absl::UnavailableError(fmt::format("no member list from {} yet", member.label()));
+    is_applied = is_applied || VotersIn(list->members) == VotersIn(health.members);
+  }
+  const auto newest =
+      std::ranges::max_element(lists.reported, {}, [](const auto& list) { return list.applied.index; });
+  if (newest == lists.reported.end())
+    return absl::UnavailableError("no member with intact data is reachable");
+  if (!is_applied && best_copy < newest->applied) {
+    const health::MemberHealth* const source = health.Find(newest->source);
+    return absl::UnavailableError(fmt::format(
+        "the running voters have missed the latest membership change; start any other voters, or if there "
+        "are none "
+        "left, use --force-new-cluster on {}, which has newer data",
+        source != nullptr ? source->label() : fmt::format("member {:x}", newest->source.value())));
+  }
+  if (lists.remembered.applied_index < newest->applied.index.value()) return absl::OkStatus();
+  return CheckRememberedVoters(health, lists);
+}
+
+}  // namespace kvorum::recovery
