@@ -212,7 +212,7 @@ class Repairer {
     return SameUrls(options_, member.peer_urls, options_.advertise_peer_urls).ok();
   }
 
-  /// Fills `answers_` from `known`, and from any further voters that the newest list names.
+  /// Fills `answers_` from `known`, and from any further members that the newest list names.
   void FetchLists(std::set<Urls> known) {
     for (std::vector<Urls> next(known.begin(), known.end()); !next.empty();) {
       auto reports = CallEach<health::Report>(options_, next, &member::PeerCalls::Report)->All();
@@ -223,8 +223,7 @@ class Repairer {
       const PeerAnswer* const newest = FindNewest(known_, answers_);
       if (newest == nullptr) return;
       for (const cluster::Member& member : newest->members->members) {
-        if (member.votes() && known.insert(member.peer_urls).second && !IsSelf(member))
-          next.push_back(member.peer_urls);
+        if (known.insert(member.peer_urls).second && !IsSelf(member)) next.push_back(member.peer_urls);
       }
     }
   }

@@ -37,7 +37,8 @@ recovery::VoterLists VoterListsOf(const IdentityRecord& record, const std::vecto
     if (!HasUsableList(record, answer) || !report.log || report.log->is_waiting) continue;
     lists.reported.push_back(
         {.source = report.id,
-         .applied = {.term = raft::Term(report.log->last_term), .index = raft::Index(report.applied_index)},
+         .applied = raft::Index(report.applied_index),
+         .log_end = {.term = raft::Term(report.log->last_term), .index = raft::Index(report.log->last_index)},
          .members = answer.members->members});
   }
   return lists;

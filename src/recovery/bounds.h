@@ -38,8 +38,8 @@ namespace kvorum::recovery {
 // Not covered:
 // - with more than three voters, a candidate or leader with such a vote that is paused for the whole wait,
 //   and resumes before receiving any message;
-// - entries that were committed after a change of the voters that no reachable member has applied, if
-//   the identity file does not show that change either;
+// - a change of the voters that the responders have stored, but not applied, if neither another member's list
+//   nor the identity file (Peers::applied_index) shows a newer, different set of voters;
 // - entries that every member of their majority has lost;
 // - a stale data directory that has every index that the peers remember (replication::AckedIndexes).
 //

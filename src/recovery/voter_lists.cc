@@ -23,22 +23,35 @@ const VoterLists::Reported* ListFrom(const VoterLists& lists, MemberId source) {
   return found == lists.reported.end() ? nullptr : &*found;
 }
 
+absl::Status NewerDataError(const health::ClusterHealth& health, MemberId holder) {
+  const health::MemberHealth* const member = health.Find(holder);
+  return absl::UnavailableError(fmt::format(
+      "the running voters have missed the latest membership change; start any other voters, or if there "
+      "are none left, use --force-new-cluster on {}, which has newer data",
+      member != nullptr ? member->label() : fmt::format("member {:x}", holder.value())));
+}
+
 /// REQUIRES: no reported list is newer than the remembered one
-absl::Status CheckRememberedVoters(const health::ClusterHealth& health, const VoterLists& lists) {
+absl::Status CheckRememberedVoters(const health::ClusterHealth& health, const VoterLists& lists,
+                                   raft::EntryId best_copy) {
   std::set<MemberId> reported = VotersIn(health.members);
   reported.erase(health.local.id);
   std::set<MemberId> remembered;
-  std::vector<std::string> missing;
   for (const auto& [id, peer] : lists.remembered.others) {
-    if (!peer.votes) continue;
-    remembered.insert(id);
-    if (ListFrom(lists, id) == nullptr) missing.insert(missing.end(), peer.urls.begin(), peer.urls.end());
+    if (peer.votes) remembered.insert(id);
   }
-  if (remembered == reported || missing.empty()) return absl::OkStatus();
-  return absl::UnavailableError(fmt::format(
-      "no response from {}, and the running members have missed the latest membership change; if quorum is "
-      "permanently lost, use --force-new-cluster on a member with intact data",
-      fmt::join(missing, ", ")));
+  if (remembered == reported) return absl::OkStatus();
+  for (const MemberId id : remembered) {
+    const VoterLists::Reported* const list = ListFrom(lists, id);
+    if (list == nullptr) {
+      return absl::UnavailableError(fmt::format(
+          "no response from {}, and the running members have missed the latest membership change; if "
+          "quorum is permanently lost, use --force-new-cluster on the member with the newest data",
+          fmt::join(lists.remembered.others.at(id).urls, ", ")));
+    }
+    if (best_copy < list->log_end) return NewerDataError(health, id);
+  }
+  return absl::OkStatus();
 }
 
 }  // namespace
@@ -59,20 +72,14 @@ absl::Status CheckVoters(const health::ClusterHealth& health, const VoterLists& 
       return absl::UnavailableError(fmt::format("no member list from {} yet", member.label()));
     is_applied = is_applied || VotersIn(list->members) == VotersIn(health.members);
   }
-  const auto newest =
-      std::ranges::max_element(lists.reported, {}, [](const auto& list) { return list.applied.index; });
+  const auto newest = std::ranges::max_element(lists.reported, {}, &VoterLists::Reported::applied);
   if (newest == lists.reported.end())
     return absl::UnavailableError("no member with intact data is reachable");
-  if (!is_applied && best_copy < newest->applied) {
-    const health::MemberHealth* const source = health.Find(newest->source);
-    return absl::UnavailableError(fmt::format(
-        "the running voters have missed the latest membership change; start any other voters, or if there "
-        "are none "
-        "left, use --force-new-cluster on {}, which has newer data",
-        source != nullptr ? source->label() : fmt::format("member {:x}", newest->source.value())));
-  }
-  if (lists.remembered.applied_index < newest->applied.index.value()) return absl::OkStatus();
-  return CheckRememberedVoters(health, lists);
+  // The term of the applied entry is not reported, but cannot exceed that of the last entry.
+  if (!is_applied && best_copy < raft::EntryId{.term = newest->log_end.term, .index = newest->applied})
+    return NewerDataError(health, newest->source);
+  if (lists.remembered.applied_index < newest->applied.value()) return absl::OkStatus();
+  return CheckRememberedVoters(health, lists, best_copy);
 }
 
 }  // namespace kvorum::recovery

@@ -11,8 +11,8 @@ namespace kvorum::recovery {
 struct VoterLists {
   struct Reported {
     MemberId source;
-    /// The source's applied index, with the term of the source's last entry.
-    raft::EntryId applied;
+    raft::Index applied;
+    raft::EntryId log_end;
     std::vector<cluster::Member> members;
   };
   /// From all machines with intact data, including learners and removed members.

@@ -15,7 +15,8 @@ raft::EntryId EntryAt(uint64_t index, uint64_t term = 2) {
 VoterLists::Reported List(uint64_t source, uint64_t index, std::string_view letters) {
   const health::ClusterHealth health = health::testing::ClusterFromLetters(letters);
   return {.source = MemberId(source),
-          .applied = EntryAt(index),
+          .applied = raft::Index(index),
+          .log_end = EntryAt(index),
           .members = {health.members.begin(), health.members.end()}};
 }
 
@@ -51,6 +52,8 @@ TEST(VoterLists, ARememberedVoterMustRespondUnlessAReportedListIsNewer) {
   EXPECT_FALSE(MayResync("dVL", lists));
   lists.reported.push_back(List(3, 5, "VVL"));
   EXPECT_TRUE(MayResync("dVL", lists));
+  lists.reported.back().log_end = EntryAt(6);
+  EXPECT_FALSE(MayResync("dVL", lists)) << "member 3 has an entry that may have been committed";
 }
 
 }  // namespace

@@ -44,8 +44,7 @@ void PeerMemory::Update() {
   if (!member_.status().ready) return;
   Peers before = known_.peers.value_or(Peers());
   Peers peers{.compresses = backend_.compression().is_enabled(),
-              .has_v2_keys = before.has_v2_keys || member_.v2_store().HasUserKeys(),
-              .applied_index = health.local.report.applied_index};
+              .has_v2_keys = before.has_v2_keys || member_.v2_store().HasUserKeys()};
   for (const health::MemberHealth& member : health.members) {
     if (member.id == member_.id()) {
       peers.own_urls = member.peer_urls;
@@ -59,7 +58,9 @@ void PeerMemory::Update() {
     peer.repairs = std::max(peer.repairs, member.report->repair.count);
     peer.acked_index = std::max(peer.acked_index, member.report->log->acked_index);
   }
-  if (!peers.has_voter()) {
+  if (peers.has_voter()) {
+    peers.applied_index = health.local.report.applied_index;
+  } else {
     peers.removed_members = member_.cluster().removed().size();
     peers.only_voter_since = OnlyVoterSince(before);
     if (peers.only_voter_since == 0) peers.only_voter_since = member_.condition().log.last_index;

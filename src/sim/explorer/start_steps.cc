@@ -158,7 +158,8 @@ absl::Status StartSteps::Recover(const World& world, const bootstrap::Heard& hea
     if (!reply.greeting.ok() || !runs(*reply.greeting)) continue;
     const raft::Index applied = reply.greeting->applied_index;
     lists.reported.push_back({.source = reply.greeting->id,
-                              .applied = {.term = raft::Term(applied.value()), .index = applied},
+                              .applied = applied,
+                              .log_end = {.term = raft::Term(applied.value()), .index = applied},
                               .members = reply.greeting->members});
     if (applied <= newest) continue;
     newest = applied;
