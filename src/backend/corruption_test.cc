@@ -133,6 +133,10 @@ TEST_F(DamageTest, AFlippedBitInAClosedFileIsFoundOrChangesNothing) {
     const absl::StatusOr<Records> records = opened.ok() ? Scan() : opened;
     ASSERT_TRUE(records.ok() ? *records == records_ : absl::IsDataLoss(records.status()))
         << "bit " << bit << " at " << offset << ": " << records.status();
+    if (opened.ok()) {
+      ASSERT_LE(backend_->sizes().total_bytes, static_cast<int64_t>(*CheckFile(path_)))
+          << "bit " << bit << " at " << offset;
+    }
     found += records.ok() ? 0 : 1;
     backend_.reset();
     Flip(offset, bit);

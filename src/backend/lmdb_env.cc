@@ -259,7 +259,8 @@ absl::Status LmdbEnv::LoadHalfPages() {
   if (rc != 0 && rc != MDB_NOTFOUND) return LmdbError(rc, "read", data_path_);
   const std::string_view found(static_cast<const char*>(value.mv_data), rc == 0 ? value.mv_size : 0);
   const auto number = [&](size_t i) { return DecodeBigEndian64(found.substr(8 * i, 8)); };
-  if (found.size() == kHalfPagesBytes && number(0) == info.me_last_txnid) {
+  if (found.size() == kHalfPagesBytes && number(0) == info.me_last_txnid &&
+      number(1) <= std::min<uint64_t>(number(2), info.me_last_pgno)) {
     half_pages_ = {.count = static_cast<int64_t>(number(1)), .peak = static_cast<int64_t>(number(2))};
   } else {
     for (const MDB_dbi table : tables_) KVORUM_RETURN_IF_ERROR(CountHalfPages(txn, table));
@@ -462,12 +463,18 @@ absl::StatusOr<Sizes> LmdbEnv::ReadSizes() {
   KVORUM_RETURN_IF_ERROR(count(kFreePagesTable));
   KVORUM_RETURN_IF_ERROR(count(kMainTable));
   for (const MDB_dbi dbi : tables_) KVORUM_RETURN_IF_ERROR(count(dbi));
-  const auto half_page = static_cast<int64_t>(page_bytes_ / 2);
+  // The counts have no checksum. The file's size limits the results, so that a corrupt count on one member
+  // does not raise NOSPACE for the cluster. The data does not depend on the counts.
+  const uint64_t half_page = page_bytes_ / 2;
   const auto file = static_cast<int64_t>(UsedFileBytes(env_));
-  const int64_t uncounted = half_page * (committed_half_pages_.count + 2 * SummaryPages(txn));
-  const int64_t in_use = static_cast<int64_t>(pages * page_bytes_) - uncounted;
+  const auto within_file = [file](uint64_t bytes) {
+    return static_cast<int64_t>(std::min(bytes, static_cast<uint64_t>(file)));
+  };
+  const int64_t in_use = within_file((pages - static_cast<uint64_t>(SummaryPages(txn))) * page_bytes_) -
+                         within_file(half_page * static_cast<uint64_t>(committed_half_pages_.count));
   // The pages that the most there ever were stood in may have others' whole ones now.
-  const int64_t total = std::max(file - half_page * committed_half_pages_.peak, in_use);
+  const int64_t total =
+      std::max(file - within_file(half_page * static_cast<uint64_t>(committed_half_pages_.peak)), in_use);
   return Sizes{.total_bytes = total, .in_use_bytes = in_use, .uncounted_bytes = file - total};
 }
 

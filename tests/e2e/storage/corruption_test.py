@@ -262,6 +262,21 @@ def test_a_member_that_was_stopped_with_all_files_damaged_asks_for_the_others(ne
     assert "the member list is lost" in sick.log() and sick.client().prefix("fixed/") == keys
 
 
+def test_a_corrupt_page_count_does_not_raise_nospace(new_cluster):
+    members = new_cluster(["kvorum"]).start()
+    (member,) = members.members
+    keys = fill(member)
+    member.terminate()
+    free_list_leaf_pages = 56  # the offset of that count in each meta page
+    for meta_page in (0, 4096):
+        flip(file_of(member, "backend/data.mdb"), meta_page + free_list_leaf_pages + 3)
+    member.start()
+    members.wait_ready()
+    member.client().put("k", "v")
+    assert int(member.status()["dbSize"]) < 10 << 20
+    assert member.client().prefix("fixed/") == keys
+
+
 @pytest.mark.busy
 def test_flipped_bits_give_no_wrong_answer_and_lose_nothing():
     chance = random.Random(os.environ.get("KVORUM_TEST_SEED", "1"))
