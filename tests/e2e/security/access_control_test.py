@@ -325,12 +325,13 @@ def check_that_tokens_end(members):
                              stdout=subprocess.PIPE, text=True)
     try:
         assert '"created":true' in watch.stdout.readline()
+        before_cut = len(leader.log())
         members.proxies.cut_off(late)
         call(leader, "auth/role/add", {"name": "other"}, old)
         call(leader, "auth/user/changepw", {"name": "root", "password": "new"}, old)
         new = login(leader, "root", "new")
         # The log is kept for members that are connected.
-        wait_until(lambda: call(leader, "kv/put", {"key": SECRET}, new) and "became inactive" in leader.log(),
+        wait_until(lambda: call(leader, "kv/put", {"key": SECRET}, new) and "became inactive" in leader.log()[before_cut:],
                    "the leader misses it")
         for _ in range(1100):
             call(leader, "kv/put", {"key": SECRET}, new)
@@ -341,7 +342,7 @@ def check_that_tokens_end(members):
             for path in ("auth/user/list", "lease/leases", "maintenance/status", "kv/compaction", "lease/grant"):
                 assert re.search("invalid auth token|auth store is old", refusal(member, path, {}, old))
             assert call(member, "maintenance/status", {}, ann)
-        assert "sent database snapshot" in leader.log() + follower.log()
+        wait_until(lambda: "sent database snapshot" in leader.log() + follower.log(), "the change has come in a snapshot")
         told = json.loads(watch.stdout.readline())["result"]
         assert told.get("canceled") and "events" not in told, told
     finally:
