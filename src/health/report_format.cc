@@ -209,6 +209,7 @@ kvorumpb::MemberReport EncodeReport(const MemberHealth& member) {
   encoded.set_cluster_id(report.cluster.value());
   log.set_is_waiting(report.log->is_waiting);
   log.set_is_refilling(report.log->is_refilling);
+  log.set_membership_index(report.log->membership_index);
   Encode(report.stall, *encoded.mutable_stall());
   *encoded.mutable_profile() = EncodeProfile(report.profile);
   encoded.set_is_starting(report.is_starting);
@@ -253,7 +254,8 @@ Report DecodeReport(const kvorumpb::MemberReport& encoded) {
                        .last_index = log.last_index(),
                        .acked_index = log.mark(),
                        .is_waiting = log.is_waiting(),
-                       .is_refilling = log.is_refilling()};
+                       .is_refilling = log.is_refilling(),
+                       .membership_index = log.membership_index()};
   std::map<MemberId, Progress> followers;
   for (const kvorumpb::Progress& progress : encoded.followers())
     followers[MemberId(progress.id())] = Decode(progress);

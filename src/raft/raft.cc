@@ -69,6 +69,7 @@ Raft::Raft(const Config& config)
     term_ = state.term;
     vote_ = state.vote;
   }
+  log_.FindMembershipIndex();
   if (config.applied > Index(0)) log_.AppliedTo(config.applied, 0);
   BecomeFollower(term_, kNoNode);
   const EntryId last = log_.LastEntryId();

@@ -157,8 +157,21 @@ Index RaftLog::Append(std::vector<Entry> entries) {
   if (entries.empty()) return LastIndex();
   const Index after = entries.front().index - 1;
   KVORUM_CHECK(after >= committed_, "after({}) is out of range [committed({})]", after, committed_);
+  const bool replaces_change = after < membership_index_;
+  for (const Entry& entry : entries) {
+    if (entry.type != EntryType::kNormal) membership_index_ = entry.index;
+  }
   unstable_.TruncateAndAppend(std::move(entries));
+  if (replaces_change) FindMembershipIndex();
   return LastIndex();
+}
+
+void RaftLog::FindMembershipIndex() {
+  membership_index_ = committed_;
+  AnyEntry(committed_ + 1, LastIndex() + 1, max_applying_bytes_, [this](const Entry& entry) {
+    if (entry.type != EntryType::kNormal) membership_index_ = entry.index;
+    return false;
+  });
 }
 
 void RaftLog::CommitTo(Index index) {
@@ -174,7 +187,7 @@ void RaftLog::Restore(Snapshot snapshot) {
   KVORUM_LOG(logger_, kInfo,
              fmt::format("log [{}] starts to restore snapshot [index: {}, term: {}]", ToString(),
                          snapshot.metadata.index, snapshot.metadata.term));
-  committed_ = snapshot.metadata.index;
+  committed_ = membership_index_ = snapshot.metadata.index;
   unstable_.Restore(std::move(snapshot));
 }
 

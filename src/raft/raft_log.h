@@ -34,6 +34,8 @@ class RaftLog {
   Index applying() const { return applying_; }
   Index applied() const { return applied_; }
   const UnstableLog& unstable() const { return unstable_; }
+  /// No later entry changes the membership. If this entry is not committed, it is such a change.
+  Index membership_index() const { return membership_index_; }
 
   /// Nothing where the entry is compacted or not there; the entry before the first has its term known.
   std::optional<Term> TermAt(Index index) const;
@@ -63,6 +65,8 @@ class RaftLog {
   void CommitTo(Index index);
   /// Everything up to the snapshot is committed; the entries are gone.
   void Restore(Snapshot snapshot);
+  /// Computes membership_index() from the uncommitted entries. Call once the stored commit index is loaded.
+  void FindMembershipIndex();
 
   // ---- handing out ----
 
@@ -102,6 +106,7 @@ class RaftLog {
   Index applying_;
   /// Reported as applied. Written by AppliedTo.
   Index applied_;
+  Index membership_index_;
   const uint64_t max_applying_bytes_;
   const ApplyUnstable apply_unstable_;
   /// Encoded size of the entries in (applied_, applying_].

@@ -17,11 +17,6 @@ using health::MemberHealth;
 bool ReportsLog(const MemberHealth& member) { return member.report && member.report->log; }
 bool IsRunning(const MemberHealth& member) { return ReportsLog(member) && !member.report->log->is_waiting; }
 
-raft::EntryId EndOf(const MemberHealth& member) {
-  return {.term = raft::Term(member.report->log->last_term),
-          .index = raft::Index(member.report->log->last_index)};
-}
-
 /// The responses of the other voters.
 struct Tally {
   explicit Tally(const health::ClusterHealth& health) {

@@ -38,8 +38,8 @@ namespace kvorum::recovery {
 // Not covered:
 // - with more than three voters, a candidate or leader with such a vote that is paused for the whole wait,
 //   and resumes before receiving any message;
-// - a change of the voters that the responders have stored, but not applied, if neither another member's list
-//   nor the identity file (Peers::applied_index) shows a newer, different set of voters;
+// - a change of the voters that responders with Kvorum 0.4 or earlier have stored, but not applied, unless
+//   another member's list or the identity file (Peers::applied_index) shows that change;
 // - entries that every member of their majority has lost;
 // - a stale data directory that has every index that the peers remember (replication::AckedIndexes).
 //

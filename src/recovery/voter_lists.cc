@@ -4,6 +4,7 @@
 #include <set>
 #include <string>
 
+#include "base/status.h"
 #include "fmt/format.h"
 #include "fmt/ranges.h"
 
@@ -54,7 +55,26 @@ absl::Status CheckRememberedVoters(const health::ClusterHealth& health, const Vo
   return absl::OkStatus();
 }
 
+/// The most advanced log has every membership change that the listed voters have committed.
+absl::Status CheckUnappliedChanges(const health::ClusterHealth& health, raft::Index applied,
+                                   raft::EntryId best_copy) {
+  for (const health::MemberHealth& member : health.members) {
+    if (!member.votes() || !HasIntactData(member) || EndOf(member) < best_copy) continue;
+    if (member.report->log->membership_index <= applied.value()) continue;
+    return absl::UnavailableError(fmt::format(
+        "{} may not have applied the latest membership change yet; start all other members, including new "
+        "ones, or if quorum is permanently lost, use --force-new-cluster on the member with the newest data",
+        member.label()));
+  }
+  return absl::OkStatus();
+}
+
 }  // namespace
+
+raft::EntryId EndOf(const health::MemberHealth& member) {
+  return {.term = raft::Term(member.report->log->last_term),
+          .index = raft::Index(member.report->log->last_index)};
+}
 
 bool HasIntactData(const health::MemberHealth& member) {
   return member.report && member.report->log && !member.report->log->is_waiting &&
@@ -64,6 +84,7 @@ bool HasIntactData(const health::MemberHealth& member) {
 absl::Status CheckVoters(const health::ClusterHealth& health, const VoterLists& lists,
                          raft::EntryId best_copy) {
   bool is_applied = false;
+  raft::Index applied_by_voter;
   for (const health::MemberHealth& member : health.members) {
     if (!member.votes() || !HasIntactData(member)) continue;
     // A voter that has started just now may know a newer list.
@@ -71,15 +92,18 @@ absl::Status CheckVoters(const health::ClusterHealth& health, const VoterLists& 
     if (list == nullptr)
       return absl::UnavailableError(fmt::format("no member list from {} yet", member.label()));
     is_applied = is_applied || VotersIn(list->members) == VotersIn(health.members);
+    applied_by_voter = std::max(applied_by_voter, list->applied);
   }
   const auto newest = std::ranges::max_element(lists.reported, {}, &VoterLists::Reported::applied);
   if (newest == lists.reported.end())
     return absl::UnavailableError("no member with intact data is reachable");
   // The term of the applied entry is not reported, but cannot exceed that of the last entry.
-  if (!is_applied && best_copy < raft::EntryId{.term = newest->log_end.term, .index = newest->applied})
-    return NewerDataError(health, newest->source);
-  if (lists.remembered.applied_index < newest->applied.value()) return absl::OkStatus();
-  return CheckRememberedVoters(health, lists, best_copy);
+  const bool has_newest = best_copy >= raft::EntryId{.term = newest->log_end.term, .index = newest->applied};
+  if (!is_applied && !has_newest) return NewerDataError(health, newest->source);
+  if (lists.remembered.applied_index >= newest->applied.value())
+    KVORUM_RETURN_IF_ERROR(CheckRememberedVoters(health, lists, best_copy));
+  // A learner that is ahead of all voters may have applied further changes that cancel each other out.
+  return CheckUnappliedChanges(health, has_newest ? newest->applied : applied_by_voter, best_copy);
 }
 
 }  // namespace kvorum::recovery

@@ -20,6 +20,9 @@ struct VoterLists {
   Peers remembered{};
 };
 
+/// The last entry of the member's log. REQUIRES: the member reports its log
+raft::EntryId EndOf(const health::MemberHealth& member);
+
 /// Whether the member responds, and neither waits for a repair nor is resyncing.
 bool HasIntactData(const health::MemberHealth& member);
 

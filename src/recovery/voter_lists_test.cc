@@ -21,10 +21,12 @@ VoterLists::Reported List(uint64_t source, uint64_t index, std::string_view lett
 }
 
 /// Member 1 needs the repair.
-bool MayResync(std::string_view letters, const VoterLists& lists, raft::EntryId best_copy = EntryAt(5)) {
+bool MayResync(std::string_view letters, const VoterLists& lists, raft::EntryId best_copy = EntryAt(5),
+               uint64_t membership_index = 0) {
   health::ClusterHealth health = health::testing::ClusterFromLetters(letters);
   for (health::MemberHealth& member : health.members) {
-    if (member.report) member.report->log.emplace();
+    if (member.report)
+      member.report->log = {.last_term = 2, .last_index = 5, .membership_index = membership_index};
   }
   return CheckVoters(health, lists, best_copy).ok();
 }
@@ -41,6 +43,14 @@ TEST(VoterLists, AVoterMustHaveTheChangeThatALearnerKnows) {
   EXPECT_FALSE(MayResync("dVL", removal, EntryAt(9, 1))) << "uncommitted entries of an earlier term";
   EXPECT_TRUE(MayResync("dVL", removal, EntryAt(7))) << "stored, but not applied";
   EXPECT_TRUE(MayResync("dVL", {{List(2, 5, "VV"), List(3, 7, "VVL")}})) << "the voters are the same";
+}
+
+TEST(VoterLists, AChangeInTheMostAdvancedLogMustHaveBeenApplied) {
+  EXPECT_TRUE(MayResync("dV", {{List(2, 4, "VV")}}, EntryAt(5), 4));
+  EXPECT_FALSE(MayResync("dV", {{List(2, 4, "VV")}}, EntryAt(5), 5));
+  EXPECT_TRUE(MayResync("dVL", {{List(2, 4, "VVLV"), List(3, 5, "VVL")}}, EntryAt(5), 5));
+  EXPECT_FALSE(MayResync("dVL", {{List(2, 4, "VVL"), List(3, 7, "VVL")}}, EntryAt(5), 5))
+      << "a voter was added at 5, and removed at 7";
 }
 
 TEST(VoterLists, ARememberedVoterMustRespondUnlessAReportedListIsNewer) {

@@ -20,6 +20,8 @@ struct SharedState {
   /// The later of the log's end and min_log_end. The index is written first, and must be read last.
   std::atomic<uint64_t> last_index{0};
   std::atomic<uint64_t> last_term{0};
+  /// See RaftLog::membership_index. Written before the log's end, and must be read afterwards.
+  std::atomic<uint64_t> membership_index{0};
   std::atomic<uint64_t> acked_index{0};  ///< see AckedIndexes
   std::atomic<bool> is_refilling{false};
   /// The current term if this member leads and has no other voters or learners. Otherwise 0.

@@ -60,6 +60,7 @@ void StatePublisher::PublishLog() {
   const raft::RaftLog& log = raft.log();
   const raft::EntryId last = log.LastEntryId();
   const raft::EntryId end = std::max(last, raft.min_log_end());
+  state_.membership_index.store(log.membership_index().value(), std::memory_order_release);
   state_.is_refilling.store(last < end, std::memory_order_release);
   state_.last_index.store(end.index.value(), std::memory_order_release);
   state_.last_term.store(end.term.value(), std::memory_order_release);

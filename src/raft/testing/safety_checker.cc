@@ -11,6 +11,15 @@ uint64_t ContentOf(const Entry& entry) {
   return std::hash<std::string_view>()(entry.data.view()) * 3 + static_cast<uint64_t>(entry.type);
 }
 
+bool HasRightMembershipIndex(const RaftLog& log, const std::vector<Entry>& entries) {
+  Index last_change;
+  for (const Entry& entry : entries) {
+    if (entry.type != EntryType::kNormal) last_change = entry.index;
+  }
+  return last_change <= log.membership_index() &&
+         log.membership_index() <= std::max(last_change, log.committed());
+}
+
 }  // namespace
 
 void SafetyChecker::Observe(const RawNode& node) {
@@ -23,6 +32,8 @@ void SafetyChecker::Observe(const RawNode& node) {
     return;
   }
   const NodeId id = node.raft().id();
+  if (!HasRightMembershipIndex(log, *entries))
+    Violated("{:x}: wrong membership index {} in the log [{}]", id, log.membership_index(), log.ToString());
   Last& last = last_[id];
   if (node.term() < last.term) Violated("{:x}: the term fell from {} to {}", id, last.term, node.term());
   if (log.committed() < last.commit) {

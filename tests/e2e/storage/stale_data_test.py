@@ -5,12 +5,21 @@ import shutil
 import signal
 import tempfile
 
+import pytest
 from calls import call, request
 from storage_helpers import await_repair, ctl, file_of, fill, page, restore
 from tool import Tool
 
 import cluster
 from cluster import LOST, wait_until
+
+
+def await_peer_port(member):
+    def answers():
+        with contextlib.suppress(*LOST):
+            return request(member.listen_port, "GET", "/members", timeout=1)[0] == 200
+
+    wait_until(answers, f"{member.name} responds to peers")
 
 
 def test_a_member_that_has_forgotten_waits_for_the_one_with_the_write():
@@ -35,12 +44,7 @@ def test_a_member_that_has_forgotten_waits_for_the_one_with_the_write():
             if how == "old":
                 shutil.copytree(image, forgetful.directory)
             behind.start()
-
-            def answers(member=behind):
-                with contextlib.suppress(*LOST):
-                    return request(member.listen_port, "GET", "/members", timeout=1)[0] == 200
-
-            wait_until(answers, "the third member runs")
+            await_peer_port(behind)
             forgetful.start(members.initial_cluster(), state="existing")
             wait_until(lambda member=forgetful: "waiting for other members before starting the repair" in member.log(), how)
             wait_until(lambda member=forgetful: "no response from" in page(member, "/health")[1], "/health says why")
@@ -97,6 +101,33 @@ def test_a_member_without_its_wal_waits_for_a_voter_that_only_its_identity_file_
     first.start(members.initial_cluster(), state="existing")
     wait_until(lambda: "latest membership change" in first.log() or "repairing this member" in first.log(), "the member decides")
     assert f"no response from {added.peer_url}" in first.log()
+
+
+@pytest.mark.parametrize("restarts", [False, True], ids=["running", "restarted"])
+def test_an_empty_member_does_not_resync_from_a_voter_with_an_unapplied_change(new_cluster, restarts):
+    """For all the empty member knows, it has committed the change, and then further writes together with the new voter."""
+    members = new_cluster(["kvorum"] * 2, flags=[*cluster.STABLE_LEADER, "--strict-reconfig-check=false"], proxied=True).start()
+    leader, (empty,) = members.leader(), members.followers()
+    leader.client().put("k", "acknowledged")
+    url = f"http://127.0.0.1:{cluster.free_port()}"
+    members.proxies.lost = {url.encode(): empty}
+    with pytest.raises((cluster.Refused, *LOST)):
+        leader.client().call("cluster/member/add", {"peerURLs": [url]})
+    empty.kill()
+    members.proxies.lost = {}
+    if restarts:
+        leader.terminate()
+        leader.start()
+        await_peer_port(leader)
+    shutil.rmtree(empty.directory)
+    empty.start(members.initial_cluster(), state="existing")
+    wait_until(lambda: "latest membership change" in empty.log() or "repairing this member" in empty.log(), "the empty member decides")
+    assert "repairing this member" not in empty.log()
+    for member in members.members:
+        member.terminate()
+    leader.start(extra=["--force-new-cluster"])
+    members.wait_ready([leader])
+    assert leader.client().get("k") == "acknowledged"
 
 
 def test_losing_the_only_source_of_a_resync_is_reported_as_quorum_loss():
