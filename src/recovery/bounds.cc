@@ -82,8 +82,8 @@ absl::StatusOr<Verdict> JudgeRecovery(const health::ClusterHealth& health, std::
   if (own && own->state == OwnLog::State::kCurrent && tally.best_copy >= own->bounds.min_log_end)
     return Verdict{own->bounds};
 
-  const size_t needed = IsPlanted(PlantedBug::kRecoveryFromOne) ? 1 : health.voters() - health.quorum() + 1;
-  if (tally.others() - tally.unsupported.size() < needed) {
+  const size_t half = health.voters() - health.quorum() + 1;  // rounded up
+  if (tally.others() - tally.unsupported.size() < half) {
     return absl::FailedPreconditionError("too many members run etcd or an earlier Kvorum release");
   }
   if (!tally.unreachable_leader.empty()) {
@@ -91,6 +91,8 @@ absl::StatusOr<Verdict> JudgeRecovery(const health::ClusterHealth& health, std::
   }
   if (own) tally.highest.term = std::max(tally.highest.term, own->bounds.term);
   const bool all_answer = tally.unreachable.empty() && tally.unsupported.empty();
+  size_t needed = tally.unreachable.empty() ? half : health.quorum();
+  if (IsPlanted(PlantedBug::kRecoveryFromOne)) needed = 1;
   if (tally.running.size() < needed) {
     if (!all_answer || !tally.knows_all_logs || !own || !has_waited) return WhyWait(tally);
     tally.highest.min_log_end = std::max(tally.highest.min_log_end, own->bounds.min_log_end);

@@ -55,6 +55,8 @@ TEST(Recovery, Cases) {
       {"6d", -5, true, 0, kWaits},  {"8w", -5, true, 0, 8},        {"8w", 0, true, 0, kWaits},
       {"8x", -5, true, 0, kWaits},  {"5w", -8, true, 0, kKeeps},   {"5w", -6, true, 0, kWaits},
       {"ww", -7, true, 0, kKeeps},  {"5w", 8, true, 0, kWaits},    {"wd", -8, true, 0, kWaits},
+      {"45d", 0, true, 0, kWaits},  {"45d", 5, true, 0, 5},        {"45x", 0, true, 0, 5},
+      {"d", 0, true, 0, kWaits},    {"345dd", 0, true, 0, kWaits}, {"3456d", 0, true, 0, 6},
   };
   for (const auto& row : cases) {
     const OwnLog own{.state = row.own < 0 ? OwnLog::State::kStale : OwnLog::State::kCurrent,

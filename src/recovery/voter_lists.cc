@@ -63,7 +63,7 @@ absl::Status CheckUnappliedChanges(const health::ClusterHealth& health, raft::In
     if (member.report->log->membership_index <= applied.value()) continue;
     return absl::UnavailableError(fmt::format(
         "{} may not have applied the latest membership change yet; start all other members, including new "
-        "ones, or if quorum is permanently lost, use --force-new-cluster on the member with the newest data",
+        "ones, or if quorum is permanently lost, see \"Disaster recovery\" in the manual",
         member.label()));
   }
   return absl::OkStatus();
