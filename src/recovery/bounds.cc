@@ -35,6 +35,7 @@ struct Tally {
     highest = {.term = std::max(highest.term, raft::Term(member.report->term)),
                .min_log_end = std::max(highest.min_log_end, EndOf(member))};
     if (HasIntactData(member)) best_copy = std::max(best_copy.value_or(raft::EntryId()), EndOf(member));
+    has_leader = has_leader || member.report->leader == member.id;
     if (IsRunning(member)) return running.push_back(member.label());
     waiting.push_back(member.label());
     knows_all_logs = knows_all_logs && EndOf(member) != raft::EntryId();
@@ -48,6 +49,7 @@ struct Tally {
   std::vector<std::string> unreachable;
   std::string unsupported_leader;
   std::string unreachable_leader;
+  bool has_leader = false;
   bool knows_all_logs = true;  ///< of the members in `waiting`
   Bounds highest;
   std::optional<raft::EntryId> best_copy;
@@ -55,7 +57,8 @@ struct Tally {
 
 absl::Status WhyWait(const Tally& tally) {
   std::vector<std::string> missing = tally.unreachable;
-  missing.insert(missing.end(), tally.unsupported.begin(), tally.unsupported.end());
+  for (const std::string& label : tally.unsupported)
+    missing.push_back(label + " (which cannot report its log)");
   if (!missing.empty())
     return absl::UnavailableError(
         fmt::format("no response from {}; if quorum is permanently lost, use --force-new-cluster on a member "
@@ -91,7 +94,7 @@ absl::StatusOr<Verdict> JudgeRecovery(const health::ClusterHealth& health, std::
   }
   if (own) tally.highest.term = std::max(tally.highest.term, own->bounds.term);
   const bool all_answer = tally.unreachable.empty() && tally.unsupported.empty();
-  size_t needed = tally.unreachable.empty() ? half : health.quorum();
+  size_t needed = all_answer || tally.has_leader ? half : health.quorum();
   if (IsPlanted(PlantedBug::kRecoveryFromOne)) needed = 1;
   if (tally.running.size() < needed) {
     if (!all_answer || !tally.knows_all_logs || !own || !has_waited) return WhyWait(tally);

@@ -25,10 +25,10 @@ namespace kvorum::recovery {
 //
 // - If all voters respond, they include every candidate and leader that the member has supported.
 // - If the responders are a quorum, they know of every election that was won and every entry that was
-//   committed. Half of the voters are not enough, because the previous voters may have committed entries
-//   that follow a membership change. An unreachable candidate or leader may still count on an old vote. So
-//   every leader that a response names must have responded, and the member waits two election timeouts,
-//   after which any candidacy has ended.
+//   committed. Half of the voters are enough only with the leader, because the previous voters may have
+//   committed entries that follow a membership change. An unreachable candidate or leader may still count on
+//   an old vote. So every leader that a response names must have responded, and the member waits two election
+//   timeouts, after which any candidacy has ended.
 //
 // Both arguments require that the responders have not missed a change of the voters (voter_lists.h).
 //
@@ -41,7 +41,7 @@ namespace kvorum::recovery {
 //   and resumes before receiving any message;
 // - a change of the voters that responders with Kvorum 0.4 or earlier have stored, but not applied, unless
 //   another member's list or the identity file (Peers::applied_index) shows that change;
-// - entries that every member of their majority has lost, not counting members that were removed since;
+// - entries that every member of their majority has lost, not counting members that no longer vote;
 // - a stale data directory that has every index that the peers remember (replication::AckedIndexes).
 //
 // References: Alagappan et al., "Protocol-Aware Recovery for Consensus-Based Storage", FAST 2018; Michael et

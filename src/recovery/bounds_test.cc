@@ -57,6 +57,7 @@ TEST(Recovery, Cases) {
       {"ww", -7, true, 0, kKeeps},  {"5w", 8, true, 0, kWaits},    {"wd", -8, true, 0, kWaits},
       {"45d", 0, true, 0, kWaits},  {"45d", 5, true, 0, 5},        {"45x", 0, true, 0, 5},
       {"d", 0, true, 0, kWaits},    {"345dd", 0, true, 0, kWaits}, {"3456d", 0, true, 0, 6},
+      {"45e", 0, true, 0, kWaits},  {"45e", 0, true, 3, 5},        {"345ed", 0, true, 4, 5},
   };
   for (const auto& row : cases) {
     const OwnLog own{.state = row.own < 0 ? OwnLog::State::kStale : OwnLog::State::kCurrent,

@@ -27,8 +27,8 @@ const VoterLists::Reported* ListFrom(const VoterLists& lists, MemberId source) {
 absl::Status NewerDataError(const health::ClusterHealth& health, MemberId holder) {
   const health::MemberHealth* const member = health.Find(holder);
   return absl::UnavailableError(fmt::format(
-      "the running voters have missed the latest membership change; start any other voters, or if there "
-      "are none left, use --force-new-cluster on {}, which has newer data",
+      "the running voters have missed the latest membership change or later writes; start any "
+      "other voters, or if there are none left, use --force-new-cluster on {}, which has newer data",
       member != nullptr ? member->label() : fmt::format("member {:x}", holder.value())));
 }
 
@@ -84,7 +84,6 @@ bool HasIntactData(const health::MemberHealth& member) {
 absl::Status CheckVoters(const health::ClusterHealth& health, const VoterLists& lists,
                          raft::EntryId best_copy) {
   bool is_applied = false;
-  raft::Index applied_by_voter;
   for (const health::MemberHealth& member : health.members) {
     if (!member.votes() || !HasIntactData(member)) continue;
     // A voter that has started just now may know a newer list.
@@ -92,18 +91,18 @@ absl::Status CheckVoters(const health::ClusterHealth& health, const VoterLists& 
     if (list == nullptr)
       return absl::UnavailableError(fmt::format("no member list from {} yet", member.label()));
     is_applied = is_applied || VotersIn(list->members) == VotersIn(health.members);
-    applied_by_voter = std::max(applied_by_voter, list->applied);
   }
   const auto newest = std::ranges::max_element(lists.reported, {}, &VoterLists::Reported::applied);
   if (newest == lists.reported.end())
     return absl::UnavailableError("no member with intact data is reachable");
   // The term of the applied entry is not reported, but cannot exceed that of the last entry.
   const bool has_newest = best_copy >= raft::EntryId{.term = newest->log_end.term, .index = newest->applied};
-  if (!is_applied && !has_newest) return NewerDataError(health, newest->source);
+  // A former voter may have the only copy of a committed entry. Only a current quorum outranks that member.
+  const bool is_current_quorum = is_applied && health.CountVoters(HasIntactData) >= health.quorum();
+  if (!has_newest && !is_current_quorum) return NewerDataError(health, newest->source);
   if (lists.remembered.applied_index >= newest->applied.value())
     KVORUM_RETURN_IF_ERROR(CheckRememberedVoters(health, lists, best_copy));
-  // A learner that is ahead of all voters may have applied further changes that cancel each other out.
-  return CheckUnappliedChanges(health, has_newest ? newest->applied : applied_by_voter, best_copy);
+  return CheckUnappliedChanges(health, newest->applied, best_copy);
 }
 
 }  // namespace kvorum::recovery

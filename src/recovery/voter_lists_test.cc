@@ -42,7 +42,11 @@ TEST(VoterLists, AVoterMustHaveTheChangeThatALearnerKnows) {
   EXPECT_FALSE(MayResync("dVL", removal));
   EXPECT_FALSE(MayResync("dVL", removal, EntryAt(9, 1))) << "uncommitted entries of an earlier term";
   EXPECT_TRUE(MayResync("dVL", removal, EntryAt(7))) << "stored, but not applied";
-  EXPECT_TRUE(MayResync("dVL", {{List(2, 5, "VV"), List(3, 7, "VVL")}})) << "the voters are the same";
+}
+
+TEST(VoterLists, OnlyAQuorumOutranksALearnerWithNewerData) {
+  EXPECT_FALSE(MayResync("dVL", {{List(2, 5, "VVL"), List(3, 7, "VVL")}}));
+  EXPECT_TRUE(MayResync("dVVL", {{List(2, 5, "VVV"), List(3, 5, "VVV"), List(4, 7, "VVVL")}}));
 }
 
 TEST(VoterLists, AChangeInTheMostAdvancedLogMustHaveBeenApplied) {
