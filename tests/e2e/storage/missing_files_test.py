@@ -75,9 +75,9 @@ def test_a_member_from_the_tarball_restarts_to_repair_itself(new_cluster):
     """The tarball starts the program through a dynamic loader."""
     members = new_cluster(["kvorum"] * 3, flags=cluster.STABLE_LEADER)
     member, libraries = members.members[0], Path(members.folder, "lib/kvorum")
-    libraries.mkdir(parents=True)
+    (libraries / "loader").mkdir(parents=True)
     (libraries / "kvorum").symlink_to(os.path.abspath(cluster.KVORUM))
-    (libraries / "ld-linux-here").symlink_to(next(Path("/").glob("lib*/ld-linux-*")))
+    (libraries / "loader/kvorum").symlink_to(next(Path("/").glob("lib*/ld-linux-*")))
     Path(members.folder, "bin").mkdir()
     member.program = shutil.copy(Path(__file__).parents[3] / "packaging/start-program", Path(members.folder, "bin/kvorum"))
     keys = fill(members.start().members[1])
@@ -85,6 +85,7 @@ def test_a_member_from_the_tarball_restarts_to_repair_itself(new_cluster):
     wait_until(lambda: "restarting in the same process" in member.log(), "the member restarts")
     members.wait_ready()
     assert member.client().prefix("fixed/") == keys
+    assert Path(f"/proc/{member.process.pid}/comm").read_text() == "kvorum\n"
 
 
 def test_a_single_voter_without_its_files_takes_no_write_through_a_learner(new_cluster):
