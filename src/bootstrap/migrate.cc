@@ -252,11 +252,11 @@ class Migration {
     if (!before) return absl::OkStatus();
     if (*before > options_.target) {
       if (members->members().size() > 1 && !options_.force) {
-        return absl::FailedPreconditionError(
-            fmt::format("the cluster version is {} and there are other members: downgrade the running "
-                        "cluster first (etcdctl downgrade enable, one release at a time), or stop all "
-                        "members and migrate each with --force",
-                        Text(*before)));
+        return absl::FailedPreconditionError(fmt::format(
+            "the cluster version is {} and there are other members: downgrade the running "
+            "cluster first (etcdctl downgrade enable, one release at a time) and let this member run until "
+            "its /version shows the lower version, or stop all members and migrate each with --force",
+            Text(*before)));
       }
       KVORUM_LOG(logger_, kWarn, "lowering the cluster version", {"from", Text(*before)},
                  {"to", Text(options_.target)});
