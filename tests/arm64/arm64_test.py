@@ -42,7 +42,7 @@ def test_unit_tests_pass(qemu):
 
     def failures(program):
         done = subprocess.run([*qemu, program, "--gtest_brief=1", f"--gtest_filter=-{left_out}"], capture_output=True, text=True,
-                              errors="replace", check=False, timeout=1200, env=dict(os.environ, RC_PARAMS="seed=2379 max_success=20"))
+                              errors="replace", check=False, timeout=2400, env=dict(os.environ, RC_PARAMS="seed=2379 max_success=20"))
         print(program.name, *re.findall(r"\[  PASSED  \].*", done.stdout), flush=True)
         return "" if done.returncode == 0 else f"{program.name}:\n{done.stdout[-4000:]}{done.stderr[-1000:]}\n"
 

@@ -173,6 +173,7 @@ class MetricsHandler final : public http::Handler {
 http::ClientOptions ClientOptionsOf(const ReverseProxyOptions& options) {
   return {.dial_timeout = options.dial_timeout,
           .max_idle_connections = kMaxIdleConnections,
+          .pipeline_patience = options.pipeline_patience,
           .tls = options.client_tls};
 }
 

@@ -37,8 +37,9 @@ struct ReverseProxyOptions {
   std::shared_ptr<const http::TlsContext>
       client_tls;  ///< towards members' client URLs of https; null: the system's authorities
   std::shared_ptr<const http::TlsContext> peer_tls;  ///< the same, towards their peer URLs
-  Env* env = nullptr;                                ///< borrowed
-  http::LoopGroup* loops = nullptr;                  ///< borrowed; the clients' loops
+  std::chrono::nanoseconds pipeline_patience = http::ClientOptions().pipeline_patience;
+  Env* env = nullptr;                ///< borrowed
+  http::LoopGroup* loops = nullptr;  ///< borrowed; the clients' loops
   Logger* logger = &NullLogger();
   metrics::Registry* metrics = nullptr;
 };

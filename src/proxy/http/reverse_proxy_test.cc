@@ -258,6 +258,7 @@ TEST_F(ReverseProxyTest, GoesToAnotherMemberWhereOneIsDead) {
 }
 
 TEST_F(ReverseProxyTest, SendsPlainReadsTogether) {
+  options_.pipeline_patience = kLong;  // the member is blocked until all requests have arrived
   StartWith(1);
   FakeMember& member = *fakes_[0];
   int begun = 0;
