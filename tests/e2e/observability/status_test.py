@@ -120,7 +120,9 @@ def test_a_member_that_receives_only_heartbeats_is_not_called_healthy():
         leader, (other, congested) = members.leader(), members.followers()
         members.proxies.lost = {b"large entry": congested, b"/kvorum/report": leader}
         leader.client().put("large entry", "v")
-        wait_until(lambda: "tolerates 0 failures" in Fleet.tool(members, leader).run("status"), "the leader knows")
+        # A broken connection can lower the tolerance for a moment, before the member has lagged for long enough.
+        wait_until(lambda: f"{congested.name} is lagging" in Fleet.tool(members, leader).run("status"), "the leader knows")
+        assert "tolerates 0 failures" in Fleet.tool(members, leader).run("status")
         tool = Fleet.tool(members, congested)
         assert f"{congested.name} is lagging" in tool.run("status")
         assert f"{congested.name} is lagging" in tool.run("doctor", status=None)
