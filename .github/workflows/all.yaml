@@ -20,6 +20,10 @@ jobs:
           - releases
           - recovery
           - applications
+          - judges-etcd
+          - judges-kubernetes
+          - judges-porcupine
+          - judges-kernel
           - soak
           - planted
           - sanitizers

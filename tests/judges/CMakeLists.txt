@@ -1,0 +1,1 @@
+kvorum_pytest_tests()
