@@ -15,6 +15,11 @@ from pathlib import Path
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
 from calls import call, metric, request
 from compression_test import fill, value_of
+from release_files_test import (
+    COMPACTED_REVISION,
+    check_epochs_and_parity,
+    revision_ages,
+)
 from storage_helpers import ctl
 from stored_files import ran_in_own_network, stored_cluster
 
@@ -23,7 +28,6 @@ from cluster import text64, wait_until
 
 PODS = {"key": text64("pod/"), "range_end": text64("pod0")}
 LEASE = 77
-COMPACTED_REVISION = 350
 
 
 def recorded(member, *requests):
@@ -51,9 +55,16 @@ def write_everything(member):
     call(member, "kv/deleterange", {"key": text64("pod/003")})
     call(member, "kv/compaction", {"revision": COMPACTED_REVISION, "physical": True})
     for command in ("user add app:password", "role add reader", "role grant-permission reader read pod/ --prefix", "user grant-role app reader",
-                    "settings set quota-backend-bytes 8GiB", "settings set auto-compaction-retention off"):
+                    "settings set quota-backend-bytes 8GiB", "settings set auto-compaction-retention 720h"):
         ctl(member, *command.split()).check_returncode()
     assert request(member.client_port, "PUT", "/v2/keys/old?value=api")[0] == 201
+
+
+def defragment(members):
+    """A defragmentation after the compaction records the lowest epoch."""
+    for member in members.members:
+        wait_until(lambda member=member: "finished scheduled compaction" in member.log(), f"{member.name} has compacted")
+        call(member, "maintenance/defragment")
 
 
 def write_tail(members, folder, **more_responses):
@@ -83,8 +94,11 @@ def main():
         with stored_cluster(folder, *flags, f"--archive={folder}/archive") as three:
             leader = three.leader()
             write_everything(leader)
+            defragment(three)
+            wait_until(lambda: all(revision_ages(member.directory) for member in three.members), "the ages are saved", 120)
             ctl(leader, "snapshot", "save", folder / "snapshot.db").check_returncode()
             write_tail(three, folder, snapshot=data_of(leader) + history_of(leader))
+        check_epochs_and_parity(folder)
         (restored / "archive.keys").write_text(os.urandom(32).hex(), encoding="ascii")
         with stored_cluster(restored, *flags, f"--restore-from={folder}/archive", "--restore-key-file=none", f"--archive={restored}/archive",
                             f"--archive-key-file={restored}/archive.keys", size=1) as single:

@@ -1,19 +1,56 @@
-"""The data directories, archives and snapshot of release 0.4 give the responses that the release gave.
+"""The data directories, archives and snapshot of each release from 0.4 on give the responses that the release gave.
 
 write_release_files.py has written the files and recorded the responses.
 """
 
+import io
 import json
 import subprocess
 from pathlib import Path
 
+import pytest
 from calls import call, metric, request
 from storage_helpers import BIN, ctl, restore
 from stored_files import ran_in_own_network, stored_cluster, unpacked
 
 import cluster
 
-RELEASE = "release-0.4"
+COMPACTED_REVISION = 350
+REVISION_AGES_FIELD = 22  # of proto/record.proto
+
+each_release = pytest.mark.parametrize("release", [
+    pytest.param(f"release-{version}", marks=pytest.mark.ctest_prefix(f"release_{version.replace('.', '_')}_files"))
+    for version in ("0.4", "1.0.0-rc.1")])
+
+
+def read_varint(stream):
+    value = shift = 0
+    while (byte := stream.read(1)[0]) >= 0x80:
+        value, shift = value | (byte & 0x7F) << shift, shift + 7
+    return value | byte << shift
+
+
+def fields_of(message):
+    """The numbers and values of a protocol buffer that has only varints and bytes."""
+    stream = io.BytesIO(message)
+    while stream.tell() < len(message):
+        tag, value = read_varint(stream), read_varint(stream)
+        yield tag >> 3, stream.read(value) if tag & 7 == 2 else value
+
+
+def revision_ages(directory):
+    """The nanoseconds for each revision in the identity file."""
+    record = dict(fields_of(Path(directory, "member/identity").read_bytes()))[2]
+    ages = [dict(fields_of(value)) for number, value in fields_of(record) if number == REVISION_AGES_FIELD]
+    return {age[1]: age.get(2, 0) for age in ages}
+
+
+def check_epochs_and_parity(folder):
+    for name in ("m1", "m2", "m3"):
+        database = (folder / name / "member/backend/data.mdb").read_bytes()
+        for part in (f"kvorum-epoch:{COMPACTED_REVISION:016x}".encode(), b"dictionary-epoch" + COMPACTED_REVISION.to_bytes(8, "big"),
+                     b"dictionary-parity/01"):
+            assert database.count(part), f"{name} lacks {part}"
 
 
 def expected(folder):
@@ -40,10 +77,11 @@ def check_members(members, recorded):
         assert not list(Path(member.directory).rglob("damaged")), f"{member.name} has resynced"
 
 
-def test_the_cluster_restarts_and_continues_its_archive():
+@each_release
+def test_the_cluster_restarts_and_continues_its_archive(release):
     if ran_in_own_network():
         return
-    with unpacked(RELEASE) as folder:
+    with unpacked(release) as folder:
         archive = folder / "archive"
         timelines = sorted(archive.iterdir())
         for start in ("first", "second"):  # the second start opens what this release has left
@@ -59,15 +97,17 @@ def test_the_cluster_restarts_and_continues_its_archive():
         assert subprocess.check_output([BIN / "kvorumutl", "get", archive, "new"]).strip() == b"second"
 
 
-def test_a_restored_member_restarts():
+@each_release
+def test_a_restored_member_restarts(release):
     if ran_in_own_network():
         return
-    with unpacked(RELEASE) as folder, stored_cluster(folder / "restored", size=1) as single:
+    with unpacked(release) as folder, stored_cluster(folder / "restored", size=1) as single:
         check_members(single, expected(folder / "restored"))
 
 
-def test_both_archives_are_restored():
-    with unpacked(RELEASE) as folder:
+@each_release
+def test_both_archives_are_restored(release):
+    with unpacked(release) as folder:
         for source, keys in ((folder, "none"), (folder / "restored", folder / "restored/archive.keys")):
             with cluster.Cluster(["kvorum"]) as single:
                 (member,) = single.members
@@ -77,9 +117,26 @@ def test_both_archives_are_restored():
                 check_v2(member)
 
 
-def test_the_snapshot_is_restored():
-    with unpacked(RELEASE) as folder, cluster.Cluster(["kvorum"]) as single:
+@each_release
+def test_the_snapshot_is_restored(release):
+    with unpacked(release) as folder, cluster.Cluster(["kvorum"]) as single:
         (member,) = single.members
         restore(single, member, folder / "snapshot.db")
         single.start()
         check_responses(member, expected(folder)["snapshot"])
+
+
+def test_the_release_candidate_has_epochs_and_parity():
+    with unpacked("release-1.0.0-rc.1") as folder:
+        check_epochs_and_parity(folder)
+
+
+def test_the_revision_ages_of_the_release_candidate_continue():
+    if ran_in_own_network():
+        return
+    with unpacked("release-1.0.0-rc.1") as folder:
+        revision, stored_age = min(revision_ages(folder / "m1").items())
+        with stored_cluster(folder) as three:
+            member = three.members[0]
+            assert revision < member.client().revision(), "the age could have been measured after the restart"
+            cluster.wait_until(lambda: revision_ages(member.directory).get(revision, 0) > stored_age, "the age has grown")
