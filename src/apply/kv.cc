@@ -205,13 +205,9 @@ absl::StatusOr<KvReply> Finish(mvcc::WriteTxn& txn, const absl::Status& done, Bo
   return KvReply{.body = body.Take(), .revision = revision};
 }
 
-// Preconditions of a put.
-
-absl::Status CheckLease(const mvcc::LeaseBinder& leases, LeaseId lease) {
-  return lease == LeaseId(0) || leases.Exists(lease) ? absl::OkStatus() : lease::NotFoundError();
-}
-
-absl::Status CheckIgnored(Read read, const PutRequestView& put) {
+/// The preconditions of a put, in etcd's order.
+absl::Status CheckPut(Read read, const mvcc::LeaseBinder& leases, const PutRequestView& put) {
+  if (put.lease != LeaseId(0) && !leases.Exists(put.lease)) return lease::NotFoundError();
   if (!put.ignore_value && !put.ignore_lease) return absl::OkStatus();
   KVORUM_ASSIGN_OR_RETURN(const mvcc::RangeResult found,
                           read({.range = RangeOf(put.key, {}), .limit = 1, .count_only = true}));
@@ -325,8 +321,7 @@ class TxnRun {
           if (op.range.revision < store.compact_revision()) return mvcc::CompactedError();
           break;
         case Kind::kPut:
-          KVORUM_RETURN_IF_ERROR(CheckIgnored(read_, op.put));
-          KVORUM_RETURN_IF_ERROR(CheckLease(*leases, op.put.lease));
+          KVORUM_RETURN_IF_ERROR(CheckPut(read_, *leases, op.put));
           break;
         case Kind::kTxn:
           KVORUM_RETURN_IF_ERROR(CheckNext(store, leases, *op.txn));
@@ -420,10 +415,8 @@ absl::StatusOr<KvReply> ReadTxnAt(mvcc::Store& store, const TxnRequestView& requ
 
 absl::StatusOr<KvReply> ApplyPut(mvcc::Store& store, const mvcc::LeaseBinder& leases,
                                  const PutRequestView& request, Want want) {
-  KVORUM_RETURN_IF_ERROR(CheckLease(leases, request.lease));
-  KVORUM_RETURN_IF_ERROR(CheckIgnored(
-      [&store](const mvcc::RangeOptions& options) { return ErrorAsDataLoss(store.Range(options)); },
-      request));
+  auto read = [&store](const mvcc::RangeOptions& options) { return ErrorAsDataLoss(store.Range(options)); };
+  KVORUM_RETURN_IF_ERROR(CheckPut(read, leases, request));
   Body body(want);
   const std::unique_ptr<mvcc::WriteTxn> txn = store.Begin();
   return Finish(*txn, Put(*txn, request, body), body);

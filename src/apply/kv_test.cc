@@ -121,10 +121,10 @@ class Model {
       }
       if (op.has_request_put()) {
         const PutRequest& put = op.request_put();
+        if (put.lease() > 3) return "lease not found";
         if ((put.ignore_value() || put.ignore_lease()) && !history_.back().contains(put.key())) {
           return "etcdserver: key not found";
         }
-        if (put.lease() > 3) return "lease not found";
       }
       if (op.has_request_txn()) {
         if (std::string error = Check(op.request_txn(), path, at); !error.empty()) return error;
@@ -403,6 +403,19 @@ TEST_F(KvTest, ACheckThatFailsLeavesEverythingAsItWas) {
   EXPECT_EQ(reply.status().message(), "etcdserver: key not found");
   EXPECT_EQ(store_->current_revision(), 2);
   EXPECT_EQ(store_->key_count(), 1);
+}
+
+TEST_F(KvTest, AMissingLeaseIsReportedBeforeAMissingKey) {
+  TxnRequest txn;
+  PutRequest& put = *txn.add_success()->mutable_request_put();
+  put.set_key("a");
+  put.set_ignore_value(true);
+  put.set_lease(4);
+  const std::string encoded = txn.SerializeAsString();
+  EXPECT_EQ(ApplyTxn(*store_, leases_, *ParseTxnRequest(encoded), Want::kReply).status().message(),
+            "lease not found");
+  EXPECT_EQ(Put({.key = "a", .lease = LeaseId(4), .ignore_value = true}).status().message(),
+            "lease not found");
 }
 
 TEST_F(KvTest, ARangeInATransactionBelowTheCompactionIsRefused) {
