@@ -109,7 +109,7 @@ void UserAdd(Call call) {
   etcdserverpb::AuthUserAddRequest request;
   if (!Parse(call.request(), &request)) return call.FailWith(MalformedRequestError());
   if (request.name().size() > kMaxNameBytes) return call.FailWith(NameTooLongError());
-  const bool passwordless = request.name().empty() || request.options().no_password();
+  const bool passwordless = request.options().no_password();
   if (passwordless) request.clear_hashedpassword();
   if (passwordless || (request.password().empty() && !request.hashedpassword().empty())) {
     return ProposeWithHash(std::move(call), RequestKind::kAuthUserAdd, std::move(request));
@@ -121,7 +121,7 @@ void UserChangePassword(Call call) {
   etcdserverpb::AuthUserChangePasswordRequest request;
   if (!Parse(call.request(), &request)) return call.FailWith(MalformedRequestError());
   if (request.name().size() > kMaxNameBytes) return call.FailWith(NameTooLongError());
-  if (request.password().empty() || !request.hashedpassword().empty()) {
+  if (request.password().empty()) {
     return ProposeWithHash(std::move(call), RequestKind::kAuthUserChangePassword, std::move(request));
   }
   HashAndPropose(std::move(call), RequestKind::kAuthUserChangePassword, std::move(request));

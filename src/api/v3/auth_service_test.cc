@@ -103,6 +103,19 @@ TEST_F(ApiV3Auth, KeepsUsersAndRoles) {
   add.set_password(std::string(73, 'x'));
   EXPECT_EQ(server_.CallRaw("/etcdserverpb.Auth/UserAdd", add.SerializeAsString()).status().message(),
             "bcrypt: password length exceeds 72 bytes");
+  add.clear_name();
+  EXPECT_EQ(server_.CallRaw("/etcdserverpb.Auth/UserAdd", add.SerializeAsString()).status().message(),
+            "bcrypt: password length exceeds 72 bytes");
+}
+
+TEST_F(ApiV3Auth, APasswordOverrulesAHash) {
+  ASSERT_TRUE(member_.mutable_auth().AddUser("ann", {}, false).ok());
+  etcdserverpb::AuthUserChangePasswordRequest change;
+  change.set_name("ann");
+  change.set_password("secret");
+  change.set_hashedpassword("ignored");
+  ASSERT_TRUE(server_.CallRaw("/etcdserverpb.Auth/UserChangePassword", change.SerializeAsString()).ok());
+  EXPECT_TRUE(auth::PasswordMatches("secret", member_.auth().FindUser("ann")->password));
 }
 
 TEST_F(ApiV3Auth, LogsInWhoKnowsThePassword) {

@@ -34,7 +34,7 @@ AccessRule AccessRuleOf(std::string_view method) {
       {"/etcdserverpb.KV/RangeStream", {kByRequest, kNone}},
       {"/etcdserverpb.KV/Put", {kByRequest, kNone}},
       {"/etcdserverpb.KV/DeleteRange", {kByRequest, kNone}},
-      {"/etcdserverpb.KV/Txn", {kUsers, kNone}},
+      {"/etcdserverpb.KV/Txn", {kByRequest, kNone}},
       {"/etcdserverpb.Watch/Watch", {kByRequest, kNone}},
       {"/etcdserverpb.Lease/LeaseGrant", {kUsers, kIfAuthEnabled}},
       {"/etcdserverpb.Lease/LeaseRevoke", {kUsers, kIfAuthEnabled}},

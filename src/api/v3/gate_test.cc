@@ -102,6 +102,7 @@ TEST_F(ApiV3Gate, ReadsWithinThePermissionsAlone) {
   EXPECT_EQ(Get("a", "", {{"token", "alice.2"}}),
             absl::UnauthenticatedError("etcdserver: invalid auth token"));
   EXPECT_TRUE(Get("a", "", {{"authorization", "Bearer alice.1"}}).ok());
+  EXPECT_TRUE(Get("a", "", {{"authorization", "bearer alice.1"}}).ok());
 }
 
 TEST_F(ApiV3Gate, TransactionsThatOnlyReadAreNoWayAround) {
@@ -114,6 +115,20 @@ TEST_F(ApiV3Gate, TransactionsThatOnlyReadAreNoWayAround) {
   EXPECT_TRUE(server_.Call<etcdserverpb::TxnResponse>("/etcdserverpb.KV/Txn", txn, kAlice).ok());
   txn.add_compare()->set_key("x");  // a comparison also reveals the value
   EXPECT_FALSE(server_.Call<etcdserverpb::TxnResponse>("/etcdserverpb.KV/Txn", txn, kAlice).ok());
+}
+
+TEST_F(ApiV3Gate, ATransactionIsValidatedBeforeTheCallerIsChecked) {
+  etcdserverpb::TxnRequest txn;
+  const auto error = [&] {
+    return std::string(server_.CallRaw("/etcdserverpb.KV/Txn", txn.SerializeAsString()).status().message());
+  };
+  etcdserverpb::TxnRequest& nested = *txn.add_success()->mutable_request_txn();
+  EXPECT_EQ(error(), "etcdserver: user name is empty");
+  EXPECT_EQ(member_.last_proposal(), "") << "no permission check would refuse this entry";
+  etcdserverpb::PutRequest& put = *nested.add_failure()->mutable_request_put();
+  EXPECT_EQ(error(), "etcdserver: key is not provided");
+  put.set_key("w");
+  EXPECT_EQ(error(), "etcdserver: user name is empty");
 }
 
 TEST_F(ApiV3Gate, StreamsAreClosedToo) {

@@ -1,3 +1,4 @@
+#include <algorithm>
 #include <memory>
 #include <utility>
 
@@ -9,6 +10,7 @@
 #include "api/v3/requests.h"
 #include "apply/kv.h"
 #include "apply/read_cost.h"
+#include "auth/errors.h"
 #include "base/status.h"
 
 namespace kvorum::api_v3 {
@@ -141,11 +143,22 @@ void AnswerReadTxn(Call call, std::unique_ptr<ParsedTxn> txn) {
   });
 }
 
+/// Whether any part of `txn` needs a permission.
+bool NamesKeys(const apply::TxnRequestView& txn) {
+  const auto names_keys = [](const apply::RequestOpView& op) {
+    return op.kind != apply::RequestOpView::Kind::kTxn || NamesKeys(*op.txn);
+  };
+  return !txn.compare.empty() || std::ranges::any_of(txn.success, names_keys) ||
+         std::ranges::any_of(txn.failure, names_keys);
+}
+
 void Txn(Call call) {
   absl::StatusOr<std::unique_ptr<ParsedTxn>> parsed =
       ParseTxn(call.request(), call.core().options().max_txn_ops);
   if (!parsed.ok()) return call.FailWith(parsed.status());
   const ParsedTxn& txn = **parsed;
+  const absl::Status login = call.core().gate().Admit(call.info(), Audience::kUsers);
+  if (!login.ok() && !NamesKeys(txn.view)) return call.Fail(login);
   if (apply::IsReadOnly(txn.view)) {
     if (apply::IsSerializable(txn.view)) return AnswerReadTxn(std::move(call), *std::move(parsed));
     return WhenReadConfirmed(std::move(call), [txn = *std::move(parsed)](Call confirmed) mutable {
@@ -155,7 +168,11 @@ void Txn(Call call) {
   if (absl::Status quota = call.member().writes().CheckQuota(apply::QuotaCost(txn.view)); !quota.ok()) {
     return call.Fail(quota);
   }
-  ProposeMeasured(std::move(call), apply::RequestKind::kTxn, *std::move(parsed));
+  if (login.ok()) return ProposeMeasured(std::move(call), apply::RequestKind::kTxn, *std::move(parsed));
+  if (login != auth::UserEmptyError()) return call.Fail(login);
+  // The entry will be refused, but its size and the alarms are checked first. Measuring the transaction would
+  // let anonymous callers cause work.
+  Propose(std::move(call), apply::RequestKind::kTxn, txn.encoded);
 }
 
 /// Answers when the removal is finished and on disk here.
