@@ -128,6 +128,8 @@ class Client:
         except ValueError as error:
             raise http.client.HTTPException(f"no JSON: {text[:200]!r}") from error
         if response.status != 200:
+            if isinstance(answer.get("error"), dict):  # of a stream
+                answer = answer["error"]
             raise Refused(answer.get("code"), answer.get("message") or answer.get("error"))
         return answer
 

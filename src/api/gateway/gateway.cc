@@ -159,7 +159,7 @@ class CallSink final : public http::RequestSink, private http::ResponseWriter {
   /// Answers with an error of our own, and gives the call up.
   void EndWith(const absl::Status& status) {
     over_ = true;
-    response_.End(status);
+    response_.Reject(status);
   }
   admission::Client* client() const { return request_->client.get(); }
 
@@ -189,7 +189,7 @@ class CallSink final : public http::RequestSink, private http::ResponseWriter {
 
   void EndOfCall(const absl::Status& status) {
     call_ended_ = true;
-    if (!over_) EndWith(status);
+    if (!std::exchange(over_, true)) response_.End(status);
   }
 
   // http::ResponseWriter, towards the call.

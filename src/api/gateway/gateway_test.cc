@@ -284,8 +284,10 @@ TEST_F(ApiGateway, StreamsBothWays) {
 TEST_F(ApiGateway, EndsAStreamWithItsError) {
   const std::string fail = R"({"create_request":{"key":"ZmFpbA=="}})";
   const std::string error = R"({"code":14,"message":"etcdserver: no leader"})";
-  EXPECT_THAT(Ask("POST", "/v3/watch", fail), ::testing::AllOf(HasSubstr("HTTP/1.1 503 "), HasSubstr(error)))
+  EXPECT_THAT(Ask("POST", "/v3/watch", fail),
+              ::testing::AllOf(HasSubstr("HTTP/1.1 503 "), HasSubstr("{\"error\":" + error + "}\n")))
       << "before the first message";
+  EXPECT_THAT(Ask("POST", "/v3/watch", "nonsense"), HasSubstr("\r\n\r\n{\"code\":3,"));
   const std::string late = Ask("POST", "/v3/watch", R"({"create_request":{"key":"YQ=="}})" + fail);
   EXPECT_THAT(late, HasSubstr("HTTP/1.1 200 "));
   EXPECT_THAT(late, HasSubstr("{\"error\":" + error + "}\n"));

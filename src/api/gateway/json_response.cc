@@ -65,6 +65,11 @@ void JsonResponse::End(const absl::Status& status) {
   Pump();
 }
 
+void JsonResponse::Reject(const absl::Status& status) {
+  is_rejected_ = true;
+  End(status);
+}
+
 void JsonResponse::Pump() {
   while (!is_finished_ && !pieces_.empty()) {
     const absl::StatusOr<bool> progressed = Convert();
@@ -121,9 +126,11 @@ void JsonResponse::Flush() {
 void JsonResponse::Finish(const absl::Status& status) {
   if (std::exchange(is_finished_, true)) return;
   if (!status.ok()) {
-    if (!has_head_) return ReplyFailure(writer_, status);
-    if (printer_ || !route_.server_streams) return writer_.Abort(http::kHttp2Cancel);
+    if (!has_head_ && (!route_.server_streams || is_rejected_)) return ReplyFailure(writer_, status);
     json_ = fmt::format("{{\"error\":{}}}\n", ErrorJson(status));
+    if (!has_head_)
+      return writer_.Reply(HttpStatusOf(status.code()), {{"content-type", "application/json"}}, json_);
+    if (printer_ || !route_.server_streams) return writer_.Abort(http::kHttp2Cancel);
   } else if (!route_.server_streams && !std::exchange(has_head_, true)) {
     http::Headers head = JsonHead();
     head.emplace_back("content-length", fmt::format_int(json_.size()).str());

@@ -27,6 +27,8 @@ class JsonResponse {
   void Add(Bytes piece);
   /// Ends the response after what was added.
   void End(const absl::Status& status);
+  /// Like End, for an error that the gateway itself has found in the request.
+  void Reject(const absl::Status& status);
   /// To be called when the writer has room again.
   void Pump();
   size_t waiting_bytes() const { return waiting_bytes_; }
@@ -52,6 +54,7 @@ class JsonResponse {
   std::string json_;                    // not sent yet
   std::optional<absl::Status> status_;
   bool has_head_ = false;
+  bool is_rejected_ = false;
   bool is_finished_ = false;
 };
 

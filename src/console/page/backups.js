@@ -68,7 +68,7 @@ export class Backups {
       const response = await fetch('../v3/maintenance/snapshot', {
         method: 'POST', body: '{}', headers: token ? { Authorization: token } : {}, signal: this.loading.signal,
       });
-      if (!response.ok) throw new ApiError(0, (await response.json()).message);
+      if (!response.ok) throw new ApiError(0, (await response.json().then((body) => body.error ?? body)).message);
       const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
       let rest = '';
       for (;;) {
