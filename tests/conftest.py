@@ -18,8 +18,8 @@ HAS_SKIPPED = pytest.StashKey[bool]()
 @pytest.fixture
 def new_cluster(request):
     """Creates a `cluster.Cluster` that is removed after the test. If the test fails, the members' logs are printed."""
-    def create(*arguments, **options):
-        members = cluster.Cluster(*arguments, **options)
+    def create(*arguments, cluster_class=cluster.Cluster, **options):
+        members = cluster_class(*arguments, **options)
         request.addfinalizer(lambda: members.__exit__(None, request.node.stash.get(FAILURE, None), None))
         return members
 
