@@ -160,26 +160,42 @@ class Play:
         if mean:
             self.after(self.random.uniform(0, 2 * mean), again)
 
-    def run(self, folder):
-        """(verdict, text); what is worth keeping of a failure is in `folder`."""
+    def flags(self, kind):
         plan = self.plan
         flags = [
             "--snapshot-count", str(plan.snapshot_count), f"--pre-vote={'true' if plan.pre_vote else 'false'}",
             "--heartbeat-interval", "50", "--election-timeout", "500", "--backend-batch-interval", f"{plan.batch_ms}ms"
         ]
+        if kind == "kvorum":
+            flags += [
+                "--snapshot-catchup-entries", str(plan.catchup), "--watch-progress-notify-interval", "500ms",
+                "--compaction-batch-limit", str(plan.compaction_batch)
+            ]
+        return flags
+
+    def judge_command(self):
+        """The program that runs the clients and checks their history. Its exit status is a key of VERDICTS."""
+        plan = self.plan
+        return [
+            os.path.join(PROGRAMS, "kvorum-robustness"), "--endpoints",
+            ",".join(f"{m.name}={m.endpoint}" for m in self.cluster.members), "--seed", str(self.seed), "--clients",
+            str(plan.clients), "--watchers", str(plan.watchers), "--leasers", str(plan.leasers), "--keys",
+            str(plan.keys), "--think-ms", str(plan.think_ms), "--value-bytes", str(plan.value_bytes), "--history",
+            os.path.join(self.cluster.folder, "history.txt")
+        ]
+
+    def run(self, folder):
+        """(verdict, text); what is worth keeping of a failure is in `folder`."""
+        plan = self.plan
         kinds = ["etcd" if self.etcd else "kvorum"] * plan.members
         if self.mixed:
             kinds = [self.random.choice(["etcd", "kvorum"]) for _ in kinds]
-        with Cluster(kinds, flags) as cluster:
+        with Cluster(kinds) as cluster:
             self.cluster = cluster
             for member in cluster.members:
+                member.flags += self.flags(member.kind)
                 if member.kind == "etcd":
                     member.program = self.etcd
-                else:
-                    member.flags += [
-                        "--snapshot-catchup-entries", str(plan.catchup), "--watch-progress-notify-interval", "500ms",
-                        "--compaction-batch-limit", str(plan.compaction_batch)
-                    ]
             try:
                 self.prepare()
                 self.disturb()
@@ -217,15 +233,8 @@ class Play:
             self.start(member)
         if not self.plan.early:
             self.cluster.wait_ready()
-        history = os.path.join(self.cluster.folder, "history.txt")
-        plan = self.plan
-        self.judge = subprocess.Popen([
-            os.path.join(PROGRAMS, "kvorum-robustness"), "--endpoints",
-            ",".join(f"{m.name}={m.endpoint}" for m in members), "--seed", str(self.seed), "--clients",
-            str(plan.clients), "--watchers", str(plan.watchers), "--leasers", str(plan.leasers), "--keys",
-            str(plan.keys), "--think-ms", str(plan.think_ms), "--value-bytes", str(plan.value_bytes), "--history",
-            history
-        ], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, preexec_fn=die_with_parent)
+        self.judge = subprocess.Popen(self.judge_command(), stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True,
+                                      preexec_fn=die_with_parent)
         words = self.judge.stdout.readline().split()
         assert words[:2] == ["begins", "at"], words
         self.begin = int(words[2]) / 1e9
