@@ -86,8 +86,9 @@ func (r *run) asAnybody(do func()) {
 	if r.oneIn(6) {
 		r.faults = pick(&r.generator, stateFaults, allFaults)
 	}
+	r.needsPermissions = r.isAuthEnabled && chosen.name != rootName
 	r.from(chosen, do)
-	r.faults = noFaults
+	r.faults, r.needsPermissions = noFaults, false
 }
 
 type action struct {

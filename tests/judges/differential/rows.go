@@ -20,6 +20,7 @@ var (
 	rowNewUserHash      = documented("`hashedPassword` of a new user")
 	rowReducePermission = documented("Reducing a permission whose range starts at the same key as another permission")
 	rowPermissionOrder  = documented("Order of a role's permissions that start at the same key")
+	rowEndBeforeKey     = documented("Permission for a range whose end is before its key")
 	rowCommonName       = documented("Common name in a client certificate")
 
 	rowSortWithoutOrder   = documented("Range with `sort_target` and `limit`, but no `sort_order`")
