@@ -70,8 +70,14 @@ def test_an_empty_member_does_not_resync_from_a_voter_that_missed_a_removal(new_
     leader.kill()
     shutil.rmtree(leader.directory)
     lagging.start()
-    leader.start(",".join(f"{member.name}={member.peer_url}" for member in (leader, lagging, learner)), state="existing")
-    wait_until(lambda: "latest membership change" in leader.log() or "repairing this member" in leader.log(), "the empty member decides")
+
+    def has_decided():
+        # As with etcd, the start fails if the outdated member list arrives first.
+        if not leader.alive():
+            leader.start(",".join(f"{member.name}={member.peer_url}" for member in (leader, lagging, learner)), state="existing")
+        return "latest membership change" in leader.log() or "repairing this member" in leader.log()
+
+    wait_until(has_decided, "the empty member decides")
     assert f"--force-new-cluster on {learner.name}" in leader.log()
     for member in (leader, lagging, learner):
         member.terminate()
