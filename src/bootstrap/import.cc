@@ -88,6 +88,10 @@ class Importer {
 
     KVORUM_ASSIGN_OR_RETURN(const bool is_own_export, IsRestoredFromKvorum(source));
     KVORUM_RETURN_IF_ERROR(ChooseCompression(source, is_own_export));
+    // An unused restore needs the ID, as the parent of the new history.
+    if (log_.GetTerm(log_.LastIndex()).value_or(raft::Term()) != raft::Term(1)) {
+      KVORUM_ASSIGN_OR_RETURN(source.view, WithoutEtcdsHistoryId(std::move(source.view)));
+    }
     KVORUM_LOG(logger_, kInfo, "importing a database", {"path", source.path},
                {"applied-index", source.position.index}, {"snapshot-index", snapshot_index_.value()});
     KVORUM_RETURN_IF_ERROR(WaitFor([&](absl::AnyInvocable<void(absl::Status)> done) {

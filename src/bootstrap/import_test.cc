@@ -128,6 +128,16 @@ class ImportTest : public ::testing::Test {
   std::unique_ptr<backend::MemoryBackend> theirs_ = backend::MemoryBackend::Create();
 };
 
+TEST_F(ImportTest, DropsTheHistoryIdThatEtcdHasCarriedAlong) {
+  ASSERT_NO_FATAL_FAILURE(WriteLog());
+  theirs_->Put(Bucket::kCluster, cluster::kHistoryKey, Bytes::Copy("5/0/"));
+  theirs_->Put(Bucket::kCluster, "clusterVersion", Bytes::Copy("3.6.0"));
+  ASSERT_NO_FATAL_FAILURE(WriteFile("db", {.index = 6, .term = 2}));
+  ASSERT_TRUE(Start().ok());
+  EXPECT_EQ(Get(Bucket::kCluster, cluster::kHistoryKey), "(none)");
+  EXPECT_EQ(Get(Bucket::kCluster, "clusterVersion"), "3.6.0");
+}
+
 TEST_F(ImportTest, TakesEtcdsDatabaseInThePlaceOfTheOwnOne) {
   ASSERT_NO_FATAL_FAILURE(WriteLog());
   theirs_->Put(Bucket::kKey, "k", Bytes::Copy("theirs"));

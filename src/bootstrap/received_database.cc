@@ -1,8 +1,12 @@
 #include "bootstrap/received_database.h"
 
+#include <utility>
+
 #include "backend/database_file.h"
 #include "base/status.h"
 #include "bbolt/bbolt.h"
+#include "bootstrap/changed_view.h"
+#include "cluster/cluster.h"
 
 namespace kvorum::bootstrap {
 
@@ -10,6 +14,18 @@ absl::StatusOr<std::unique_ptr<backend::ReadView>> OpenReceivedDatabase(const st
                                                                         Logger* logger) {
   KVORUM_ASSIGN_OR_RETURN(const bool is_ours, backend::IsDatabaseFile(path));
   return is_ours ? backend::OpenDatabaseFile(path) : bbolt::OpenFile(path, logger);
+}
+
+absl::StatusOr<std::unique_ptr<backend::ReadView>> WithoutEtcdsHistoryId(
+    std::unique_ptr<backend::ReadView> database) {
+  if (!database->file().empty()) return database;
+  KVORUM_ASSIGN_OR_RETURN(const auto text, database->Get(backend::Bucket::kCluster, cluster::kHistoryKey));
+  if (!identity::ParseHistoryId(text.value_or("")).value_or(identity::HistoryId()).is_committed())
+    return database;
+  auto changed = std::make_unique<ChangedView>(std::move(database));
+  KVORUM_ASSIGN_OR_RETURN(ChangedView::Table* const table, changed->Change(backend::Bucket::kCluster));
+  table->erase(std::string(cluster::kHistoryKey));
+  return changed;
 }
 
 }  // namespace kvorum::bootstrap

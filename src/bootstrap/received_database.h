@@ -14,4 +14,9 @@ namespace kvorum::bootstrap {
 absl::StatusOr<std::unique_ptr<backend::ReadView>> OpenReceivedDatabase(const std::string& path,
                                                                         Logger* logger);
 
+/// Hides the committed history ID of a database in etcd's format. etcd carries that record along, even
+/// through a restore, so the ID may be that of an earlier history. The leader writes the right ID again.
+absl::StatusOr<std::unique_ptr<backend::ReadView>> WithoutEtcdsHistoryId(
+    std::unique_ptr<backend::ReadView> database);
+
 }  // namespace kvorum::bootstrap

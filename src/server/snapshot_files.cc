@@ -28,8 +28,9 @@ void SnapshotFiles::Save(raft::Snapshot snapshot, absl::AnyInvocable<void(absl::
 void SnapshotFiles::OpenDatabase(
     raft::Index index, absl::AnyInvocable<void(absl::StatusOr<std::unique_ptr<backend::ReadView>>)> done) {
   executor_.Post([this, index, done = std::move(done)]() mutable {
-    done(bootstrap::OpenReceivedDatabase(fmt::format("{}/{}", directory_, snap::DatabaseName(index)),
-                                         logger_));
+    auto database =
+        bootstrap::OpenReceivedDatabase(fmt::format("{}/{}", directory_, snap::DatabaseName(index)), logger_);
+    done(database.ok() ? bootstrap::WithoutEtcdsHistoryId(*std::move(database)) : database.status());
   });
 }
 
