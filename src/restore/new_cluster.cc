@@ -6,6 +6,7 @@
 #include "apply/revision_times.h"
 #include "base/await_status.h"
 #include "base/crc32c.h"
+#include "base/hex.h"
 #include "base/status.h"
 #include "bootstrap/identity_file.h"
 #include "cluster/stored_settings.h"
@@ -69,6 +70,10 @@ NewCluster::NewCluster(const RestoreOptions* options, const Ports* ports, std::o
   if (const std::optional<bootstrap::Place>& place = options_.place) {
     members_ = {{.id = place->id, .peer_urls = options_.advertise_peer_urls, .name = options_.name}};
     id_ = place->cluster;
+  }
+  if (rebuilt_ && options_.keeps_ids) {
+    members_.front().id = rebuilt_->member;
+    id_ = rebuilt_->cluster;
   }
   position_ = rebuilt_ ? rebuilt_->position : backend::AppliedPosition{.index = members_.size()};
   position_.term = std::max(position_.term, kFirstTerm.value());  // etcd 3.4 keeps none in its database
@@ -139,13 +144,16 @@ absl::Status NewCluster::ComputeOrigin(backend::ReadView& view, int64_t revision
 /// The single list of what a restore discards: all state about the old cluster's machines and about
 /// operations that its operator had in progress.
 absl::Status NewCluster::Reset(backend::Backend& database, backend::ReadView& view, int64_t revision) const {
+  Cluster members(members_.front().id, id_, &database);
   for (const Bucket bucket : {Bucket::kAlarm, Bucket::kMembers, Bucket::kMembersRemoved}) {
+    if (bucket == Bucket::kMembersRemoved && options_.keeps_ids) continue;
     KVORUM_RETURN_IF_ERROR(view.Scan(bucket, {}, {}, [&](std::string_view key, std::string_view) {
       database.Delete(bucket, key);
+      const MemberId old(bucket == Bucket::kMembers && options_.keeps_ids ? ParseHex(key).value_or(0) : 0);
+      if (old != MemberId(0) && old != members.local()) members.RemoveMember(old, Cluster::Persist::kYes);
       return true;
     }));
   }
-  Cluster members(members_.front().id, id_, &database);
   for (const cluster::Member& member : members_) members.AddMember(member, Cluster::Persist::kYes);
   KVORUM_ASSIGN_OR_RETURN(settings::Settings kept, cluster::ReadSettings(view, id_));
   kept = cluster::KeptByRestore(std::move(kept));

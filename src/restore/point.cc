@@ -250,6 +250,7 @@ class Rebuilder {
         RebuiltPoint reached,
         Replay(
             {.cluster = start.cluster, .member = start.member, .log = std::move(start.log), .next = next}));
+    reached.member = start.member;
     if (salvage_) {
       KVORUM_ASSIGN_OR_RETURN(
           reached.losses, salvage_->AfterReplay(*database_, options_.salvage.value_or(Uncertain::kLeaveOut)));

@@ -30,6 +30,7 @@ struct RebuildOptions {
 
 struct RebuiltPoint : archive::Rebuilt {
   ClusterId cluster;  ///< 0 for a snapshot file, which contains no cluster ID
+  MemberId member;    ///< 0 unless the source is a data directory
   Losses losses;      ///< of a salvage
 };
 

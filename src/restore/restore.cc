@@ -261,16 +261,18 @@ class Restorer {
   }
 
   absl::Status RebuildDatabase(const archive::Goal& goal) {
-    return RebuildPoint(options_.source,
-                        {.goal = goal,
-                         .compression = options_.compression,
-                         .needs_clear_intent = true,
-                         .salvage = options_.salvage},
-                        layout_.backend_dir, ports_,
-                        [this](backend::Backend& database, const RebuiltPoint& reached) {
-                          if (options_.on_salvaged) options_.on_salvaged(reached.losses);
-                          return cluster_.emplace(&options_, &ports_, reached).Adapt(database);
-                        });
+    return RebuildPoint(
+        options_.source,
+        {.goal = goal,
+         .compression = options_.compression,
+         .needs_clear_intent = true,
+         .salvage = options_.salvage},
+        layout_.backend_dir, ports_, [this](backend::Backend& database, const RebuiltPoint& reached) {
+          if (options_.keeps_ids && reached.member == MemberId(0))
+            return absl::InvalidArgumentError("--keep-ids needs a data directory as the source");
+          if (options_.on_salvaged) options_.on_salvaged(reached.losses);
+          return cluster_.emplace(&options_, &ports_, reached).Adapt(database);
+        });
   }
 
   absl::Status ShareDatabase(const bootstrap::Layout& with) {
@@ -312,6 +314,8 @@ absl::StatusOr<std::map<std::string, std::vector<std::string>>> ParseInitialClus
 absl::Status Restore(const RestoreOptions& options, const Ports& ports) {
   if (options.bump_revision > INT64_MAX / 2)
     return absl::InvalidArgumentError("--bump-revision is too large");
+  if (options.keeps_ids && options.initial_cluster.size() != 1)
+    return absl::InvalidArgumentError("--keep-ids needs an --initial-cluster with a single member");
   KVORUM_ASSIGN_OR_RETURN(std::vector<NewMember> members, NewMembersOf(options));
   return Restorer(options, std::move(members), ports).Run();
 }

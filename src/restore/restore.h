@@ -45,6 +45,10 @@ struct RestoreOptions {
   std::function<void(const Losses&)> on_salvaged{};
   /// Replaces `initial_cluster` with the cluster that --join has agreed on. The identity file is kept.
   std::optional<bootstrap::Place> place{};
+  /// With `goal`, a data directory as the source, and a single member: keeps the IDs of the source's member
+  /// and cluster, and records the other members as removed. A forced start of the result then has the same
+  /// effect on those members as a forced start of the source.
+  bool keeps_ids = false;
 };
 
 /// Parses "a=http://x,a=http://y,b=http://z" into the URLs of each name. Errors: InvalidArgument if a part

@@ -202,6 +202,9 @@ int RestoreCommand(const Arguments& arguments, const Context& with) {
   options.source = SourceOf(arguments);
   options.goal = *goal;
   options.has_own_ids = !arguments.IsGiven("initial-cluster-token");
+  options.keeps_ids = arguments.IsOn("keep-ids");
+  if (options.keeps_ids && !options.has_own_ids)
+    return Fail(with, "use only one of --keep-ids and --initial-cluster-token", cli::kExitBadArguments);
   return RestoreFrom(std::move(options), arguments, with);
 }
 
@@ -446,7 +449,10 @@ const std::vector<Command>& Commands() {
        "<archive | data directory | snapshot file> [--to-time {time} | --to-revision {n} | --to-index {n}] "
        "--data-dir {dir}",
        "Point-in-time restore: creates the data directory for a member of a new cluster",
-       NewMemberFlags(PointFlags()),
+       NewMemberFlags(PointFlags(
+           {{"keep-ids", "false",
+             "Keep the member ID and cluster ID of a data directory, for a start with --force-new-cluster",
+             true}})),
        &RestoreCommand},
       {{"salvage"},
        "<data directory | data.mdb> --data-dir {new dir} [options]",
