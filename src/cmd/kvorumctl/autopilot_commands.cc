@@ -68,7 +68,12 @@ std::string Remarks(const ClusterHealth& health, const std::vector<Problem>& pro
   return text;
 }
 
-absl::Status ShowCluster(Session& session, const ClusterHealth& health) {
+struct Description {
+  std::string text;
+  cli::JsonObject json;
+};
+
+Description DescribeCluster(const ClusterHealth& health) {
   std::vector<std::string> members;
   members.reserve(health.members.size());
   for (const MemberHealth& member : health.members) members.push_back(JsonOf(health, member).text());
@@ -88,8 +93,25 @@ absl::Status ShowCluster(Session& session, const ClusterHealth& health) {
       .Raw("problems", ProblemsJson(problems));
   if (const health::Report* const report = HistoryIn(health))
     object.Add("oldest_revision", std::max<int64_t>(report->compact_revision, 1));
-  session.PrintResult(cli::Shown(health::Summary(health)) + "\n" + table + Remarks(health, problems), object);
-  return Works(health) ? absl::OkStatus() : cli::ExitWith(cli::kExitError, "");
+  return {.text = cli::Shown(health::Summary(health)) + "\n" + table + Remarks(health, problems),
+          .json = object};
+}
+
+absl::Status ShowCluster(Session& session, const ClusterView& view) {
+  Description all = DescribeCluster(view.health);
+  if (!view.other_histories.empty()) {
+    all.text = fmt::format("{}\n\nThrough {}:\n{}", cli::Shown("critical: " + DescribeHistories(view)),
+                           cli::Shown(view.endpoint), all.text);
+    std::vector<std::string> others;
+    for (const ClusterView& other : view.other_histories) {
+      Description side = DescribeCluster(other.health);
+      all.text += fmt::format("\n\nThrough {}:\n{}", cli::Shown(other.endpoint), side.text);
+      others.push_back(side.json.Text("endpoint", other.endpoint).text());
+    }
+    all.json.Raw("other_histories", fmt::format("[{}]", fmt::join(others, ",")));
+  }
+  session.PrintResult(all.text, all.json);
+  return Works(view.health) ? absl::OkStatus() : cli::ExitWith(cli::kExitError, "");
 }
 
 /// While a machine is being replaced, two members have the same name.
@@ -114,7 +136,7 @@ absl::Status ShowStatus(Session& session) {
   const absl::StatusOr<ClusterView> view = ReadView(session);
   if (view.ok()) {
     KVORUM_RETURN_IF_ERROR(RefuseProxy(*view));
-    return session.words().empty() ? ShowCluster(session, view->health)
+    return session.words().empty() ? ShowCluster(session, *view)
                                    : ShowMember(session, view->health, session.words()[0]);
   }
   const std::optional<PublicStatus> public_status = ReadPublicStatus(*settings);

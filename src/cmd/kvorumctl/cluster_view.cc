@@ -101,10 +101,36 @@ void KeepBest(const std::vector<MaybeView>& views, MaybeView& best) {
   }
 }
 
+identity::HistoryId HistoryOf(const ClusterHealth& view) {
+  const health::MemberHealth* const own = view.Find(view.local.id);
+  return own != nullptr && own->report ? own->report->history.value_or(identity::HistoryId())
+                                       : identity::HistoryId();
+}
+
+bool AreOfOneHistory(const ClusterHealth& a, const ClusterHealth& b) {
+  return a.local.report.cluster == b.local.report.cluster && identity::Match(HistoryOf(a), HistoryOf(b));
+}
+
+void AddOtherHistories(const std::vector<MaybeView>& views, ClusterView& best) {
+  for (const MaybeView& view : views) {
+    if (!view.ok() || view->health.local.report.cluster != best.health.local.report.cluster ||
+        AreOfOneHistory(view->health, best.health))
+      continue;
+    const auto known = std::ranges::find_if(best.other_histories, [&view](const ClusterView& other) {
+      return AreOfOneHistory(other.health, view->health);
+    });
+    if (known == best.other_histories.end()) {
+      best.other_histories.push_back(*view);
+    } else if (health::IsBetterView(view->health, known->health)) {
+      *known = *view;
+    }
+  }
+}
+
 /// Members that cannot reach each other may all respond here. Their own reports then show that none leads.
 void AddSelfReports(const std::vector<MaybeView>& views, ClusterHealth& best) {
   for (const MaybeView& view : views) {
-    if (!view.ok() || view->health.local.report.cluster != best.local.report.cluster) continue;
+    if (!view.ok() || !AreOfOneHistory(view->health, best)) continue;
     const health::MemberHealth* const own = view->health.Find(view->health.local.id);
     if (own == nullptr || !own->report || own->report->leader != MemberId(0)) continue;
     for (health::MemberHealth& member : best.members) {
@@ -137,17 +163,39 @@ absl::StatusOr<ClusterView> ReadView(Session& session) {
     KVORUM_ASSIGN_OR_RETURN(cli::Connection * connection, session.Connect());
     best = ViewThrough(session, *connection);
   }
-  if (!best.ok() || health::IsSufficientView(best->health)) return best;
-  std::set<std::string> others;
-  for (const health::MemberHealth& member : best->health.members) {
-    if (member.id != best->health.local.id && member.votes() && !member.client_urls.empty() &&
-        std::ranges::count(given, member.client_urls[0]) == 0)
-      others.insert(member.client_urls[0]);
+  if (!best.ok()) return best;
+  if (!health::IsSufficientView(best->health)) {
+    std::set<std::string> others;
+    for (const health::MemberHealth& member : best->health.members) {
+      if (member.id != best->health.local.id && member.votes() && !member.client_urls.empty() &&
+          std::ranges::count(given, member.client_urls[0]) == 0)
+        others.insert(member.client_urls[0]);
+    }
+    std::ranges::move(ViewsAt(session, *settings, {others.begin(), others.end()}), std::back_inserter(views));
+    KeepBest(views, best);
+    if (best->health.service() == ClusterHealth::Service::kUnknown) AddSelfReports(views, best->health);
   }
-  std::ranges::move(ViewsAt(session, *settings, {others.begin(), others.end()}), std::back_inserter(views));
-  KeepBest(views, best);
-  if (best->health.service() == ClusterHealth::Service::kUnknown) AddSelfReports(views, best->health);
+  AddOtherHistories(views, *best);
   return best;
+}
+
+std::string FindHistoryConflict(Session& session, const std::vector<std::string>& endpoints) {
+  const absl::StatusOr<const cli::Settings*> settings = session.Configure();
+  if (!settings.ok()) return "";
+  const std::vector<MaybeView> views = ViewsAt(session, **settings, endpoints);
+  for (MaybeView view : views) {
+    if (view.ok()) AddOtherHistories(views, *view);
+    if (view.ok() && !view->other_histories.empty()) return DescribeHistories(*view);
+  }
+  return "";
+}
+
+std::string DescribeHistories(const ClusterView& view) {
+  std::string text =
+      fmt::format("history conflict: {} has {}", view.endpoint, identity::Describe(HistoryOf(view.health)));
+  for (const ClusterView& other : view.other_histories)
+    text += fmt::format(", but {} has {}", other.endpoint, identity::Describe(HistoryOf(other.health)));
+  return text;
 }
 
 absl::Status RefuseProxy(const ClusterView& view) {

@@ -2,6 +2,7 @@
 
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "cmd/kvorumctl/session.h"
 #include "health/problems.h"
@@ -12,11 +13,18 @@ namespace kvorum::ctl {
 struct ClusterView {
   health::ClusterHealth health;
   std::string endpoint;  ///< the source of the view
+  /// The best view of each other history that the endpoints have under the same cluster ID.
+  std::vector<ClusterView> other_histories{};
 };
 
 /// Returns the best view among all endpoints. If that view shows no working cluster, also queries the other
 /// members' client URLs. Errors: those of a call to the cluster.
 absl::StatusOr<ClusterView> ReadView(Session& session);
+/// Describes two of `endpoints` that have one cluster ID, but different histories. Empty if there are
+/// none.
+std::string FindHistoryConflict(Session& session, const std::vector<std::string>& endpoints);
+/// REQUIRES: `view` has other histories
+std::string DescribeHistories(const ClusterView& view);
 /// Fails if `view` came through a gRPC proxy, which lists itself instead of the members.
 absl::Status RefuseProxy(const ClusterView& view);
 

@@ -197,6 +197,10 @@ absl::Status Doctor(Session& session) {
   AddUnreported(health, probes);
 
   std::vector<Problem> findings = Examine(health, probes);
+  if (!view->other_histories.empty()) {
+    findings.push_back({Code::kHistoryConflict, Severity::kCritical, MemberId(0), DescribeHistories(*view),
+                        std::string(health::kAdviceOnConflict)});
+  }
   if (const std::optional<History> history = MeasureHistory(*connection, probes, findings))
     findings.push_back(ProblemOf(*history));
   if (!alarms.ok()) {

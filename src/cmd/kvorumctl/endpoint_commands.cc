@@ -1,5 +1,7 @@
 #include <ostream>
+#include <set>
 #include <string>
+#include <utility>
 
 #include "absl/strings/str_join.h"
 #include "base/clock.h"
@@ -59,6 +61,7 @@ struct Health {
   std::string took;
   std::string error;
   MemberId answered_by{};
+  std::pair<uint64_t, uint64_t> term_and_leader{};
 };
 
 /// See health::WhyNoHealthyEndpoint.
@@ -77,8 +80,11 @@ Health HealthOf(Session& session, const std::string& endpoint) {
   }
   const MonotonicTime start = SystemClock().Now();
   const auto status = (*connection)->ReadStatus();
-  if (status.ok()) health.error = HealthErrorOf(*status);
-  if (status.ok()) health.answered_by = MemberId(status->header().member_id());
+  if (status.ok()) {
+    health.error = HealthErrorOf(*status);
+    health.answered_by = MemberId(status->header().member_id());
+    health.term_and_leader = {status->raftterm(), status->leader()};
+  }
   // The endpoint is unreachable, so the read would time out too.
   if (status.status().message() == "context deadline exceeded")
     health.error = std::string(status.status().message());
@@ -127,10 +133,27 @@ absl::Status CompareWithView(Session& session, std::vector<Health>& all) {
   return absl::OkStatus();
 }
 
+/// Each side of a split brain passes the check of a single endpoint.
+void CompareHistories(Session& session, std::vector<Health>& all) {
+  std::vector<std::string> healthy;
+  std::set<std::pair<uint64_t, uint64_t>> leaders;
+  for (const Health& health : all) {
+    if (!health.error.empty()) continue;
+    healthy.push_back(health.endpoint);
+    leaders.insert(health.term_and_leader);
+  }
+  if (leaders.size() < 2) return;
+  const std::string conflict = FindHistoryConflict(session, healthy);
+  for (Health& health : all) {
+    if (health.error.empty()) health.error = conflict;
+  }
+}
+
 absl::Status ShowHealth(Session& session) {
   KVORUM_ASSIGN_OR_RETURN(const std::vector<std::string> endpoints, EndpointsOf(session));
   std::vector<Health> all =
       CallEach<Health>(endpoints, [&](const std::string& endpoint) { return HealthOf(session, endpoint); });
+  CompareHistories(session, all);
   if (session.IsOn("cluster") && std::ranges::any_of(all, &std::string::empty, &Health::error))
     KVORUM_RETURN_IF_ERROR(CompareWithView(session, all));
   const auto simple = [&] {
