@@ -59,13 +59,14 @@ class Answers {
   bool has_success_ ABSL_GUARDED_BY(mutex_) = false;
 };
 
-/// Sends one request to each of `addresses` in parallel, with Options::ask_timeout. `call` is a method of
-/// member::PeerCalls.
+/// Sends one request to each of `addresses` in parallel. `call` is a method of member::PeerCalls. The
+/// default `timeout` is Options::ask_timeout.
 template <typename T, typename Call>
 std::shared_ptr<Answers<T>> CallEach(const Options& options,
-                                     const std::vector<std::vector<std::string>>& addresses, Call call) {
+                                     const std::vector<std::vector<std::string>>& addresses, Call call,
+                                     std::optional<std::chrono::nanoseconds> timeout = std::nullopt) {
   auto answers = std::make_shared<Answers<T>>(addresses.size(), options);
-  const MonotonicTime deadline = options.wal.clock->Now() + options.ask_timeout;
+  const MonotonicTime deadline = options.wal.clock->Now() + timeout.value_or(options.ask_timeout);
   for (size_t i = 0; i < addresses.size(); ++i)
     (options.calls->*call)(addresses[i], deadline, answers->Taker(i, answers));
   return answers;

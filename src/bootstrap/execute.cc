@@ -179,8 +179,7 @@ absl::Status RecordMembership(const Options& options, bool is_forced, Prepared& 
     record.history = prepared.start.history;
     if (is_forced) {
       record.is_forcing = false;
-      record.yielded_to = {};
-      record.yielded_to_url.clear();
+      record.StopYielding();
     }
     if (!options.join) return;
     record.peer_urls = options.join->self.profile.peer_urls;

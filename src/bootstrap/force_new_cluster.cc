@@ -11,6 +11,7 @@
 #include "cluster/cluster.h"
 #include "fmt/format.h"
 #include "raft/codec.h"
+#include "recovery/forced_start.h"
 
 namespace kvorum::bootstrap {
 namespace {
@@ -99,6 +100,8 @@ absl::Status ForceNewCluster(const Options& options, backend::Backend& backend, 
                {"commit-index", commit.value()},
                {"number-of-discarded-entries", last.value() - commit.value()});
   }
+  // An interrupted attempt may have removed the others already.
+  const bool removes_members = !IsAlone(cluster) || prepared.record->Get().is_forcing;
   if (!IsAlone(cluster)) {
     cluster::Member self = cluster.Find(start.id).value_or(
         cluster::Member{.id = start.id, .peer_urls = options.advertise_peer_urls});
@@ -120,11 +123,16 @@ absl::Status ForceNewCluster(const Options& options, backend::Backend& backend, 
     if (applied > Index(0)) KVORUM_RETURN_IF_ERROR(WriteMembership(backend, cluster, self));
   }
   // The member writes the new ID to the Raft log once it leads.
-  start.history = {.value = options.entropy() | 1, .parent = start.history.value};
+  start.history = recovery::ForcedHistory(start.history, removes_members, options.entropy() | 1);
   KVORUM_LOG(*options.wal.logger, kInfo, "forcing restart member",
              LogField::Id("cluster-id", start.cluster_id.value()),
              LogField::Id("local-member-id", start.id.value()),
              {"commit-index", initial.hard_state.commit.value()});
+  KVORUM_LOG(
+      *options.wal.logger, kWarn,
+      "recent writes may be missing, even if they were acknowledged: the forced cluster continues from "
+      "this member's data alone. See \"Disaster recovery\" in the manual",
+      {"last-kept-index", commit.value()});
   return absl::OkStatus();
 }
 

@@ -166,6 +166,7 @@ std::string EncodeIdentity(const IdentityRecord& record) {
   out.set_copied_at(record.copied_at);
   out.set_yielded_to(record.yielded_to.value());
   out.set_yielded_to_url(record.yielded_to_url);
+  out.set_is_forced_out(record.is_forced_out);
   for (const health::RevisionAge& sample : record.revision_ages) {
     kvorumpb::Record::RevisionAge& added = *out.add_revision_ages();
     added.set_revision(sample.revision);
@@ -193,7 +194,8 @@ std::optional<IdentityRecord> DecodeIdentity(std::string_view content) {
                         .repair = *repair,
                         .copied_at = in->copied_at(),
                         .yielded_to = MemberId(in->yielded_to()),
-                        .yielded_to_url = in->yielded_to_url()};
+                        .yielded_to_url = in->yielded_to_url(),
+                        .is_forced_out = in->is_forced_out()};
   for (const kvorumpb::Record::RevisionAge& sample : in->revision_ages())
     record.revision_ages.push_back({sample.revision(), std::chrono::nanoseconds(sample.nanoseconds())});
   if (in->has_peers()) record.peers = Decode(in->peers());

@@ -58,6 +58,7 @@ TEST_F(RecordFileTest, IsNotReadAfterAFlippedBit) {
   record.history = {.value = 2, .parent = 3, .source = "revision 4"};
   record.is_forcing = record.requires_tls = record.is_restore_pending = true;
   record.token = "\xff";
+  record.YieldToForced(MemberId(5), "http://m5");
   const std::string content = EncodeIdentity(record);
   EXPECT_EQ(DecodeIdentity(content), record);
   for (size_t bit = 0; bit < 8 * content.size(); bit += 3) {

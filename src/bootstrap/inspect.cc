@@ -136,7 +136,8 @@ absl::StatusOr<LocalState> Inspect(const Options& options, Prepared& prepared) {
   KVORUM_ASSIGN_OR_RETURN(local.has_log, wal::Exists(env, layout.wal_dir));
   KVORUM_ASSIGN_OR_RETURN(local.has_database, env.Exists(layout.backend_dir));
   // The identity file may be left over from a removed member, while the WAL is another member's.
-  if (local.record.stage == IdentityRecord::Stage::kRemoved && local.has_log) {
+  if ((local.record.stage == IdentityRecord::Stage::kRemoved || local.record.is_forced_out) &&
+      local.has_log) {
     const std::optional<wal::Metadata> owner = ReadSalvage(layout, options.wal).owner;
     if (owner && owner->node_id != local.record.id.value()) local.record = {};
   }

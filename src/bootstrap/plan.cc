@@ -5,6 +5,7 @@
 #include <iterator>
 
 #include "base/planted_bug.h"
+#include "bootstrap/forced_out.h"
 #include "bootstrap/rivals.h"
 #include "bootstrap/start_context.h"
 #include "fmt/format.h"
@@ -99,8 +100,25 @@ std::optional<Plan> ForceIfRequested(StartContext& start) {
   return start.Do(Action::kForce);
 }
 
+/// etcd's procedures delete only `snap` and `wal`, and so leave the removed member's other files behind.
+std::optional<Plan> StartAfreshIfAddedAgain(StartContext& start) {
+  if (start.flags.uses_join || start.local.has_log || start.record.id == MemberId(0)) return std::nullopt;
+  bool is_added = false;
+  for (const Greeting& peer : start.heard.probed) {
+    if (peer.Find(start.record.id) != nullptr) return std::nullopt;
+    is_added = is_added || std::ranges::any_of(peer.members, [&start](const cluster::Member& member) {
+                 return member.client_urls.empty() &&
+                        std::ranges::is_permutation(member.peer_urls, start.flags.peer_urls);
+               });
+  }
+  if (!is_added) return std::nullopt;
+  start.record = {};
+  return start.Do(Action::kTakeNewId);
+}
+
 std::optional<Plan> RefuseIfYielded(StartContext& start) {
-  if (start.record.yielded_to == MemberId(0) || !start.local.has_log) return std::nullopt;
+  if (start.record.yielded_to == MemberId(0) || start.record.is_forced_out || !start.local.has_log)
+    return std::nullopt;
   return start.Do(Action::kRefuse, DescribeYielding(start.record.yielded_to));
 }
 
@@ -237,8 +255,10 @@ constexpr std::array kStartupTable = {
     &RefuseIfInterrupted,  // a restore, a forced start or a rejoin was interrupted, and the flag is missing
     &TakeNewId,            // --join, and the machine has no member ID or is leaving its cluster
     &ForceIfRequested,     // --force-new-cluster
-    &RefuseIfYielded,      // the member has yielded to a leader
-    &AwaitAdmission,       // --join, and the data directory is empty
+    &StartAfreshIfAddedAgain,  // there is no WAL, and the machine was added under a new ID
+    &RefuseIfYielded,          // the member has yielded to a leader
+    &YieldToForcedStart,  // a forced start has removed the member, and its own history has no working quorum
+    &AwaitAdmission,      // --join, and the data directory is empty
     &RefuseIfAlreadyRunning,  // another process has the same member ID and history
     &StayOutIfRemoved,        // --join, and an operator removed the member
     &AwaitOwnAddress,         // --join, and the advertised peer URL does not lead to this process
@@ -356,6 +376,16 @@ std::string DescribeYielding(MemberId leader) {
       "members in --initial-cluster. To continue with this member's data instead, stop the other members, "
       "and start once with --force-new-cluster",
       leader.value());
+}
+
+std::string DescribeForcedOut(const IdentityRecord& record, const std::string& record_path) {
+  return fmt::format(
+      "history conflict: member {:x} at {} was started with --force-new-cluster, which has removed this "
+      "member, and the old cluster has no working quorum. This member does not serve, and keeps its files. "
+      "To rejoin, move the data directory away, and add this machine as a new member. If the forced start "
+      "was a mistake, stop the forced cluster, remove {} and the same file of the other old members, and "
+      "start those members",
+      record.yielded_to.value(), record.yielded_to_url, record_path);
 }
 
 Plan Decide(const LocalState& local, const Flags& flags, const Heard& heard) {

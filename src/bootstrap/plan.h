@@ -47,6 +47,8 @@ struct Flags {
   bool force_new_cluster = false;
   bool uses_join = false;
   std::vector<std::string> peer_urls{};  ///< --initial-advertise-peer-urls
+  /// The other members of --initial-cluster, if --initial-cluster-state is "existing".
+  std::vector<std::vector<std::string>> existing_peers{};
   // With --join.
   member::Greeting self{};  ///< the fields that do not come from the identity file
   JoinList list{};
@@ -61,6 +63,9 @@ struct Heard {
     std::string url;
     absl::StatusOr<member::Greeting> greeting;
   };
+  struct Process : member::Greeting {
+    bool reports_conflict = false;  ///< see maintenance::ConflictReporter
+  };
   std::vector<Reply> replies{};
   std::vector<member::Greeting> calls{};  ///< received from members since the process started
   /// The process has been reachable for long enough that unlisted members would have made contact.
@@ -69,7 +74,7 @@ struct Heard {
   bool has_waited_long = true;
   /// The processes at the addresses of ProbeTargets (rivals.h), which need not support the join handshake. A
   /// starting process reports no ID, and is listed under the ID from this member's identity file.
-  std::vector<member::Greeting> probed{};
+  std::vector<Process> probed{};
   /// Returns the cluster in the archive. Called only before a bootstrap. May be null.
   std::function<absl::StatusOr<std::optional<ClusterId>>()> find_archived = nullptr;
 
@@ -86,7 +91,7 @@ struct Plan {
     kResync,        ///< runs without the old WAL, within the bounds of the repair
     kStartByFlags,  ///< a static list, DNS or a discovery service, as in etcd
     // These are followed by another decision.
-    kTakeNewId,  ///< sets the files of a member that is leaving aside, and only then saves the new ID
+    kTakeNewId,  ///< sets the files of the earlier member aside, and only then saves the new record
     kRestore,
     kRepair,
     kRecordDataLoss,
@@ -106,6 +111,8 @@ std::vector<std::string> HandshakeTargets(const LocalState& local, const Flags& 
 member::Greeting GreetingOf(const LocalState& local, const Flags& flags, const Heard& heard);
 /// Why a member with IdentityRecord::yielded_to does not serve, and what an operator can do.
 std::string DescribeYielding(MemberId leader);
+/// The same for IdentityRecord::is_forced_out, without --join.
+std::string DescribeForcedOut(const IdentityRecord& record, const std::string& record_path);
 Plan Decide(const LocalState& local, const Flags& flags, const Heard& heard);
 
 }  // namespace kvorum::bootstrap

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "bootstrap/forced_out.h"
 #include "bootstrap/repair_facts.h"
 #include "fmt/format.h"
 
@@ -54,17 +55,10 @@ bool IsStarting(const StartContext& start, MemberId id) {
 /// a copy would attract the machines that want to join.
 bool IsSeparateCopy(const StartContext& start) {
   const IdentityRecord& record = start.record;
-  if (start.flags.uses_join || record.yielded_to != MemberId(0)) return false;
+  if (start.flags.uses_join || (record.yielded_to != MemberId(0) && !record.is_forced_out)) return false;
   if (!record.peers || IsRunning(start, record.id)) return true;
   // After the first start, the flag may be missing or outdated. The old address then leads to this process.
   return !AdvertisesRememberedUrls(*record.peers, start.flags) && !IsStarting(start, record.id);
-}
-
-bool IsQuorum(const std::vector<cluster::Member>& members, absl::FunctionRef<bool(MemberId)> which) {
-  const auto voters = std::ranges::count_if(members, &cluster::Member::votes);
-  const auto chosen = std::ranges::count_if(
-      members, [&](const cluster::Member& member) { return member.votes() && which(member.id); });
-  return static_cast<size_t>(chosen) >= health::ClusterHealth::Majority(static_cast<size_t>(voters));
 }
 
 /// After a power loss, a member with a leftover flag may be up before the others.
@@ -85,7 +79,8 @@ const Greeting* FindLeader(const StartContext& start) {
 const Greeting* FindOtherQuorum(const StartContext& start) {
   // A supervisor repeats a refused start, and a leftover flag must not succeed as soon as one member reboots.
   const IdentityRecord& record = start.record;
-  const bool may_be_leftover = record.history.is_forced() || record.yielded_to != MemberId(0);
+  const bool may_be_leftover =
+      record.history.is_forced() || (record.yielded_to != MemberId(0) && !record.is_forced_out);
   const Greeting* rival = FindProcess(start, [&](const Greeting& peer) {
     const bool expects_all = may_be_leftover && peer.Find(record.id) != nullptr &&
                              (start.own.SharesHistoryWith(peer) || peer.id == record.yielded_to);
@@ -96,19 +91,54 @@ const Greeting* FindOtherQuorum(const StartContext& start) {
   return rival == nullptr && start.heard.has_listened ? FindLeader(start) : rival;
 }
 
+/// The handshake has already waited for a dead peer.
+bool HasMissedHandshake(const Heard& heard, const std::vector<std::string>& urls) {
+  return std::ranges::none_of(heard.replies, [&urls](const Heard::Reply& reply) {
+    const absl::Status& status = reply.greeting.status();
+    return std::ranges::count(urls, reply.url) != 0 &&
+           (status.ok() || absl::IsUnimplemented(status) || absl::IsPermissionDenied(status));
+  });
+}
+
+Addresses TargetsOfForcedStart(const LocalState& local, const Flags& flags) {
+  const IdentityRecord& record = local.record;
+  Addresses addresses;
+  if (record.peers && local.has_log) {
+    for (const auto& [id, peer] : record.peers->others) addresses[id] = peer.urls;
+    if (!flags.uses_join && (!addresses.empty() || !AdvertisesRememberedUrls(*record.peers, flags)))
+      addresses[record.id] = record.peers->own_urls;
+  }
+  if (!record.yielded_to_url.empty()) addresses[record.yielded_to] = {record.yielded_to_url};
+  return addresses;
+}
+
+Addresses TargetsOfOrdinaryStart(const LocalState& local, const Flags& flags, const Heard& heard) {
+  const IdentityRecord& record = local.record;
+  Addresses addresses = FellowMembers(local, flags);
+  if (flags.uses_join) {
+    std::erase_if(addresses,
+                  [&heard](const auto& fellow) { return HasMissedHandshake(heard, fellow.second); });
+  } else if (!local.has_log && record.id != MemberId(0)) {
+    // The IDs are unknown, and only have to differ.
+    for (const auto& urls : flags.existing_peers) addresses[cluster::MemberIdOf(urls, "")] = urls;
+  } else if (record.peers && !AdvertisesRememberedUrls(*record.peers, flags)) {
+    addresses[record.id] = record.peers->own_urls;
+  }
+  return addresses;
+}
+
 }  // namespace
 
-Addresses ProbeTargets(const LocalState& local, const Flags& flags) {
-  const std::optional<Peers>& peers = local.record.peers;
-  if (const std::string& url = local.record.yielded_to_url; flags.force_new_cluster && !url.empty())
-    return {{local.record.yielded_to, {url}}};
-  if (!peers || !local.has_log) return {};
-  Addresses addresses;
-  if (flags.force_new_cluster) {
-    for (const auto& [id, peer] : peers->others) addresses[id] = peer.urls;
-  }
-  if (!flags.uses_join && (!addresses.empty() || !AdvertisesRememberedUrls(*peers, flags)))
-    addresses[local.record.id] = peers->own_urls;
+bool IsQuorum(const std::vector<cluster::Member>& members, absl::FunctionRef<bool(MemberId)> which) {
+  const auto voters = std::ranges::count_if(members, &cluster::Member::votes);
+  const auto chosen = std::ranges::count_if(
+      members, [&](const cluster::Member& member) { return member.votes() && which(member.id); });
+  return static_cast<size_t>(chosen) >= health::ClusterHealth::Majority(static_cast<size_t>(voters));
+}
+
+Addresses ProbeTargets(const LocalState& local, const Flags& flags, const Heard& heard) {
+  Addresses addresses = flags.force_new_cluster ? TargetsOfForcedStart(local, flags)
+                                                : TargetsOfOrdinaryStart(local, flags, heard);
   std::erase_if(addresses, [](const auto& address) { return address.second.empty(); });
   return addresses;
 }

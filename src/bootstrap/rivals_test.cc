@@ -31,7 +31,7 @@ Plan::Action ActionOf(const StartCase& start) {
                          .has_log = true};
   const Flags flags{.force_new_cluster = start.forces, .peer_urls = {start.has_moved ? "spare" : "m1"}};
   Heard heard{.has_listened = start.waited >= 2, .has_waited_long = start.waited >= 30};
-  for (const auto& [id, urls] : ProbeTargets(local, flags)) {
+  for (const auto& [id, urls] : ProbeTargets(local, flags, heard)) {
     const char state = start.found[id.value() - 1];
     if (state == '-') continue;
     member::Greeting& peer = heard.probed.emplace_back();

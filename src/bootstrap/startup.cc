@@ -36,7 +36,10 @@ class Iteration {
         flags_{.force_new_cluster = options.force_new_cluster,
                .uses_join = join_ != nullptr,
                .peer_urls = options.advertise_peer_urls},
-        waited_(waited) {}
+        waited_(waited) {
+    if (join_ != nullptr || options.initial_cluster_state != ClusterState::kExisting) return;
+    for (const auto& [name, urls] : ExtraPeers()) flags_.existing_peers.push_back(urls);
+  }
 
   /// Returns nothing if the next iteration should follow immediately.
   absl::StatusOr<std::optional<Prepared>> Run() {
@@ -48,7 +51,7 @@ class Iteration {
     heard_.has_listened = waited_ > ListeningTime();
     heard_.has_waited_long = waited_ > kLongWaitTimeouts * options_.election_timeout;
     if (join_ != nullptr) ExchangeHandshakes();
-    heard_.probed = Probe(options_, local_.record, ProbeTargets(local_, flags_));
+    heard_.probed = Probe(options_, local_.record, ProbeTargets(local_, flags_, heard_));
     const Plan plan = Decide(local_, flags_, heard_);
     KVORUM_RETURN_IF_ERROR(Save(plan));
     const std::string text = plan.advice.empty() ? plan.reason : plan.reason + ". " + plan.advice;
@@ -183,8 +186,8 @@ class Iteration {
         KVORUM_RETURN_IF_ERROR(AwaitRemovalOfMismatchedFiles(env, prepared_.layout));
       KVORUM_RETURN_IF_ERROR(RemoveAside(env, prepared_.layout));
     }
-    if (plan.action == Action::kTakeNewId && before.stage == IdentityRecord::Stage::kLeaving &&
-        (local_.has_log || local_.has_database))
+    const bool was_other_member = before.stage == IdentityRecord::Stage::kLeaving || join_ == nullptr;
+    if (plan.action == Action::kTakeNewId && was_other_member && (local_.has_log || local_.has_database))
       KVORUM_RETURN_IF_ERROR(
           SetAside(env, prepared_.layout, is_mismatch ? OldFiles::kMismatched : OldFiles::kKept));
     if (plan.record != before)

@@ -67,6 +67,7 @@ std::optional<HistoryId> ParseHistoryId(std::string_view text) {
 std::string Describe(const HistoryId& id) {
   if (id.empty()) return "no history ID";
   const std::string name = id.is_committed() ? fmt::format("history {:x}", id.value) : "a new history";
+  if (id.is_forced() && id.parent == id.value) return name + " (forced)";
   if (id.source.empty()) return id.parent == 0 ? name : fmt::format("{} (forced from {:x})", name, id.parent);
   if (id.parent == 0) return fmt::format("{} (restored from {})", name, id.source);
   return fmt::format("{} (restored from {} of {:x})", name, id.source, id.parent);

@@ -1,10 +1,12 @@
 #include "maintenance/conflict_reporter.h"
 
+#include <algorithm>
 #include <vector>
 
 #include "fmt/format.h"
 #include "health/summary.h"
 #include "member/observation.h"
+#include "recovery/forced_start.h"
 
 namespace kvorum::maintenance {
 namespace {
@@ -15,6 +17,18 @@ constexpr std::chrono::minutes kLogInterval(1);
 constexpr int kMinConflictTimeouts =
     2;  // a late message or a lagging member causes evidence for a shorter time
 constexpr int kConflictExpiryTimeouts = 10;
+constexpr int kMaxLeaderlessTimeouts = 5;  // a quorum elects a leader in less time
+
+/// Whether the member has started into a cluster that shows no sign of a working quorum. Such a member must
+/// not wait for an election, which would begin a second cluster.
+bool HasFoundNoQuorum(member::Member& member) {
+  const auto shows_quorum = [](const health::MemberHealth& other) {
+    return other.report &&
+           ((other.votes() && other.report->leader != MemberId(0)) || !other.report->conflicts.empty());
+  };
+  return member.status().leader_since == WallTime() &&
+         std::ranges::none_of(member.health().Current().members, shows_quorum);
+}
 
 }  // namespace
 
@@ -30,9 +44,11 @@ void ConflictReporter::Add(member::Conflict conflict) {
   const Key key(conflict.other, std::move(conflict.url));
   if (entries_.size() >= kMaxConflicts && !entries_.contains(key)) return;
   const MonotonicTime now = executor_.clock().Now();
-  Entry& entry = entries_.try_emplace(key, Entry{.first_seen = now}).first->second;
+  const auto [found, is_new] = entries_.try_emplace(key, Entry{.first_seen = now});
+  Entry& entry = found->second;
   entry.evidence = std::move(conflict.evidence);
   entry.last_seen = now;
+  if (is_new) FetchReport(key, entry);
 }
 
 void ConflictReporter::Tick() {
@@ -41,10 +57,22 @@ void ConflictReporter::Tick() {
   std::erase_if(entries_, [&](const auto& item) {
     return now > item.second.last_seen + kConflictExpiryTimeouts * timeout;
   });
+  WatchLeader();
+  for (auto& [key, entry] : entries_) FetchReport(key, entry);
+  Publish();
+}
+
+void ConflictReporter::Publish() {
+  const MonotonicTime now = executor_.clock().Now();
+  const std::chrono::nanoseconds timeout = member_.options().election_timeout;
+  const auto is_undecided = [](const auto& item) {
+    return item.second.is_forced && !item.second.has_served_beside;
+  };
+  if (std::ranges::any_of(entries_, is_undecided)) return member_.health().SetConflicts({});
   std::vector<std::string> reported;
   for (auto& [key, entry] : entries_) {
-    FetchDataSummary(key, entry);
-    if (entry.last_seen < entry.first_seen + kMinConflictTimeouts * timeout) continue;
+    const bool has_lasted = entry.last_seen >= entry.first_seen + kMinConflictTimeouts * timeout;
+    if (!has_lasted && !entry.has_served_beside) continue;
     const auto& [id, url] = key;
     const std::string other = url.empty() ? fmt::format("member {:x}", id.value()) : "the member at " + url;
     reported.push_back(fmt::format("history conflict with {}: {}. This side has {}. The other side has {}",
@@ -57,7 +85,7 @@ void ConflictReporter::Tick() {
   member_.health().SetConflicts(std::move(reported));
 }
 
-void ConflictReporter::FetchDataSummary(const Key& key, Entry& entry) {
+void ConflictReporter::FetchReport(const Key& key, Entry& entry) {
   if (calls_ == nullptr || key.second.empty() || std::exchange(entry.is_fetching, true)) return;
   const MonotonicTime deadline = executor_.clock().Now() + member_.options().election_timeout;
   calls_->Report({key.second}, deadline, [this, key](absl::StatusOr<health::Report> report) {
@@ -65,9 +93,50 @@ void ConflictReporter::FetchDataSummary(const Key& key, Entry& entry) {
       const auto found = entries_.find(key);
       if (found == entries_.end()) return;
       found->second.is_fetching = false;
-      if (report.ok() && !report->data_summary.empty()) found->second.their_data = report->data_summary;
+      if (report.ok()) OnReport(key, found->second, *report);
     });
   });
+}
+
+void ConflictReporter::OnReport(const Key& key, Entry& entry, const health::Report& report) {
+  if (!report.data_summary.empty()) entry.their_data = report.data_summary;
+  const cluster::Member fellow = member_.cluster().Find(report.id).value_or(cluster::Member());
+  entry.is_forced =
+      report.id != member_.id() && std::ranges::count(fellow.peer_urls, key.second) != 0 &&
+      recovery::IsForcedFrom(member_.history_id(), report.history.value_or(identity::HistoryId()));
+  if (!entry.is_forced || entry.has_served_beside) return;
+  WatchLeader();
+  const MonotonicTime now = executor_.clock().Now();
+  const std::chrono::nanoseconds timeout = member_.options().election_timeout;
+  const auto yield = [this, forced = report.id, url = key.second] {
+    if (on_forced_out_) std::exchange(on_forced_out_, nullptr)(forced, url);
+  };
+  if (now >= leader_seen_ + kMaxLeaderlessTimeouts * timeout) return yield();
+  if (HasFoundNoQuorum(member_)) {
+    member_.health().Poll(timeout, std::nullopt, [this, yield] {
+      if (HasFoundNoQuorum(member_)) yield();
+    });
+  }
+  // A known leader may be gone, but a confirmed read proves that the quorum works now. The next report
+  // arrives before the deadline, so a read is pending when an election ends.
+  member_.reads().ConfirmAhead(now + 2 * timeout, [this, key](const absl::Status& confirmed) {
+    if (!confirmed.ok()) return;
+    executor_.Post([this, key] {
+      if (const auto found = entries_.find(key); found != entries_.end())
+        found->second.has_served_beside = true;
+      Publish();
+    });
+  });
+}
+
+void ConflictReporter::WatchLeader() {
+  const member::MemberStatus status = member_.status();
+  // A learner keeps following a leader that is gone.
+  const bool has_leader =
+      status.role == cluster::Role::kVoter
+          ? status.leader != MemberId(0)
+          : member_.health().Current().service() == health::ClusterHealth::Service::kAvailable;
+  if (has_leader) leader_seen_ = executor_.clock().Now();
 }
 
 }  // namespace kvorum::maintenance

@@ -34,8 +34,10 @@ void CheckStep(const IdentityRecord& before, const IdentityRecord& after) {
     return;
   }
   const bool is_forced = after.history.value != before.history.value && after.history.source.empty();
+  const bool descends = after.history.parent == before.history.value ||
+                        (after.history.parent == before.history.parent && before.history.parent != 0);
   KVORUM_CHECK(!before.history.is_committed() || after.history.value == before.history.value ||
-                   (is_forced && after.history.parent == before.history.value),
+                   (is_forced && descends),
                "history {:x} is forgotten", before.history.value);
   KVORUM_CHECK(MayFollow(before.stage, after.stage, is_forced), "stage {} follows {}",
                static_cast<int>(after.stage), static_cast<int>(before.stage));

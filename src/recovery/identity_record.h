@@ -104,15 +104,26 @@ struct IdentityRecord {
   /// The index of the last database that came from another member; 0 once a hash comparison has confirmed
   /// that copy (hashes.h).
   uint64_t copied_at = 0;
-  /// The leader that this member has yielded to (recovery::YieldsTo); 0 if there is none.
+  /// The member that this member has yielded to (YieldsTo, JudgeForcedOut); 0 if there is none.
   MemberId yielded_to{};
   std::string yielded_to_url{};  ///< empty if unknown
+  bool is_forced_out = false;    ///< `yielded_to` was forced from this member's history
   health::RevisionAges revision_ages{};
 
   /// Whether the machine is empty, and has seen a cluster at an address of --join or has left one. Such a
   /// machine joins no other cluster.
   bool waits_for_cluster() const {
     return stage == Stage::kEmpty && proposal == ClusterId(0) && !initial_members.empty();
+  }
+  void YieldToForced(MemberId member, const std::string& url) {
+    yielded_to = member;
+    yielded_to_url = url;
+    is_forced_out = true;
+  }
+  void StopYielding() {
+    yielded_to = {};
+    yielded_to_url.clear();
+    is_forced_out = false;
   }
   bool operator==(const IdentityRecord&) const = default;
 };

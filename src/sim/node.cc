@@ -445,11 +445,13 @@ void Node::PutImage(Image image) {
   PutDatabase(std::move(image.database));
 }
 
-uint64_t Node::SavedAckedIndexOf(MemberId id) {
+recovery::IdentityRecord Node::SavedRecord() {
   const std::string path = bootstrap::LayoutOf(kDataDirectory, "").member_dir + "/identity";
-  const recovery::IdentityRecord record =
-      bootstrap::DecodeIdentity(env().ReadFile(path).value_or("")).value_or(recovery::IdentityRecord());
-  return record.peers.value_or(recovery::Peers()).others[id].acked_index;
+  return bootstrap::DecodeIdentity(env().ReadFile(path).value_or("")).value_or(recovery::IdentityRecord());
+}
+
+uint64_t Node::SavedAckedIndexOf(MemberId id) {
+  return SavedRecord().peers.value_or(recovery::Peers()).others[id].acked_index;
 }
 
 void Node::RotRecord() {

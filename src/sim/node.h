@@ -91,6 +91,8 @@ class Node final : server::Platform {
   void PutImage(Image image);
   /// `kvorumctl init`.
   void Init();
+  /// The contents of the identity file.
+  recovery::IdentityRecord SavedRecord();
   /// The acked index of another member on this one's disk.
   uint64_t SavedAckedIndexOf(MemberId id);
   /// The checksum of a record, if there is one, does not fit from now on.

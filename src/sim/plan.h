@@ -90,7 +90,7 @@ namespace kvorum::sim {
 //   on, and the cluster is at full strength again while the fault lasts, also if a person removes another
 //   voter just then. A member that may be stopped can be, also while followers cannot reach each other.
 // - An operator may force a new cluster, or start the first member empty, beside the running cluster. The
-//   cluster is not affected.
+//   cluster is not affected, except that members without a quorum yield to a forced start until it is undone.
 // - No member calls another one well that has been down for seconds.
 // - Messages and files are not forged: whoever can write a correct checksum is no fault but an attack.
 //

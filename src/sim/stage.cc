@@ -236,7 +236,8 @@ void Stage::OnStarted(Node& node, const absl::Status& status) {
   // know.
   const bool failed =
       absl::IsInternal(status) || (absl::IsResourceExhausted(status) && node.disk().env().full());
-  if (failed || node.IsJoining() || bootstrap::IsWaiting(status) ||
+  const bool has_yielded = forced_ != MemberId(0) && node.SavedRecord().yielded_to == forced_;
+  if (failed || has_yielded || node.IsJoining() || bootstrap::IsWaiting(status) ||
       (absl::IsDataLoss(status) && IsSuspect(node))) {
     down_until_[&node] = scheduler_.now() + kSecond;
     return;

@@ -74,6 +74,8 @@ class Stage {
   void NoteSick(const Node& node) { suspects_[node.id()] = Owed::kRepair; }
   /// From now on the member may be removed.
   void ExpectRemoval(MemberId id) { removable_.insert(id); }
+  /// The member that has been forced at its own address, so that the others may yield; 0 if there is none.
+  void SetForced(MemberId id) { forced_ = id; }
   /// Its disk is gone, or it does not start from what is there.
   bool IsBroken(const Node& node) const { return broken_.contains(node.id()); }
   /// It was harmed, and has not been well since.
@@ -161,6 +163,7 @@ class Stage {
   enum class Owed : uint8_t { kRefusal, kRepair };
   std::map<MemberId, Owed> suspects_;
   std::set<MemberId> removable_;
+  MemberId forced_;
   std::map<uint64_t, uint32_t> digests_;  // by log index
   std::string release_;
   uint64_t kills_ = 0;

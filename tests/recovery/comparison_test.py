@@ -37,6 +37,12 @@ TABLE = {
     "force_flag_left_at_a_restart": Row(events.leftover_force_flag, (1,)),
     "force_flag_left_at_a_power_loss": Row(events.leftover_force_flag, (3,), runs=2),
     "peer_port_blocked": Row(events.blocked_peer_port),
+    "forced_then_both_return": Row(events.machines_return_after_a_forced_start, ("12",)),
+    "forced_and_restarted_then_both_return": Row(events.machines_return_after_a_forced_start, ("r21",)),
+    "forced_then_both_return_before_a_restart": Row(events.machines_return_after_a_forced_start, ("12.r",)),
+    "forced_then_one_returns_on_each_side_of_a_restart": Row(events.machines_return_after_a_forced_start, ("2.r1",)),
+    "forced_beside_a_running_member": Row(events.machines_return_after_a_forced_start, ("", 1)),
+    "forced_beside_a_running_member_then_the_last_returns": Row(events.machines_return_after_a_forced_start, ("2", 1)),
     **{f"{tool}_beside_the_cluster": Row(events.restore_beside_the_cluster, (tool,)) for tool in TOOLS},
     **{f"{tool}_into_old_directories": Row(events.restore_into_old_directories, (tool,)) for tool in TOOLS},
     **{f"{tool}_on_{count}_of_3": Row(events.restore_after_total_loss, (tool, count), has_quorum=count > 1)
@@ -71,6 +77,9 @@ def check_kvorum(setup, row, must_serve):
             assert outcome.is_good(), outcome
             lost = site.lost_writes(outcome.serving[0])
             assert not lost, f"{len(lost)} acknowledged writes are lost"
+        if row.event is events.machines_return_after_a_forced_start:
+            hanging = [member.name for member in site.members if member.name not in outcome.serving and member.status()]
+            assert not hanging, f"{hanging} take requests, but cannot serve them"
         if len(outcome.serving) < 3:
             next(steps, None)
         cluster.wait_until(lambda: (seen := site.observe()).is_good() and len(seen.serving) == 3, "all members serve the data after the remedy")

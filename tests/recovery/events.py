@@ -5,6 +5,10 @@ import re
 import shutil
 from pathlib import Path
 
+from deployment import put
+
+from cluster import wait_until
+
 FORCE = "--force-new-cluster"
 
 
@@ -128,3 +132,44 @@ def blocked_peer_port(site):
     site.enable(member)
     yield
     site.proxies.heal()
+
+
+def force_the_first(site, lost):
+    """Returns once the survivor serves. Its configuration does not keep the flag."""
+    survivor = site.members[0]
+    site.disable(*lost, survivor)
+    site.accept_data_loss()
+    site.configured[survivor].append(FORCE)
+    site.enable(survivor)
+    wait_until(lambda: put(survivor, "/forced"), "the survivor serves")
+    site.configured[survivor].remove(FORCE)
+    return survivor
+
+
+def restart(site, member):
+    site.disable(member)
+    site.enable(member)
+    wait_until(lambda: put(member, "/restarted"), f"{member.name} serves")
+
+
+def machines_return_after_a_forced_start(site, steps, left_running=None):
+    """A digit in `steps` is a machine that returns, "r" restarts the forced member, and "." lets the cluster settle."""
+    old = site.members[1:]
+    survivor = force_the_first(site, [member for index, member in enumerate(site.members) if index not in (0, left_running)])
+    for step in steps:
+        if step == "r":
+            restart(site, survivor)
+        elif step == ".":
+            site.settle()
+        else:
+            site.enable(site.members[int(step)])
+    yield
+    if site.setup == "join":
+        site.enable(*old)
+        return
+    site.erase(*old)
+    site.members = [survivor]
+    for member in old:
+        site.members.append(member)
+        site.add_again(member)
+        site.await_all()

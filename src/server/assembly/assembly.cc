@@ -72,6 +72,17 @@ void Assembly::OnConflict(member::Conflict conflict) {
   owner_.on_fatal(std::move(status));
 }
 
+void Assembly::OnForcedOut(MemberId forced, const std::string& url) {
+  platform_.threads().background->Post([this, forced, url] {
+    absl::Status status =
+        record_->Update([&](recovery::IdentityRecord& record) { record.YieldToForced(forced, url); });
+    if (status.ok() && bootstrap_.join) return owner_.on_displaced(/*can_stop=*/false);
+    status.Update(Tagged(StatusTag::kConflict, absl::FailedPreconditionError(bootstrap::DescribeForcedOut(
+                                                   record_->Get(), record_->path()))));
+    owner_.on_fatal(std::move(status));
+  });
+}
+
 absl::Status Assembly::RecordRemoval() {
   return record_->Update(
       [](recovery::IdentityRecord& record) { record.stage = recovery::IdentityRecord::Stage::kRemoved; });
@@ -160,7 +171,8 @@ absl::Status Assembly::OpenParts(bootstrap::Prepared prepared) {
                                       .metrics = owner_.metrics,
                                       .handshakes = HandshakeOptions(prepared),
                                       .entropy = bootstrap_.entropy,
-                                      .revision_ages = record_->Get().revision_ages});
+                                      .revision_ages = record_->Get().revision_ages,
+                                      .on_forced_out = std::bind_front(&Assembly::OnForcedOut, this)});
   repair_->Watch({.member = member_.get(),
                   .backend = ports.backend,
                   .scheduler = &maintenance_->scheduler(),

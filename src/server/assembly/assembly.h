@@ -47,8 +47,8 @@ class Assembly {
     std::function<void()> on_removed;                  ///< see member::Ports
     std::function<void(bool serving)> on_serving;      ///< see maintenance::Maintenance::Ports
     std::function<void(int64_t revision)> on_compact;  ///< likewise
-    /// Replaces `on_removed` with --join, and is also called for a clone. The next start decides what to do.
-    /// `can_stop` is as for `on_damage`.
+    /// Replaces `on_removed` with --join, and is also called for a clone and a forced-out member. The next
+    /// start decides what to do. `can_stop` is as for `on_damage`.
     std::function<void(bool can_stop)> on_displaced = nullptr;
     replication::StageTimes* stage_times = nullptr;  ///< with tracing
   };
@@ -79,6 +79,7 @@ class Assembly {
   uint64_t FreeWalBytes() const;
   void OnFatal(absl::Status status);
   void OnConflict(member::Conflict conflict);
+  void OnForcedOut(MemberId forced, const std::string& url);
   void OnRemoved();
   std::optional<maintenance::JoinHandshakes::Options> HandshakeOptions(const bootstrap::Prepared& prepared);
   absl::Status RecordRemoval();

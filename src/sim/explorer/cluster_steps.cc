@@ -5,6 +5,7 @@
 
 #include "fmt/format.h"
 #include "recovery/claims.h"
+#include "recovery/forced_start.h"
 
 namespace kvorum::explorer {
 namespace {
@@ -155,7 +156,36 @@ void Lead(Model& model, const World& world, size_t leader, size_t i, Visit visit
   }
 }
 
-void Stop(Machine& machine) { machine.runs = machine.leads = 0; }
+void Stop(Machine& machine) { machine.runs = machine.leads = machine.has_served_beside = 0; }
+
+/// Models how maintenance::ConflictReporter handles the report of a forced member. A majority elects a leader
+/// in time, unless `is_disturbed`.
+void MeetForced(Model& model, const World& world, size_t i, size_t other, bool is_disturbed, Visit visit) {
+  const Machine& machine = world.machines[i];
+  const IdentityRecord& forced = model.RecordOf(world.machines[other]);
+  if (world.machines[other].runs == 0 || machine.has_served_beside != 0 ||
+      !recovery::IsForcedFrom(model.RecordOf(machine).history, forced.history))
+    return;
+  const cluster::Member* const fellow = model[machine.disk.log].Find(forced.id);
+  const std::string url = Model::UrlOf(static_cast<int>(other) + 1);
+  if (fellow == nullptr || std::ranges::count(fellow->peer_urls, url) == 0) return;
+  World next = world;
+  const bool serves = Serves(model, world, i);
+  if (serves) {
+    next.machines[i].has_served_beside = 1;
+  } else {
+    if (model.LeaderKnownTo(world, i) != MemberId(0) || !(is_disturbed || LacksMajority(model, world, i)))
+      return;
+    IdentityRecord record = model.RecordOf(machine);
+    record.YieldToForced(forced.id, url);
+    model.Set(next.machines[i], record);
+    Stop(next.machines[i]);
+  }
+  visit({.world = next, .describe = [&] {
+           return fmt::format("m{} {} the forced member m{}", i + 1, serves ? "serves beside" : "yields to",
+                              other + 1);
+         }});
+}
 
 /// Models how maintenance::JoinHandshakes handles a response.
 void Handshake(Model& model, const World& world, size_t i, size_t other, Visit visit) {
@@ -262,6 +292,7 @@ void ForEachClusterStep(Model& model, const World& world, Visit visit) {
   for (size_t i = 0; i < model.size(); ++i) {
     for (size_t other = 0; other < model.size() && world.machines[i].runs != 0; ++other) {
       if (other != i) Handshake(model, world, i, other, visit);
+      if (other != i) MeetForced(model, world, i, other, /*is_disturbed=*/false, visit);
       if (other != i && world.machines[i].leads != 0) Lead(model, world, i, other, visit);
     }
   }
@@ -287,6 +318,8 @@ void ForEachDisturbance(Model& model, const World& world, Visit visit) {
     Stop(next.machines[i]);
     if (machine.runs != 0)
       visit({.world = next, .describe = [i] { return fmt::format("m{} stops", i + 1); }});
+    for (size_t other = 0; other < model.size() && machine.runs != 0; ++other)
+      MeetForced(model, world, i, other, /*is_disturbed=*/true, visit);
     if (world.image_of == i + 1 && machine.runs == 0) {
       next.machines[i].disk = std::exchange(next.image, {});
       ++next.machines[i].incarnation;

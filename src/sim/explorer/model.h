@@ -56,7 +56,7 @@ struct Machine {
   uint8_t incarnation = 0;
   uint8_t ids = 0;  ///< the number of member IDs drawn
   uint8_t was_wiped = 0;
-  uint8_t unused = 0;
+  uint8_t has_served_beside = 0;  ///< a forced history; see maintenance::ConflictReporter
 };
 
 struct World {

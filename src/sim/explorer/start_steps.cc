@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "bootstrap/rivals.h"
 #include "fmt/format.h"
 #include "recovery/bounds.h"
 
@@ -28,6 +29,32 @@ std::string Names(unsigned bits) {
 template <typename T>
 void AppendBytes(std::string& key, const T& value) {
   key.append(reinterpret_cast<const char*>(&value), sizeof value);
+}
+
+/// The rule for forced starts, from the responses of one attempt. Empty if `plan` keeps the rule.
+std::string_view CheckForcedOut(const IdentityRecord& before, const bootstrap::Heard& heard,
+                                const bootstrap::Plan& plan) {
+  const auto is_own = [&before](const Greeting& peer) {
+    return peer.stage == Greeting::Stage::kRunning && peer.cluster == before.cluster &&
+           peer.history == before.history;
+  };
+  const bool has_leader = std::ranges::any_of(
+      heard.probed, [&](const Greeting& peer) { return is_own(peer) && peer.leader == peer.id; });
+  if (has_leader && plan.record.is_forced_out && !before.is_forced_out)
+    return "a member yields to a forced start although its own leader responds";
+  const bool meets_forced = heard.Find([&before](const Greeting& peer) {
+    return peer.history.is_forced() && peer.history.parent == before.history.value && before.peers &&
+           before.peers->others.contains(peer.id) &&
+           before.peers->others.at(peer.id).urls == peer.profile.peer_urls;
+  }) != nullptr;
+  const bool has_company = std::ranges::any_of(heard.probed, [&](const bootstrap::Heard::Process& peer) {
+    return is_own(peer) &&
+           (peer.leader != MemberId(0) || peer.reports_conflict || peer.id == before.yielded_to);
+  });
+  const bool runs = plan.action == Action::kRestart || plan.action == Action::kResync;
+  return runs && (meets_forced || before.is_forced_out) && !has_company
+             ? "a member that a forced start has removed runs without a working quorum"
+             : "";
 }
 
 }  // namespace
@@ -103,6 +130,7 @@ const StartSteps::Outcome& StartSteps::Attempt(const World& world, size_t i, Rea
   if (!is_new) return found->second;
   Machine machine = world.machines[i];
   bootstrap::Heard heard = ExchangeHandshakes(world, i, reach, machine);
+  if (machine.forces == 0) Probe(world, i, machine, heard);
   if (archived != kNoLog)
     heard.find_archived = [cluster = model_[archived].cluster] { return std::optional(cluster); };
   Execute(bootstrap::Decide(model_.LocalStateOf(machine), model_.FlagsOf(i, machine), heard), world, i, heard,
@@ -140,6 +168,19 @@ bootstrap::Heard StartSteps::ExchangeHandshakes(const World& world, size_t i, Re
     }
   }
   return heard;
+}
+
+/// Models bootstrap/probe.cc for an ordinary start, which asks only machines that have answered the
+/// handshake.
+void StartSteps::Probe(const World& world, size_t i, const Machine& machine, bootstrap::Heard& heard) const {
+  for (const auto& [id, urls] :
+       bootstrap::ProbeTargets(model_.LocalStateOf(machine), model_.FlagsOf(i, machine), heard)) {
+    const Greeting& answer =
+        *std::ranges::find(heard.replies, urls.front(), &bootstrap::Heard::Reply::url)->greeting;
+    const Contact contact = ContactOf(world, i, static_cast<size_t>(urls.front().back() - '1'));
+    if (answer.stage == Greeting::Stage::kRunning)
+      heard.probed.push_back({answer, contact.machine.has_served_beside != 0});
+  }
 }
 
 /// Models bootstrap/repair.cc.
@@ -210,6 +251,7 @@ void StartSteps::Execute(bootstrap::Plan plan, const World& world, size_t i, con
     if (std::exchange(machine.forces, 0) != 0) {
       record.history = model_[log].history;
       record.is_forcing = false;
+      record.StopYielding();
       machine.disk.observed = log;
     }
     machine.runs = 1;
@@ -219,6 +261,7 @@ void StartSteps::Execute(bootstrap::Plan plan, const World& world, size_t i, con
   recovery::CheckStep(model_.RecordOf(machine), record);
   outcome.description = fmt::format("{} {}", plan.action == Action::kWait ? "waits" : "stops:", plan.reason);
   outcome.names_command = !plan.advice.empty();
+  outcome.violation = CheckForcedOut(model_.RecordOf(machine), heard, plan);
   if (plan.action == Action::kTakeNewId) {
     outcome.description = fmt::format("takes the ID {:x}", record.id.value());
     machine.disk.log = kNoLog;

@@ -41,6 +41,7 @@ class StartSteps {
   Contact ContactOf(const World& world, size_t i, size_t other) const;
   const Outcome& Attempt(const World& world, size_t i, Reach reach);
   bootstrap::Heard ExchangeHandshakes(const World& world, size_t i, Reach reach, Machine& machine) const;
+  void Probe(const World& world, size_t i, const Machine& machine, bootstrap::Heard& heard) const;
   void Execute(bootstrap::Plan plan, const World& world, size_t i, const bootstrap::Heard& heard,
                Machine machine, Outcome& outcome);
   absl::Status Recover(const World& world, const bootstrap::Heard& heard,

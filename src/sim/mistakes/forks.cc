@@ -40,6 +40,8 @@ void Forks::Begin() {
   original_ = mistake == Mistake::kEmptyStart ? stage_.present().front() : &stage_.Any();
   stage_.Say("{} forks by {}", original_->name(), kNames.at(static_cast<size_t>(mistake)));
   const bool takes_address = mistake != Mistake::kForcedCopy;
+  stage_.SetForced({});
+  is_forced_in_place_ = mistake == Mistake::kLeftoverForce;
   cluster_ = original_->member()->cluster_id();
   must_not_serve_ = takes_address && stage_.present().size() >= 3 && stage_.plan().cut_every == 0;
   disturbances_ = CountDisturbances();
@@ -74,7 +76,10 @@ void Forks::Supervise() {
     return End();
   }
   if (!fork.up() && !fork.starting()) {
-    fork.Start([this](const absl::Status& status) { stage_.Say("the fork starts: {}", status.ToString()); });
+    fork.Start([this](const absl::Status& status) {
+      stage_.Say("the fork starts: {}", status.ToString());
+      if (status.ok() && is_forced_in_place_) stage_.SetForced(original_->id());
+    });
   }
   fork.CommitDatabase();
   stage_.scheduler().After(kForkTick, [this] { Supervise(); });

@@ -12,6 +12,8 @@ namespace kvorum::sim {
 /// An operator's mistakes that create a second history beside the cluster, one at a time. The fork runs on a
 /// machine of its own, which no client uses, so the run's checkers prove that the fork leaves the cluster
 /// alone. This class checks that a fork at a member's address does not serve beside a reachable quorum.
+/// Members may yield only to a forced fork that has started at its member's address, and only until the
+/// original is back.
 class Forks {
  public:
   /// Borrows both.
@@ -41,6 +43,7 @@ class Forks {
   Node* original_ = nullptr;
   ClusterId cluster_;
   bool must_not_serve_ = false;
+  bool is_forced_in_place_ = false;
   uint64_t disturbances_ = 0;
   Instant ends_at_ = 0;
 };

@@ -9,6 +9,7 @@ kvorum_library(sim_scenarios SLOW
     clock_scenario_test.cc
     compaction_scenario_test.cc
     durability_scenario_test.cc
+    forced_scenario_test.cc
     fork_scenario_test.cc
     lease_scenario_test.cc
     membership_scenario_test.cc

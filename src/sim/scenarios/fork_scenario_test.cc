@@ -38,8 +38,12 @@ class ForkRun {
     mistake == Mistake::kRestore ? Restore(forked) : Force(/*from_copy=*/mistake == Mistake::kForceCopy);
     Check();
     for (int i = 0; i < 3; ++i) {
-      order_[random_.Below(3)]->Kill(/*power_cut=*/random_.OneIn(1, 2));
+      Node& victim = *order_[random_.Below(3)];
+      victim.Kill(/*power_cut=*/random_.OneIn(1, 2));
       Pass(RandomPause());
+      // A cluster whose members are all down at once yields to a forced start: see forced_scenario_test.cc.
+      for (int step = 0; mistake != Mistake::kRestore && step < 100 && !victim.ready(); ++step)
+        Pass(200 * kMillisecond);
     }
     Check();
     Node& quorum = forked == 1 ? *order_.back() : *order_.front();

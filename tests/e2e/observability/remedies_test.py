@@ -280,8 +280,11 @@ def a_forced_start_beside_the_cluster(site):
         member.kill()
     forced.start(extra=["--force-new-cluster"])
     site.cluster.wait_ready([forced])
+    forced.kill()
     for member in site.asked:
         site.restart(member)
+    site.cluster.wait_ready(site.asked)
+    site.restart(forced)
     yield
     wipe(forced)
     site.restart(forced)

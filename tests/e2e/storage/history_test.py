@@ -1,5 +1,6 @@
 """After an operator's mistake, two histories of one cluster meet. Neither is harmed, and both report the conflict."""
 
+import json
 import os
 import re
 import shutil
@@ -8,6 +9,7 @@ from pathlib import Path
 
 from calls import call
 from storage_helpers import await_repair, ctl, fill, gauge, restore
+from tool import Tool
 
 import cluster
 from cluster import wait_until
@@ -49,8 +51,11 @@ def test_a_forced_member_and_its_old_cluster_both_report_the_conflict(new_cluste
         member.terminate()
     forced.start(extra=["--force-new-cluster"])
     members.wait_ready([forced])
+    forced.terminate()
     for member in others:
         member.start()
+    members.wait_ready(others)
+    forced.start()
     members.wait_ready()
     fill(forced)
     assert history_of(forced)[1] == original
@@ -65,6 +70,17 @@ def test_a_forced_member_and_its_old_cluster_both_report_the_conflict(new_cluste
         assert ctl(member, "doctor").returncode != 0
     assert [member.client().get("k") for member in members.members] == [None, "today", "today"]
     assert not any(was_repaired(member) for member in members.members)
+
+    both = Tool(members.members, members.folder)
+    for command in (["endpoint", "health"], ["doctor"]):
+        wait_until(lambda command=command: f"{forced.endpoint} has history" in both.run(*command, status=1), f"{command} names both sides")
+    wait_until(lambda: both.run("status", status=None).count("Through ") == 2, "status shows both sides")
+    assert len(json.loads(both.run("status", "-w", "json"))["other_histories"]) == 1
+    Tool(others, members.folder).run("endpoint", "health", *cluster.LONG_TIMEOUTS)
+    for member in others:
+        member.terminate()
+        member.start()
+        members.wait_ready(others)
 
     forced.terminate()
     os.rename(forced.directory, forced.directory + ".given-up")

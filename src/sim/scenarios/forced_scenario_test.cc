@@ -1,0 +1,206 @@
+#include <algorithm>
+#include <string>
+#include <vector>
+
+#include "base/random.h"
+#include "gtest/gtest.h"
+#include "sim/scenarios/scene.h"
+
+namespace kvorum::sim {
+namespace {
+
+/// What happens after a forced start. The parameter is whether the members have --join. The key "side" is
+/// "old" in the original history, and "forced" in the history of the first member.
+class ForcedScenario : public ::testing::TestWithParam<bool> {};
+
+class Recovery {
+ public:
+  Recovery(bool uses_join, size_t size) : scene(uses_join ? 0 : size), uses_join_(uses_join) {
+    scene.ForgetHistory();  // the checkers follow one history
+    for (size_t i = 0; i < size && uses_join; ++i) scene.AddWithJoin({});
+    Supervise(scene, scene.nodes(), 10 * kSecond);
+    scene.Put(forced(), "side", "old");
+    scene.Let(2 * kSecond);
+  }
+
+  Node& forced() { return scene.node(0); }
+  std::vector<Node*> others() { return {scene.nodes().begin() + 1, scene.nodes().end()}; }
+
+  void Force() {
+    forced().Kill(false);
+    forced().SetForceNewCluster(true);
+    scene.Start(forced());
+    forced().SetForceNewCluster(false);
+    scene.Put(forced(), "side", "forced");
+  }
+  void ForceAfterOutage() {
+    for (Node* node : others()) node->Kill(/*power_cut=*/true);
+    Force();
+  }
+
+  /// A supervisor keeps `nodes` running, and none of them may begin to serve the old history.
+  void PassAsOneCluster(const std::vector<Node*>& nodes, Instant span) {
+    for (const Instant end = scene.scheduler().now() + span; scene.scheduler().now() < end;) {
+      Supervise(scene, nodes, 100 * kMillisecond);
+      for (Node* node : nodes) {
+        if (!node->ready()) continue;
+        ASSERT_EQ(scene.Get(*node, "side", /*serializable=*/true), "forced") << node->name();
+      }
+    }
+  }
+
+  void ExpectForcedOut(Node& node) {
+    if (uses_join_) {
+      EXPECT_EQ(scene.Get(node, "side"), "forced") << node.name();
+    } else {
+      EXPECT_EQ(node.Start().message().find("history conflict"), 0U) << node.name();
+    }
+  }
+
+  Scene scene;
+
+ private:
+  const bool uses_join_;
+};
+
+/// The forced member restarts at random times, with or without the flag. Each returning member can reach the
+/// forced member at its own first start.
+TEST_P(ForcedScenario, ReturningMembersFormNoSecondCluster) {
+  for (uint64_t seed = 1; seed <= 4 && !HasFailure(); ++seed) {
+    SCOPED_TRACE(seed);
+    Random random(seed);
+    Recovery site(GetParam(), 3);
+    site.ForceAfterOutage();
+    if (seed % 2 == 0) site.Force();
+    std::vector<Node*> order = site.others();
+    if (seed > 2) std::ranges::reverse(order);
+    std::vector<Node*> back;
+    for (Node* node : order) {
+      back.push_back(node);
+      site.PassAsOneCluster(back, static_cast<Instant>(1 + random.Below(3000)) * kMillisecond);
+      site.forced().Kill(/*power_cut=*/random.OneIn(1, 2));
+      site.PassAsOneCluster(back, static_cast<Instant>(random.Below(40)) * kSecond);
+      site.scene.Start(site.forced());
+    }
+    site.PassAsOneCluster(site.scene.nodes(), 20 * kSecond);
+    for (Node* node : order) site.ExpectForcedOut(*node);
+  }
+}
+
+TEST_P(ForcedScenario, ARunningMemberWithoutAQuorumStops) {
+  Recovery site(GetParam(), 3);
+  Node& left = site.scene.node(1);
+  site.scene.node(2).Kill(/*power_cut=*/true);
+  site.Force();
+  ASSERT_TRUE(site.scene.Until([&left] { return left.ended(); }, 8 * kSecond));
+  site.PassAsOneCluster(site.scene.nodes(), 50 * kSecond);
+  for (Node* node : site.others()) site.ExpectForcedOut(*node);
+}
+
+TEST_P(ForcedScenario, AReturningMemberGivesNoQuorumToOneThatWasLeftRunning) {
+  Recovery site(GetParam(), 3);
+  Node& left = site.scene.node(1);
+  Node& returning = site.scene.node(2);
+  returning.Kill(/*power_cut=*/true);
+  site.scene.network().Cut(left.host(), site.forced().host());
+  site.scene.network().Cut(site.forced().host(), left.host());
+  site.Force();
+  site.scene.Let(5 * kSecond);
+  site.PassAsOneCluster({&returning}, 10 * kSecond);
+  EXPECT_EQ(left.member()->status().leader, MemberId(0));
+}
+
+/// Each restart takes the quorum away, because the third member is the forced one.
+TEST_P(ForcedScenario, ARollingRestartDoesNotEndALiveCluster) {
+  Recovery site(GetParam(), 3);
+  site.scene.CutOff(site.forced());
+  site.Force();
+  site.scene.network().HealAll();
+  site.scene.Let(10 * kSecond);
+  for (const Instant downtime : {Instant{0}, 60 * kSecond, Instant{0}}) {
+    for (Node* node : site.others()) {
+      node->Kill(false);
+      site.scene.Let(downtime);
+      site.scene.Start(*node);
+      ASSERT_EQ(site.scene.Get(*node, "side"), "old");
+    }
+  }
+  site.scene.Let(10 * kSecond);
+  for (Node* node : site.scene.nodes()) EXPECT_TRUE(!node->ended() && ReportsConflict(*node)) << node->name();
+}
+
+TEST_P(ForcedScenario, TheOldMembersGoOnOnceTheForcedStartIsUndone) {
+  for (const bool has_copy : {true, false}) {
+    Recovery site(GetParam(), 3);
+    Node::Image copy = site.forced().TakeImage();
+    site.ForceAfterOutage();
+    // With --join, a single returning member waits for the others before it rejoins.
+    for (Node* node : site.others()) {
+      site.PassAsOneCluster({node}, 3 * kSecond);
+      node->Kill(false);
+      ASSERT_TRUE(node->SavedRecord().is_forced_out);
+    }
+    site.forced().Kill(false);
+    if (has_copy) {
+      site.forced().PutImage(std::move(copy));
+    } else {
+      for (Node* node : site.others())
+        ASSERT_TRUE(node->disk().env().RemoveFile("/data/member/identity").ok());
+      Supervise(site.scene, site.others(), 10 * kSecond);
+      site.forced().Wipe();
+      if (!GetParam()) site.forced().JoinAgain();
+    }
+    Supervise(site.scene, site.scene.nodes(), 20 * kSecond);
+    for (Node* node : site.scene.nodes()) EXPECT_EQ(site.scene.Get(*node, "side"), "old") << has_copy;
+  }
+}
+
+INSTANTIATE_TEST_SUITE_P(Join, ForcedScenario, ::testing::Bool());
+
+TEST(ForcedScenarioWithoutJoin, AMemberThatWasCutOffRejoinsItsWorkingQuorum) {
+  Recovery site(/*uses_join=*/false, 5);
+  Node& apart = site.scene.node(1);
+  for (Node* inside : {&site.forced(), &apart}) {
+    for (size_t i = 2; i < 5; ++i) {
+      site.scene.network().Cut(inside->host(), site.scene.node(i).host());
+      site.scene.network().Cut(site.scene.node(i).host(), inside->host());
+    }
+  }
+  site.Force();
+  ASSERT_TRUE(site.scene.Until([&apart] { return apart.ended(); }));
+  site.scene.network().HealAll();
+  site.scene.Restart(apart);
+  EXPECT_EQ(site.scene.Get(apart, "side"), "old");
+}
+
+TEST(ForcedScenarioWithoutJoin, MembersThatStartJustBeforeTheForcedOneElectNobody) {
+  Recovery site(/*uses_join=*/false, 3);
+  site.ForceAfterOutage();
+  site.forced().Kill(false);
+  for (Node* node : site.others()) node->Start([](const absl::Status& status) { EXPECT_TRUE(status.ok()); });
+  ASSERT_TRUE(site.scene.Until([&site] { return std::ranges::all_of(site.others(), &Node::up); }));
+  site.scene.Start(site.forced());
+  site.PassAsOneCluster(site.scene.nodes(), 10 * kSecond);
+  for (Node* node : site.others()) site.ExpectForcedOut(*node);
+}
+
+TEST(ForcedScenarioWithoutJoin, ALearnerOfALostQuorumStops) {
+  Recovery site(/*uses_join=*/false, 3);
+  const std::vector<Node*> lost = site.others();
+  Node& learner = site.scene.Join(/*learner=*/true);
+  site.scene.Let(2 * kSecond);
+  for (Node* node : lost) node->Kill(/*power_cut=*/true);
+  site.Force();
+  EXPECT_TRUE(site.scene.Until([&learner] { return learner.ended(); }));
+}
+
+TEST(ForcedScenarioWithoutJoin, DeadPeersDelayAStartByOneElectionTimeout) {
+  Recovery site(/*uses_join=*/false, 5);
+  for (Node* node : site.scene.nodes()) node->Kill(/*power_cut=*/true);
+  const Instant began = site.scene.scheduler().now();
+  ASSERT_TRUE(site.scene.node(0).Start().ok());
+  EXPECT_LE(site.scene.scheduler().now() - began, kSecond + 50 * kMillisecond);
+}
+
+}  // namespace
+}  // namespace kvorum::sim

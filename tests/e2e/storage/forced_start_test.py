@@ -1,0 +1,220 @@
+"""What happens after a forced start or a restore: the other machines return, and the operator follows the messages."""
+
+import re
+import shutil
+import subprocess
+from pathlib import Path
+
+import etcd_release
+import pytest
+from autopilot_test import Fleet, logs
+from history_test import await_history, history_of
+from storage_helpers import BIN, await_repair, ctl, restore
+
+import cluster
+from cluster import wait_until
+
+FORCE = "--force-new-cluster"
+ETCDS_DIRECTORIES = ("snap", "wal")
+
+
+def await_identity_files(members):
+    """The history ID and the peers are saved in the background."""
+    value = await_history(members)[0]
+    for member in members:
+        wanted = [value, *(other.peer_url for other in members)]
+        path = Path(member.directory, "member/identity")
+        wait_until(lambda path=path, wanted=wanted: all(text.encode() in path.read_bytes() for text in wanted), f"{path} is saved")
+
+
+def force_after_outage(members, survivor, found_by=None):
+    await_identity_files(members.members)
+    for member in members.members:
+        member.kill()
+    survivor.start(extra=[FORCE], found_by=found_by)
+    members.wait_ready([survivor])
+    assert "recent writes may be missing" in survivor.log()
+    survivor.client().put("k", "forced")
+
+
+def is_forced_out(member):
+    return member.wait() == 1 and "which has removed this member" in cluster.tail(member.log_path, 3)
+
+
+def add_again(members, member, through):
+    def is_listed():
+        ctl(through, "member", "add", member.name, f"--peer-urls={member.peer_url}")
+        listed = members.listed_by([through]) or []
+        return any(member.peer_url in one["peerURLs"] for one in listed) and listed
+
+    listed = wait_until(is_listed, f"{member.name} is added")
+    member.start(",".join(f"{one.get('name', member.name)}={one['peerURLs'][0]}" for one in listed), state="existing")
+    members.wait_ready([member])
+
+
+def test_the_old_majority_stays_out_until_it_is_added_again(new_cluster):
+    members = new_cluster(["kvorum"] * 3, flags=cluster.STABLE_LEADER).start()
+    survivor, *old = members.members
+    force_after_outage(members, survivor)
+    for member in old:
+        member.start()
+    assert all(is_forced_out(member) for member in old)
+    survivor.terminate()
+    for member in old:
+        member.start()
+    assert all(is_forced_out(member) for member in old)
+
+    survivor.start()
+    members.wait_ready([survivor])
+    shutil.rmtree(old[0].directory)
+    for name in ETCDS_DIRECTORIES:
+        shutil.rmtree(Path(old[1].directory, "member", name))
+    for member in old:
+        add_again(members, member, survivor)
+        assert member.client().get("k") == "forced"
+
+
+def test_a_mistaken_forced_start_is_undone_as_the_message_says(new_cluster):
+    members = new_cluster(["kvorum"] * 3, flags=cluster.STABLE_LEADER).start()
+    forced, *old = members.members
+    old[0].client().put("k", "old")
+    force_after_outage(members, forced)
+    for member in old:
+        member.start()
+        assert is_forced_out(member)
+    forced.terminate()
+    for member in old:
+        Path(re.findall(r"remove (\S+) and the same file", member.log())[-1]).unlink()
+        member.start()
+    members.wait_ready(old)
+    shutil.rmtree(forced.directory)
+    forced.start(members.initial_cluster(), state="existing")
+    await_repair(forced)
+    assert [member.client().get("k") for member in members.members] == ["old"] * 3
+
+
+@pytest.mark.part("recovery")
+def test_members_with_join_rejoin_and_can_go_back_to_the_files_that_they_kept():
+    with Fleet() as fleet:
+        forced, *old = fleet.boot().members
+        old[0].client().put("k", "old")
+        force_after_outage(fleet, forced, ["--join", fleet.join])
+        fleet.boot(*old).settles()
+        assert [member.client().get("k") for member in old] == ["forced"] * 2
+
+        for member in fleet.members:
+            member.kill()
+        shutil.rmtree(forced.directory)
+        for member in old:
+            aside = Path(member.directory).rename(member.directory + ".forced")
+            for name in ("backend", *ETCDS_DIRECTORIES):
+                shutil.copytree(aside / "member" / name / "damaged", Path(member.directory, "member", name))
+        fleet.boot(*old).boot(forced).settles()
+        assert [member.client().get("k") for member in fleet.members] == ["old"] * 3
+
+
+@pytest.mark.part("recovery")
+@pytest.mark.parametrize("bumps", [False, True], ids=["second_site", "second_site_for_kubernetes"])
+def test_a_replica_takes_over_and_the_primary_site_returns(bumps):
+    """The steps of docs/disaster-recovery.md, "Take over at a second site"."""
+    with Fleet() as fleet:
+        primary = list(fleet.boot().members)
+        replicas = chosen, behind = [fleet.grow("--role=replica") for _ in range(2)]
+        await_identity_files(fleet.members)
+        behind.terminate()
+        primary[0].client().put("k", "replicated")
+        assert chosen.client().get("k") == "replicated"
+        chosen.terminate()
+        seen = max(primary[0].client().put("k", "lost") for _ in range(20))
+        for member in primary:
+            member.kill()
+
+        for member in replicas:
+            member.flags.remove("--role=replica")
+        if bumps:
+            source = Path(chosen.directory).rename(chosen.directory + ".replica")
+            subprocess.run([BIN / "kvorumutl", "restore", source, "--keep-ids", "--bump-revision=1000000000", "--mark-compacted",
+                            "--data-dir", chosen.directory, "--name", chosen.name, "--initial-cluster", f"{chosen.name}={chosen.peer_url}",
+                            "--initial-advertise-peer-urls", chosen.peer_url], check=True)
+        chosen.start(found_by=["--join", fleet.join, FORCE])
+        fleet.wait_ready([chosen])
+        logs(chosen, "recent writes may be missing")
+        chosen.terminate()
+        fleet.boot(chosen)
+        assert chosen.client().get("k") == "replicated"
+        assert (chosen.client().put("k", "second site") > seen) == bumps
+        if bumps:
+            with pytest.raises(cluster.Refused, match="compacted"):
+                chosen.client().call("kv/range", {"key": cluster.text64("k"), "revision": seen})
+
+        fleet.boot(behind, *primary, wait=False)
+        fleet.wait_ready(patience=2 * cluster.PATIENCE)
+        assert [member.client().get("k") for member in fleet.members] == ["second site"] * 5
+        fleet.says("tolerates 1 failure")
+
+
+def test_a_restored_and_forced_member_does_not_yield_to_its_old_peers(new_cluster):
+    members = new_cluster(["kvorum"]).start()
+    first, snapshot = members.members[0], members.folder + "/db"
+    old = []
+    for _ in range(2):
+        old.append(members.add("kvorum"))
+        members.wait_ready()
+    await_identity_files(members.members)
+    assert ctl(first, "snapshot", "save", snapshot, *cluster.LONG_TIMEOUTS).returncode == 0
+    for member in members.members:
+        member.kill()
+    shutil.rmtree(first.directory)
+    members.members = [first]
+    restore(members, first, snapshot)
+    members.members += old
+    first.start(extra=[FORCE])
+    members.wait_ready([first])
+    first.client().put("k", "forced")
+    first.terminate()
+    for member in old:
+        member.start()
+    members.wait_ready(old)
+    first.start()
+    logs(first, "the history IDs differ")
+    assert first.client().get("k") == "forced"
+
+
+def test_a_member_is_added_again_after_only_etcds_directories_were_deleted(new_cluster):
+    members = new_cluster(["kvorum"] * 3, flags=cluster.STABLE_LEADER).start()
+    await_identity_files(members.members)
+    leader, member = members.leader(), members.followers()[0]
+    leader.client().put("k", "v")
+    old_id = member.id()
+    members.members.append(members.remove(member))
+    assert member.wait() == 0
+    for name in ETCDS_DIRECTORIES:
+        shutil.rmtree(Path(member.directory, "member", name))
+    add_again(members, member, leader)
+    assert member.id() != old_id and member.client().get("k") == "v"
+
+
+@pytest.mark.part("recovery")
+@pytest.mark.etcd("3.7")
+@pytest.mark.needs("etcdutl_3.7")
+def test_a_snapshot_that_was_restored_on_etcd_and_kvorum_gives_one_history(new_cluster):
+    members = new_cluster(["kvorum"] * 3, flags=cluster.STABLE_LEADER).start()
+    first, *migrated = members.members
+    original, snapshot = await_history(members.members)[0], members.folder + "/db"
+    assert ctl(first, "snapshot", "save", snapshot, *cluster.LONG_TIMEOUTS).returncode == 0
+    for member in members.members:
+        member.kill()
+        shutil.rmtree(member.directory)
+        subprocess.run([etcd_release.program("3.7", "etcdutl"), "snapshot", "restore", snapshot, "--name", member.name, "--data-dir", member.directory,
+                        "--initial-cluster", members.initial_cluster(), "--initial-advertise-peer-urls", member.peer_url], check=True, capture_output=True)
+    for member in migrated:
+        member.program = cluster.ETCD
+    members.start().move_leader(migrated[0])
+    members.add("kvorum")  # gets a snapshot from etcd
+    members.wait_ready()
+    for member in migrated:
+        member.terminate()
+        member.program = cluster.KVORUM
+        member.start()
+        members.wait_ready()
+    assert await_history(members.members)[0] != original and history_of(first)[1] == original
