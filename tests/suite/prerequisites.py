@@ -35,9 +35,11 @@ def is_debian_12() -> bool:
 
 APT = Prerequisite("a system with apt", lambda: shutil.which("apt-get"))
 DEBIAN_12 = Prerequisite("Debian 12, for its etcd 3.4 and LLVM 14; the container image debian:12 will do", is_debian_12)
+AMD64 = Prerequisite("an x86-64 processor, because the virtual machines run this machine's build", lambda: platform.machine() == "x86_64")
 ROOT_USER = Prerequisite("root, to mount small disks and create networks", lambda: os.geteuid() == 0)
 NAMESPACES = Prerequisite("the right to create mount and network namespaces; start a container with --privileged",
                           lambda: os.geteuid() != 0 or succeeds("unshare", "--mount", "--net", "true"))  # ROOT_USER reports a user who is not root
+TAP_DEVICES = Prerequisite("/dev/net/tun, for the network of the virtual machines", pathlib.Path("/dev/net/tun").exists)
 CONTROL_GROUPS = Prerequisite("writable control groups of version 1 or 2, for the Kubernetes nodes and for memory limits",
                               lambda: os.geteuid() != 0 or cgroups.are_available())
 GO = Prerequisite("a current Go (https://go.dev/dl), to build releases of etcd", lambda: shutil.which("go") or shutil.which("/usr/local/go/bin/go"))

@@ -7,6 +7,7 @@ import zlib
 
 from ctest import Test
 from prerequisites import (
+    AMD64,
     APT,
     CONTROL_GROUPS,
     DEBIAN_12,
@@ -16,6 +17,7 @@ from prerequisites import (
     NAMESPACES,
     NPM,
     ROOT_USER,
+    TAP_DEVICES,
     Prerequisite,
 )
 
@@ -86,7 +88,8 @@ PARTS = {
     **labelled("judges-kubernetes", "Kubernetes' storage tests", targets=("kvorum",), needs=(DEBIAN_12, GO)),
     **labelled("judges-porcupine", "histories under faults, checked by Porcupine", targets=("kvorum", "kvorum_fault_shim"),
                needs=(DEBIAN_12, GO)),
-    **labelled("judges-kernel", "the package in virtual machines that lose power", needs=PROCESS_NEEDS),
+    **labelled("judges-kernel", "the package in virtual machines that lose power or run short of memory", targets=("installed",),
+               installs=("--guests",), needs=(DEBIAN_12, AMD64, ROOT_USER, NAMESPACES, TAP_DEVICES)),
     **labelled("soak", "an hour of the Kubernetes load, with kills and replacements",
                needs=(DEBIAN_12, ROOT_USER, CONTROL_GROUPS, GO, MICROMAMBA)),
     **labelled("planted", "each injected bug is detected", preset="planted", folders=("tests/planted",), targets=("hunters",),
