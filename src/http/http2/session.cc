@@ -9,15 +9,12 @@ namespace kvorum::http {
 
 namespace {
 
-/// If queued responses exceed this size, the connection's new requests wait until half has drained.
-constexpr size_t kQueuedLimit = 16 << 20;
-constexpr size_t kParkedLimit = 1024;
+/// Beyond this memory, a connection gets new streams only if the admission has room for them.
+constexpr size_t kUncheckedBytes = 16 << 20;
+/// The limit on a server without admission (docs/limits.md, "Size limits").
+constexpr size_t kMaxUnadmittedBytes = 256 << 20;
 /// The memory of an open stream and the handler's state, excluding headers and bodies.
 constexpr size_t kStreamBytes = 3 << 10;
-/// Open streams, whatever the option says.
-constexpr size_t kStreamLimit = 65536;
-/// Bytes of headers that open streams hold.
-constexpr size_t kHeldHeadersLimit = 32 << 20;
 /// Frames that no window holds back (heads, acknowledgements, resets) may fill the output up to here.
 constexpr size_t kOutputLimit = 2 << 20;
 /// Requests that may still be running after their streams were closed. Exceeds a member's limit on pending
@@ -80,7 +77,6 @@ bool Http2Session::Produce(size_t limit) {
     if (response == nullptr) break;
     OnSent(*static_cast<Http2Stream*>(response));
   }
-  if (!parked_.empty()) StartParked();
   return !broken_ && sender_.HasMore();
 }
 
@@ -88,7 +84,7 @@ bool Http2Session::WantsInput() const {
   if (broken_) return false;
   // Stop reading from a client that leaves too much output unread. If only flow control blocks the output,
   // keep reading, because the input carries the window updates.
-  return output_.empty() || (sender_.queued_bytes() < 2 * kQueuedLimit && output_.size() < kOutputLimit);
+  return output_.size() < kOutputLimit;
 }
 
 bool Http2Session::Finished() const {
@@ -161,7 +157,6 @@ void Http2Session::Abort() {
   if (std::exchange(aborted_, true)) return;
   broken_ = true;
   reader_.Stop();
-  parked_.clear();
   last_found_ = nullptr;
   for (const auto& [id, stream] : streams_) {
     if (stream->listens()) stream->sink_->OnAbort();
@@ -276,10 +271,8 @@ void Http2Session::OnBlockBegin(uint32_t id) {
 void Http2Session::Open(uint32_t id) {
   last_id_ = id;
   if (final_goaway_) return;
-  if (streams_.size() >= std::min<size_t>(kStreamLimit, options_.max_concurrent_streams) ||
-      held_header_bytes_ >= kHeldHeadersLimit) {
+  if (streams_.size() >= options_.max_concurrent_streams)
     return sender_.SendReset(id, http2::Error::kRefusedStream);
-  }
   last_accepted_id_ = id;
   last_found_ = streams_.emplace(id, std::make_unique<Http2Stream>(this, id)).first->second.get();
 }
@@ -347,15 +340,11 @@ void Http2Session::OnRequestHead(Http2Stream& stream, bool end) {
   if (request.authority.empty()) {
     if (const std::string_view* host = request.Find("host")) request.authority = *host;
   }
+  if (!HasRoomForStream()) return RefuseForMemory(stream, end);
   if (stream.header_bytes_ > options_.max_header_bytes) {
     stream.ReplyError(431, "431 Request Header Fields Too Large");
-  } else if (sender_.queued_bytes() <= kQueuedLimit) {
-    StartRequest(stream);
-  } else if (parked_.size() < kParkedLimit) {
-    stream.parked_ = true;
-    parked_.push_back(&stream);
   } else {
-    return Refuse(stream, http2::Error::kRefusedStream);
+    StartRequest(stream);
   }
   if (end) OnRequestEnd(stream);
 }
@@ -372,17 +361,23 @@ void Http2Session::StartRequest(Http2Stream& stream) {
   }
 }
 
-void Http2Session::StartParked() {
-  size_t started = 0;
-  while (!broken_ && started < parked_.size() && sender_.queued_bytes() < kQueuedLimit / 2) {
-    Http2Stream& stream = *parked_[started++];
-    stream.parked_ = false;
-    StartRequest(stream);
-    const std::string body = std::move(stream.parked_body_);
-    if (!body.empty()) OnData(stream.id(), body);
-    if (stream.received_end_) OnRequestEnd(stream);
+bool Http2Session::HasRoomForStream() const {
+  const size_t bytes = ExchangeBytes();
+  return bytes < kUncheckedBytes || (client() != nullptr ? client()->Fits(0) : bytes < kMaxUnadmittedBytes);
+}
+
+void Http2Session::RefuseForMemory(Http2Stream& stream, bool end) {
+  if (client() != nullptr) client()->CountRefusal();
+  // Only a head, because flow control could hold a body back.
+  if (SelectHandler(options_, *stream.request_) == options_.grpc_handler) {
+    const absl::Status error = admission::OverloadError();
+    stream.SendOnlyHead(200, {{"content-type", "application/grpc"},
+                              {"grpc-status", std::to_string(error.raw_code())},
+                              {"grpc-message", std::string(error.message())}});
+  } else {
+    stream.SendOnlyHead(429, {});
   }
-  parked_.erase(parked_.begin(), parked_.begin() + static_cast<ptrdiff_t>(started));
+  end ? Close(stream) : Refuse(stream, http2::Error::kNone);
 }
 
 void Http2Session::OnRequestEnd(Http2Stream& stream) {
@@ -409,8 +404,6 @@ void Http2Session::OnDataBegin(uint32_t id, size_t length, size_t content) {
 
 void Http2Session::OnData(uint32_t id, std::string_view piece) {
   if (Http2Stream* const stream = Find(id)) {
-    // Bounded by the windows, which are not given back yet.
-    if (stream->parked_) return void(stream->parked_body_.append(piece));
     stream->stalled_sweeps_ = 0;
     stream->memory_.OnInput(piece.size());
     if (stream->listens()) stream->sink_->OnData(piece);
@@ -476,10 +469,6 @@ void Http2Session::Refuse(Http2Stream& stream, http2::Error error) {
 }
 
 void Http2Session::Close(Http2Stream& stream) {
-  if (stream.parked_) {
-    std::erase(parked_, &stream);
-    Consume(stream.parked_body_.size());
-  }
   if (stream.listens()) {
     stream.ended_ = true;
     stream.sink_->OnAbort();

@@ -66,7 +66,9 @@ class Http2Session final : public Session, private Http2FrameReader::Visitor {
   void OnField(Http2Stream& stream, std::string_view name, std::string_view value);
   void OnRequestHead(Http2Stream& stream, bool end);
   void StartRequest(Http2Stream& stream);
-  void StartParked();
+  bool HasRoomForStream() const;
+  /// Answers with the error for overload, and destroys `stream`.
+  void RefuseForMemory(Http2Stream& stream, bool end);
   static void OnRequestEnd(Http2Stream& stream);
   /// Returns `size` bytes of credit to the connection's window.
   void Consume(size_t size);
@@ -101,7 +103,6 @@ class Http2Session final : public Session, private Http2FrameReader::Visitor {
   size_t shared_bytes_ = 0;        // of all streams
   bool sent_since_sweep_ = false;
   size_t held_header_bytes_ = 0;
-  std::vector<Http2Stream*> parked_;
 
   bool broken_ = false;  // input is ignored, and only output_ is still sent
   bool aborted_ = false;

@@ -210,53 +210,47 @@ TEST_F(Http2SessionTest, TellsASlowWriterWhenItMayGoOn) {
   EXPECT_EQ(handler_.writable, 1);
 }
 
-TEST_F(Http2SessionTest, RequestsWaitWhileTooMuchIsQueued) {
+TEST_F(Http2SessionTest, AnUnreadResponseDelaysNoOtherRequest) {
   peer().Get("/hold");
   Talk();
-  const std::string piece(20 << 20, 'x');
+  const std::string piece(40 << 20, 'x');
   OnHeld([&](ResponseWriter& writer) {
     writer.SendHead(200, {});
     writer.Send(piece);
     writer.End();
   });
-  const int32_t parked = peer().Post("/echo", "waits");
+  const int32_t other = peer().Post("/echo", "does not wait");
   driver().Feed(peer().Output());  // the peer's window is full
-  EXPECT_EQ(handler_.started, 1);
-  Talk();
   EXPECT_EQ(handler_.started, 2);
-  EXPECT_EQ(peer().exchanges[parked].body, "waits");
+  EXPECT_TRUE(driver().wants_input());
+  Talk();
+  EXPECT_EQ(peer().exchanges[other].body, "does not wait");
 }
 
-TEST_F(Http2SessionTest, RefusesWhatIsBeyondTheWaitingRoom) {
+TEST_F(Http2SessionTest, RefusesRequestsBeyondTheLimitOfAConnection) {
   peer().Get("/hold");
   Talk();
-  const std::string piece(20 << 20, 'x');
+  const std::string piece(1 << 20, 'x');
   OnHeld([&](ResponseWriter& writer) {
     writer.SendHead(200, {});
-    writer.Send(piece);
+    for (int i = 0; i < 257; ++i) writer.Send(piece);
   });
-  int32_t last = 0;
-  for (int i = 0; i < 1100; ++i) last = peer().Get("/hello");
+  const int32_t refused = peer().Get("/hello");
   driver().Feed(peer().Output());
   peer().Input(driver().Take());
-  EXPECT_EQ(peer().exchanges[last].error, uint32_t{NGHTTP2_REFUSED_STREAM});
+  EXPECT_EQ(peer().exchanges[refused].Find(":status"), "429");
   EXPECT_EQ(handler_.started, 1);
 }
 
 TEST_F(Http2SessionTest, AClientThatReadsNothingIsNotReadFrom) {
-  peer_ = std::make_unique<Peer>(INT32_MAX);
-  nghttp2_session_set_local_window_size(peer().session(), 0, 0, INT32_MAX);
   peer().Get("/hold");
   Talk();
   EXPECT_TRUE(driver().wants_input());
-  const std::string piece(40 << 20, 'x');
-  OnHeld([&](ResponseWriter& writer) {
-    writer.SendHead(200, {});
-    writer.Send(piece);
-  });
-  driver().ProduceOnce();
+  driver().Block();
+  // No window holds a head back.
+  OnHeld([&](ResponseWriter& writer) { writer.SendHead(200, {{"large", std::string(3 << 20, '\\')}}); });
   EXPECT_FALSE(driver().wants_input());
-  Talk();
+  driver().Unblock();
   EXPECT_TRUE(driver().wants_input());
 }
 

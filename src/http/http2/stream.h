@@ -94,13 +94,11 @@ class Http2Stream final : public ResponseWriter, private Http2Sender::Response {
   bool input_paused_ = false;
   bool malformed_ = false;
   bool received_head_ = false;
-  bool parked_ = false;        // the request waits for the output to drain
   bool received_end_ = false;  // the client's side is complete
   bool head_sent_ = false;
   bool no_body_ = false;  // any response body is dropped
   bool ended_ = false;    // nothing may follow from the handler
   bool over_high_water_ = false;
-  std::string parked_body_;
 };
 
 }  // namespace kvorum::http
