@@ -8,8 +8,6 @@
 namespace kvorum::admission {
 namespace {
 
-/// More buffers make no response faster, however much memory there is.
-constexpr int64_t kMaxBufferedAheadBytes = 128 << 20;
 constexpr Cost kShortReadsPerThread = 1000;
 constexpr Cost kLongReadCharge = 2000;
 constexpr size_t kMaxNameBytes = 128;
@@ -26,13 +24,13 @@ absl::Status OverloadError() { return absl::ResourceExhaustedError("etcdserver: 
 
 Admission::Admission(const Options& options)
     : options_(options),
-      tight_bytes_(std::min(options.memory_bytes / 4, kMaxBufferedAheadBytes)),
-      uploads_(std::max<Cost>(options.memory_bytes / 8, 1)),
+      uploads_(DynamicLimit([all = options.memory_bytes] { return std::max<uint64_t>(all.value() / 8, 1); })),
       writes_(options.write_window),
       short_reads_(options.threads * kShortReadsPerThread),
       long_reads_((options.threads + 1) * kLongReadCharge, kLongReadCharge),
-      responses_(
-          std::make_shared<ResponseMemory>(options.memory_bytes / 4, options.plentiful_bytes, options.gauge)),
+      responses_(std::make_shared<ResponseMemory>(
+          DynamicLimit([all = options.memory_bytes] { return all.value() / 4; }), options.plentiful_bytes,
+          options.gauge)),
       clients_(options.clock->Now()),
       prefixes_(options.clock->Now()) {
   if (options.metrics != nullptr) AddMetrics(*options.metrics);

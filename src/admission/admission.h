@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <atomic>
 #include <cstdint>
 #include <map>
@@ -24,9 +25,9 @@ class Client;
 absl::Status OverloadError();
 
 struct Options {
-  int64_t memory_bytes = int64_t{1} << 30;  ///< for the requests and responses of all clients
+  DynamicLimit memory_bytes = uint64_t{1} << 30;  ///< for the requests and responses of all clients
   /// While the whole process uses less memory than this, no client is refused.
-  int64_t plentiful_bytes = 0;
+  DynamicLimit plentiful_bytes = 0;
   const MemoryGauge* gauge = nullptr;  ///< borrowed; null: `memory_bytes` alone decides
   /// The limit on writes that are proposed but not yet applied. A write waits behind about this much work
   /// from each member.
@@ -70,13 +71,17 @@ class Admission : public std::enable_shared_from_this<Admission> {
   /// Whether the process uses less than `quarters` / 4 of Options::plentiful_bytes.
   bool UsesLessThan(int64_t quarters) const {
     return options_.gauge != nullptr &&
-           options_.gauge->used_bytes() < options_.plentiful_bytes / 4 * quarters;
+           options_.gauge->used_bytes() < options_.plentiful_bytes.signed_value() / 4 * quarters;
   }
   bool plentiful() const { return UsesLessThan(4); }
-  int64_t limit_bytes() const { return options_.memory_bytes; }
+  int64_t limit_bytes() const { return options_.memory_bytes.signed_value(); }
   int64_t held_bytes() const { return held_bytes_.load(std::memory_order_relaxed); }
   /// Responses are produced only as fast as they are sent, and not buffered ahead.
-  bool tight() const { return held_bytes() >= tight_bytes_; }
+  bool tight() const {
+    constexpr int64_t kMaxBufferedAheadBytes = 128 << 20;  // more buffers make no response faster
+    const int64_t held = held_bytes();
+    return held > 0 && held >= std::min(limit_bytes() / 4, kMaxBufferedAheadBytes);
+  }
   /// Stalled clients lose their memory early.
   bool scarce() const { return held_bytes() >= limit_bytes() / 2 || responses_->waiting() > 0; }
 
@@ -106,7 +111,6 @@ class Admission : public std::enable_shared_from_this<Admission> {
   void AddMetrics(metrics::Registry& registry);
 
   const Options options_;
-  const int64_t tight_bytes_;
   Turnstile uploads_;
   Turnstile writes_;
   Turnstile short_reads_;

@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include <deque>
 #include <vector>
 
 #include "admission/client.h"
@@ -47,6 +48,44 @@ TEST_F(ResponseMemoryTest, LargeResponsesWaitForEachOtherAndSmallOnesPass) {
   EXPECT_NE(results_.at(0).value(), nullptr);
   results_.clear();
   EXPECT_EQ(memory_.reserved_bytes(), 0);
+}
+
+TEST_F(ResponseMemoryTest, NewcomersDoNotOvertakeARequestOfAnySize) {
+  for (const int64_t bytes : {kMebibyte / 32, kMebibyte, 8 * kMebibyte, 300 * kMebibyte}) {
+    for (const int64_t busy_bytes : {kMebibyte / 32, kMebibyte, 8 * kMebibyte}) {
+      gauge_.used = 100 * kMebibyte;
+      std::deque<Reservation> busy;
+      const auto take_all = [&] {
+        while (Reservation more = memory_.TryReserve(busy_bytes).value()) busy.push_back(std::move(more));
+      };
+      take_all();
+      const auto waiting = Wait(bytes);
+      // Each busy request ends once, and newcomers take whatever they can.
+      for (size_t left = busy.size(); left > 0 && results_.empty(); --left) {
+        busy.pop_front();
+        take_all();
+        executor_.RunFor(&clock_, std::chrono::milliseconds(10));
+      }
+      ASSERT_EQ(results_.size(), 1U) << bytes << " beside " << busy_bytes;
+      EXPECT_TRUE(std::exchange(results_, {}).at(0).ok());
+    }
+  }
+}
+
+TEST_F(ResponseMemoryTest, AccountsTakeTurns) {
+  gauge_.used = 300 * kMebibyte;
+  Reservation held = memory_.TryReserve(8 * kMebibyte).value();
+  std::vector<uint64_t> served;
+  std::vector<std::unique_ptr<MemoryWait>> waits;
+  for (const uint64_t account : {1, 1, 1, 1, 1, 1, 2}) {
+    waits.push_back(std::make_unique<MemoryWait>(
+        memory_, Turnstile::Owner{.account = account}, 8 * kMebibyte, executor_,
+        [&served, account](const absl::StatusOr<Reservation>&) { served.push_back(account); }));
+  }
+  waits[1] = nullptr;
+  held = nullptr;
+  Pass(1);
+  EXPECT_EQ(served, (std::vector<uint64_t>{1, 1, 2, 1, 1, 1}));
 }
 
 TEST_F(ResponseMemoryTest, RefusesOnlyWhatCannotFit) {

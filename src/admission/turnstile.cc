@@ -18,7 +18,7 @@ struct Turnstile::Waiter {
 
 class Turnstile::State : public std::enable_shared_from_this<State> {
  public:
-  State(Cost window, Cost max_charge) : window_(window), max_charge_(max_charge) {}
+  State(DynamicLimit window, Cost max_charge) : window_(std::move(window)), max_charge_(max_charge) {}
 
   std::optional<Ticket> Enter(Cost cost, MonotonicTime now, bool force) {
     const absl::MutexLock lock(&mutex_);
@@ -63,7 +63,9 @@ class Turnstile::State : public std::enable_shared_from_this<State> {
   }
 
  private:
-  bool IsFull() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return charged_ + charged_before_ >= window_; }
+  bool IsFull() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+    return charged_ + charged_before_ >= window_.signed_value();
+  }
 
   Ticket NewTicket(Cost cost) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
     Ticket ticket;
@@ -118,7 +120,7 @@ class Turnstile::State : public std::enable_shared_from_this<State> {
     }
   }
 
-  const Cost window_;
+  const DynamicLimit window_;
   const Cost max_charge_;
 
   mutable absl::Mutex mutex_;
@@ -140,7 +142,8 @@ Turnstile::Place::~Place() {
   waiter_->enter = nullptr;
 }
 
-Turnstile::Turnstile(Cost window, Cost max_charge) : state_(std::make_shared<State>(window, max_charge)) {}
+Turnstile::Turnstile(DynamicLimit window, Cost max_charge)
+    : state_(std::make_shared<State>(std::move(window), max_charge)) {}
 
 std::optional<Turnstile::Ticket> Turnstile::TryEnter(Cost cost, MonotonicTime now) {
   return state_->Enter(cost, now, /*force=*/false);

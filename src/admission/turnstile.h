@@ -9,6 +9,7 @@
 #include "absl/functional/any_invocable.h"
 #include "admission/cost.h"
 #include "base/clock.h"
+#include "base/dynamic_limit.h"
 #include "base/executor.h"
 
 namespace kvorum::admission {
@@ -72,7 +73,7 @@ class Turnstile {
   };
 
   /// A request takes at most `max_charge` of the window, although its whole cost counts for fairness.
-  explicit Turnstile(Cost window, Cost max_charge = INT64_MAX);
+  explicit Turnstile(DynamicLimit window, Cost max_charge = INT64_MAX);
 
   /// Returns nothing if the request has to Wait.
   std::optional<Ticket> TryEnter(Cost cost, MonotonicTime now);

@@ -96,8 +96,8 @@ struct Result {
   /// The encoded response message without its header (field 1): a reply is a header field followed by this.
   std::string body;
   std::shared_ptr<V2Applied> v2;  ///< of a request of the v2 API; handed on, not shared
-  /// Of a request whose time ran out: it may still be applied.
-  std::optional<RequestId> overdue;
+  /// The request's time ran out: it may still be applied.
+  bool is_overdue = false;
   uint64_t index = 0;  ///< of its entry; 0 if it was not applied
 };
 using Done = absl::AnyInvocable<void(Result)>;

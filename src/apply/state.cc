@@ -62,7 +62,7 @@ absl::Status State::Open(const raft::Storage& log) {
                                                      .logger = options_.logger,
                                                      .metrics = options_.metrics,
                                                      .clock = options_.clock,
-                                                     .watch_queue_bytes = options_.watch_queue_bytes,
+                                                     .budget = options_.budget,
                                                      .memory = options_.memory}));
   KVORUM_RETURN_IF_ERROR(times_.Load(store_->current_revision(), &log));
   KVORUM_RETURN_IF_ERROR(LoadAbilities());

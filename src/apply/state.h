@@ -31,7 +31,7 @@ struct StateOptions {
   int64_t min_lease_ttl_seconds = 1;
   std::chrono::seconds lease_checkpoint_interval{300};
   std::chrono::nanoseconds auth_token_ttl = auth::SimpleTokens::kDefaultTtl;
-  int64_t watch_queue_bytes = mvcc::StoreOptions().watch_queue_bytes;
+  MemoryBudget budget{};
 
   // Borrowed.
   const MemoryGauge* memory = nullptr;  ///< may be null

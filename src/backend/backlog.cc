@@ -112,9 +112,9 @@ void Backlog::AfterWrites() {
       buffered_bytes_.fetch_add(bytes - counted_bytes_, std::memory_order_relaxed) + bytes - counted_bytes_;
   const bool outgrows = std::exchange(counted_bytes_, bytes) <= LmdbOptions::kSmallBatchBytes &&
                         bytes > LmdbOptions::kSmallBatchBytes;
-  const bool over_limit = buffered > options_.buffer_limit_bytes;
+  const bool over_limit = buffered > options_.buffer_limit_bytes.value();
   const bool full = over_limit || active_->writes() >= options_.batch_limit_writes ||
-                    bytes > options_.buffer_limit_bytes / kBuffersInLimit;
+                    bytes > options_.buffer_limit_bytes.value() / kBuffersInLimit;
   if (full || !dirty_ || outgrows) {
     absl::MutexLock lock(&mutex_);
     if (full) {
@@ -132,7 +132,8 @@ void Backlog::AfterWrites() {
 
 void Backlog::WaitForSpace() {
   absl::MutexLock lock(&mutex_);
-  while (failure_.ok() && buffered_bytes_.load(std::memory_order_relaxed) > options_.buffer_limit_bytes) {
+  while (failure_.ok() &&
+         buffered_bytes_.load(std::memory_order_relaxed) > options_.buffer_limit_bytes.value()) {
     space_.Wait(&mutex_);
   }
 }

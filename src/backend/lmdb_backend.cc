@@ -107,7 +107,7 @@ class LmdbBackend final : public Backend {
     backlog_.Put(bucket, key, std::move(value));
   }
   void Delete(Bucket bucket, std::string_view key) override { backlog_.Delete(bucket, key); }
-  bool HasRoom() const override { return backlog_.bytes() < options_.buffer_limit_bytes / 2; }
+  bool HasRoom() const override { return backlog_.bytes() < options_.buffer_limit_bytes.value() / 2; }
   std::unique_ptr<ReadView> NewReadView() override { return backlog_.NewReadView(); }
   void LogReaches(uint64_t index) override { backlog_.LogReaches(index); }
   AppliedPosition applied() const override { return backlog_.applied(); }

@@ -8,6 +8,7 @@
 #include <string>
 
 #include "backend/backend.h"
+#include "base/dynamic_limit.h"
 #include "base/log.h"
 #include "base/metrics.h"
 
@@ -22,7 +23,7 @@ struct LmdbOptions {
   static constexpr uint64_t kSmallBatchBytes = 512 << 10;
   uint64_t batch_limit_writes = 10'000;
   /// EndEntry waits while more than this waits to be committed.
-  uint64_t buffer_limit_bytes = 64 << 20;
+  DynamicLimit buffer_limit_bytes = 64 << 20;
   /// How large the file may ever grow; address space, not memory.
   uint64_t map_size_bytes = kUsualMapBytes;
   static constexpr uint64_t kUsualMapBytes = uint64_t{64} << 30;

@@ -152,7 +152,7 @@ absl::StatusOr<uint64_t> Rewriter::CheckSpaceForCopy() const {
   for (const compression::SharedDictionary& dictionary : env->compression().dictionaries().all())
     live -= std::min<uint64_t>(live, dictionary->content().size());
   // The margin is for concurrent writes, of which a small database's short copy sees few.
-  const uint64_t needed = live + std::min(live / 8 + kMinSpareBytes, options_.buffer_limit_bytes);
+  const uint64_t needed = live + std::min(live / 8 + kMinSpareBytes, options_.buffer_limit_bytes.value());
   if (error || space.available >= needed) return needed - live;
   return absl::ResourceExhaustedError(
       fmt::format("defragment {}: {} bytes are free on the disk, {} are needed", options_.directory,

@@ -62,6 +62,16 @@ TEST_F(MemoryLimits, AContainerOfVersion1SeesItsGroupAtTheTop) {
   EXPECT_EQ(limit(), 5000);
 }
 
+TEST_F(MemoryLimits, AnUnreadableLimitIsNotTakenForNoLimit) {
+  EXPECT_EQ(CertainMemoryLimit(root()), std::nullopt);
+  Write("/proc/self/cgroup", "0::/a");
+  Write("/sys/fs/cgroup/a/memory.max", "");
+  EXPECT_EQ(CertainMemoryLimit(root()), std::nullopt);
+  Write("/sys/fs/cgroup/a/memory.max", "9000");
+  Write("/sys/fs/cgroup/a/memory.high", "max");
+  EXPECT_EQ(CertainMemoryLimit(root()), 9000);
+}
+
 TEST_F(CpuLimits, AreTheCpuSetsWithoutALowerQuota) {
   Write("/proc/self/cgroup", "5:cpu,cpuacct:/a\n0::/a/b");
   Write("/sys/fs/cgroup/a/b/cpu.max", "max 100000");

@@ -12,14 +12,10 @@ uint64_t Share(uint64_t bytes, uint64_t sixteenths, uint64_t useful_mebibytes) {
 
 }  // namespace
 
-MemoryBudget MemoryBudget::ForLimit(uint64_t limit_bytes) {
-  return MemoryBudget(std::max(limit_bytes / 2, kMinBytes));
-}
-
-uint64_t MemoryBudget::client_bytes() const { return bytes_ / 16 * 5; }
-uint64_t MemoryBudget::connection_bytes() const { return bytes_ / 16 * 4; }
-uint64_t MemoryBudget::watch_bytes() const { return Share(bytes_, 1, 64); }
-uint64_t MemoryBudget::replication_bytes() const { return Share(bytes_, 4, 1024); }
-uint64_t MemoryBudget::write_buffer_bytes() const { return Share(bytes_, 2, 128); }
+uint64_t MemoryBudget::client_bytes() const { return bytes() / 16 * 5; }
+uint64_t MemoryBudget::connection_bytes() const { return bytes() / 16 * 4; }
+uint64_t MemoryBudget::watch_bytes() const { return Share(bytes(), 1, 64); }
+uint64_t MemoryBudget::replication_bytes() const { return Share(bytes(), 4, 1024); }
+uint64_t MemoryBudget::write_buffer_bytes() const { return Share(bytes(), 2, 128); }
 
 }  // namespace kvorum

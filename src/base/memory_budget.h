@@ -1,6 +1,9 @@
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
+
+#include "base/memory_gauge.h"
 
 namespace kvorum {
 
@@ -13,10 +16,14 @@ class MemoryBudget {
 
   MemoryBudget() = default;
   explicit MemoryBudget(uint64_t bytes) : bytes_(bytes) {}
-  /// The default for a process that may use `limit_bytes`. The rest is for the data and the page cache.
-  static MemoryBudget ForLimit(uint64_t limit_bytes);
+  /// The default: half of the process's limit, also after the limit has changed. The rest is for the data and
+  /// the page cache. Borrows `process`.
+  explicit MemoryBudget(const MemoryGauge& process) : process_(&process) {}
 
-  uint64_t bytes() const { return bytes_; }
+  uint64_t bytes() const {
+    return process_ == nullptr ? bytes_
+                               : std::max(static_cast<uint64_t>(process_->limit_bytes()) / 2, kMinBytes);
+  }
 
   /// Requests and responses of clients, from the first byte received to the last byte sent.
   uint64_t client_bytes() const;
@@ -31,6 +38,7 @@ class MemoryBudget {
 
  private:
   uint64_t bytes_ = uint64_t{4} << 30;
+  const MemoryGauge* process_ = nullptr;
 };
 
 }  // namespace kvorum

@@ -9,27 +9,44 @@
 #include <array>
 #include <atomic>
 #include <sstream>
+#include "absl/strings/numbers.h"
 #include "base/clock.h"
 #include "base/control_group.h"
 
 namespace kvorum {
 
-uint64_t MemoryLimit(const std::string& root) {
-  auto lowest = static_cast<uint64_t>(sysconf(_SC_PHYS_PAGES)) * static_cast<uint64_t>(sysconf(_SC_PAGESIZE));
-  for (const std::filesystem::path& folder : ControlGroupFolders(root, "memory")) {
+namespace {
+
+struct FoundLimit {
+  uint64_t bytes = 0;
+  bool is_certain = true;
+};
+
+FoundLimit FindLimit(const std::string& root) {
+  FoundLimit found{static_cast<uint64_t>(sysconf(_SC_PHYS_PAGES)) *
+                   static_cast<uint64_t>(sysconf(_SC_PAGESIZE))};
+  const std::vector<std::filesystem::path> folders = ControlGroupFolders(root, "memory");
+  // Without control groups, the limit is the machine's memory, and stays so.
+  found.is_certain = !folders.empty();
+  for (const std::filesystem::path& folder : folders) {
     for (const char* name : {"memory.max", "memory.high", "memory.limit_in_bytes"}) {
-      // A group without a limit says "max".
-      if (uint64_t limit = 0; std::ifstream(folder / name) >> limit) lowest = std::min(lowest, limit);
+      if (::access((folder / name).c_str(), R_OK) != 0) continue;
+      std::string text;
+      std::ifstream(folder / name) >> text;
+      if (uint64_t limit = 0; absl::SimpleAtoi(text, &limit)) {
+        found.bytes = std::min(found.bytes, limit);
+      } else if (text != "max") {
+        found.is_certain = false;
+      }
     }
   }
-  return lowest;
+  return found;
 }
-
-namespace {
 
 class ProcessGauge final : public MemoryGauge {
  public:
-  int64_t limit_bytes() const override { return limit_bytes_; }
+  int64_t limit_bytes() const override { return limit_bytes_.load(std::memory_order_relaxed); }
+  bool SetLimit(int64_t bytes) { return limit_bytes_.exchange(bytes) != bytes; }
   int64_t used_bytes() const override {
     if (const MonotonicTime now = SystemClock().Now(); now >= stale_at_.load()) {
       used_bytes_ = Measure();
@@ -41,7 +58,7 @@ class ProcessGauge final : public MemoryGauge {
  private:
   int64_t Measure() const {
     std::array<char, 160> text{};
-    if (::pread(statm_, text.data(), text.size() - 1, 0) <= 0) return limit_bytes_ / 2;
+    if (::pread(statm_, text.data(), text.size() - 1, 0) <= 0) return limit_bytes() / 2;
     int64_t mapped_pages = 0;
     int64_t resident_pages = 0;
     int64_t file_pages = 0;
@@ -49,18 +66,32 @@ class ProcessGauge final : public MemoryGauge {
     return (resident_pages - file_pages) * ::sysconf(_SC_PAGESIZE);
   }
 
-  const int64_t limit_bytes_ = static_cast<int64_t>(MemoryLimit());
+  std::atomic<int64_t> limit_bytes_{static_cast<int64_t>(MemoryLimit())};
   // Stays open, because clients may use up the descriptors.
   const int statm_ = ::open("/proc/self/statm", O_RDONLY | O_CLOEXEC);
   mutable std::atomic<int64_t> used_bytes_{0};
   mutable std::atomic<MonotonicTime> stale_at_{};
 };
 
+ProcessGauge& TheGauge() {
+  static ProcessGauge gauge;
+  return gauge;
+}
+
 }  // namespace
 
-const MemoryGauge& ProcessMemory() {
-  static const ProcessGauge gauge;
-  return gauge;
+uint64_t MemoryLimit(const std::string& root) { return FindLimit(root).bytes; }
+
+std::optional<uint64_t> CertainMemoryLimit(const std::string& root) {
+  const FoundLimit found = FindLimit(root);
+  return found.is_certain ? std::optional(found.bytes) : std::nullopt;
+}
+
+const MemoryGauge& ProcessMemory() { return TheGauge(); }
+
+bool RefreshProcessMemoryLimit() {
+  const std::optional<uint64_t> limit = CertainMemoryLimit();
+  return limit && TheGauge().SetLimit(static_cast<int64_t>(*limit));
 }
 
 }  // namespace kvorum

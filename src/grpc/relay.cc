@@ -186,6 +186,7 @@ class RelayedCall final : public http::RequestSink {
     BeforeAnswer();
     if (absl::IsDeadlineExceeded(status) && responses_.mid_message())
       return writer_.Abort(http::kHttp2Cancel);
+    if (IsUntouched(status) && responses_.mid_message()) return writer_.Abort(http::kHttp2RefusedStream);
     // The server's own words where it had any: they may say more than a status holds.
     if (trailers_.empty()) trailers_ = StatusTrailers(status);
     if (head_sent_) return writer_.End(trailers_);

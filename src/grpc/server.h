@@ -53,6 +53,9 @@ class MessageSource {
   /// Writes the next `room` bytes, of which there are as many, at `out`. An error ends the call with it.
   virtual absl::Status Fill(char* out, size_t room) = 0;
 
+  /// Whether the call has changed nothing, so that its client may be told to repeat it.
+  virtual bool is_repeatable() const { return false; }
+
   /// The memory that it holds now.
   virtual size_t held_bytes() const { return 0; }
   /// Lets go of memory, and of what others wait for, such as pages of a database. Called when memory is
@@ -78,8 +81,9 @@ class UnaryCall {
   virtual void Reply(Payload response) = 0;
   /// Writes the response in place: `fill` gets `size` bytes to write, at once.
   virtual void Reply(size_t size, absl::FunctionRef<void(char* out)> fill) = 0;
-  /// Writes the response as the client takes it. Where the source fails in the middle of it, the call ends
-  /// with that error, and what was sent is a message cut short, which no client takes for a whole one.
+  /// Writes the response as the client takes it. If the source fails in the middle, what was sent is a
+  /// message cut short, which no client takes for a whole one. Most clients then ignore the call's status, so
+  /// a repeatable call is reset instead, with a code after which clients repeat it.
   virtual void Reply(std::unique_ptr<MessageSource> source) = 0;
   /// REQUIRES: !status.ok()
   virtual void Fail(const absl::Status& status) = 0;
@@ -97,6 +101,10 @@ class StreamWriter {
   virtual const CallInfo& info() const = 0;
   virtual http::Loop& loop() = 0;
   virtual void Send(Payload message) = 0;
+  /// Sends a message that is produced piece by piece: `head`, and then `more_bytes` with ContinueMessage. If
+  /// the call ends in between, it is reset like a repeatable unary call.
+  virtual void BeginMessage(std::string_view head, size_t more_bytes) = 0;
+  virtual void ContinueMessage(Bytes piece) = 0;
   /// Ends the call; OK or an error. Nothing may follow.
   virtual void Finish(const absl::Status& status) = 0;
   /// Bytes queued and not yet given to the system; see http::ResponseWriter::buffered.

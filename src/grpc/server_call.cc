@@ -109,6 +109,10 @@ void ServerCall::EndWith(const absl::Status& status) {
   if (absl::IsDeadlineExceeded(status) && mid_response()) {
     // All clients take this for DeadlineExceeded, but most take trailers behind half a message for Internal.
     writer_.Abort(http::kHttp2Cancel);
+  } else if (mid_response() && is_repeatable() && info_.Find("x-forwarded-for") == nullptr) {
+    // Clients take this for Unavailable, and repeat the call. An HTTP proxy would do so too, although it has
+    // forwarded a part of the response.
+    writer_.Abort(http::kHttp2RefusedStream);
   } else if (head_sent_ && status.ok()) {
     writer_.End(OkTrailers());
   } else if (head_sent_) {
@@ -235,6 +239,7 @@ class UnaryExchange final : public ServerCall {
     call_ = nullptr;
     source_ = std::move(source);
     left_ = kPrefixBytes + source_->size();
+    is_repeatable_ = source_->is_repeatable();
     CountSent(source_->size());
     Pump();
     if (source_ != nullptr) PauseLater();
@@ -264,7 +269,8 @@ class UnaryExchange final : public ServerCall {
     DropSource();
   }
 
-  bool mid_response() const override { return source_ != nullptr && left_ <= source_->size(); }
+  bool mid_response() const override { return is_begun_ && left_ > 0; }
+  bool is_repeatable() const override { return is_repeatable_; }
   const CallInfo& info_for_account() const override;
 
  private:
@@ -317,6 +323,7 @@ class UnaryExchange final : public ServerCall {
     });
     if (!status.ok()) return status;
     left_ -= size;
+    is_begun_ = true;
     SendHeadOnce();
     writer_.Send(std::move(piece));
     return status;
@@ -338,6 +345,8 @@ class UnaryExchange final : public ServerCall {
   std::optional<MonotonicTime> deadline_;
   std::unique_ptr<MessageSource> source_;  // while the response is being sent
   size_t left_ = 0;                        // of it, with its prefix
+  bool is_begun_ = false;
+  bool is_repeatable_ = false;
   Executor::TimerId patience_ = 0;
 };
 
@@ -401,6 +410,28 @@ class StreamExchange final : public ServerCall, public StreamWriter {
     SendMessage(writer_, std::move(message));
   }
 
+  void BeginMessage(std::string_view head, size_t more_bytes) override {
+    if (over()) return;
+    const size_t size = head.size() + more_bytes;
+    KVORUM_CHECK(left_ == 0 && size <= INT32_MAX, "a message of {} bytes, with {} left of the last", size,
+                 left_);
+    ++messages_sent_;
+    bytes_sent_ += size;
+    left_ = more_bytes;
+    SendHeadOnce();
+    writer_.Send(Bytes::Build(kPrefixBytes + head.size(), [&](char* out) {
+      WritePrefix(out, size);
+      head.copy(out + kPrefixBytes, head.size());
+    }));
+  }
+
+  void ContinueMessage(Bytes piece) override {
+    if (over()) return;
+    KVORUM_CHECK(piece.size() <= left_, "a piece of {} bytes, with {} left", piece.size(), left_);
+    left_ -= piece.size();
+    writer_.Send(std::move(piece));
+  }
+
   void Finish(const absl::Status& status) override { EndWith(status); }
 
   void OnEnd() override {
@@ -432,7 +463,11 @@ class StreamExchange final : public ServerCall, public StreamWriter {
     if (handler_ != nullptr) handler_->OnCancel();
   }
 
+  bool mid_response() const override { return left_ > 0; }
+  bool is_repeatable() const override { return true; }
+
  private:
+  size_t left_ = 0;  // of the message that has been begun
   std::unique_ptr<StreamHandler> handler_;
 };
 

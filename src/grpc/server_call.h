@@ -28,13 +28,15 @@ class ServerCall : public http::RequestSink {
   virtual void OnCancelled() = 0;
   /// A part of a response was sent, and the rest is still to come.
   virtual bool mid_response() const { return false; }
+  /// The client may repeat the call that is mid_response.
+  virtual bool is_repeatable() const = 0;
   /// `info_` moves out: only the unary call does that.
   virtual const CallInfo& info_for_account() const { return info_; }
 
   /// Ends the call at its deadline. A unary call that is answered as soon as it came never sets a timer.
   void WatchDeadline();
-  /// Ends the call from this side, with trailers; at its deadline amid a response by http::kHttp2Cancel. Does
-  /// nothing once it is over.
+  /// Ends the call from this side, with trailers; amid a response with a reset, where clients understand
+  /// that better. Does nothing once it is over.
   void EndWith(const absl::Status& status);
   /// Ends it with an error that is not the implementation's, and tells it.
   void Break(const absl::Status& status);

@@ -71,11 +71,11 @@ ConnectionLimit::Admission ConnectionLimit::Admit(const std::string& address, Ex
                                                   Circumstances circumstances) {
   Admission admission;
   const absl::MutexLock lock(&mutex_);
-  if (open_ >= max_connections_ + (circumstances.has_spare_memory ? spare_connections_ : 0)) {
+  if (open_ >= max_connections() + (circumstances.has_spare_memory ? spare_connections_.value() : 0)) {
     const auto own = by_address_.find(address);
     const size_t own_connections = own == by_address_.end() ? 0 : own->second.size();
     const bool is_operator =
-        circumstances.is_local && own_connections < std::min(kOperatorConnections, max_connections_ / 8);
+        circumstances.is_local && own_connections < std::min(kOperatorConnections, max_connections() / 8);
     auto top = by_count_.rbegin();
     // The first few local connections are not replaced.
     while (top->first <= kOperatorConnections && by_address_.at(top->second).front()->is_local_ &&

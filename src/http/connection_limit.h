@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "absl/synchronization/mutex.h"
+#include "base/dynamic_limit.h"
 #include "base/executor.h"
 #include "http/io/byte_stream.h"
 
@@ -29,8 +30,11 @@ class ConnectionLimit final : public std::enable_shared_from_this<ConnectionLimi
 
   /// A connection is idle after `idle_after` without traffic in either direction.
   /// REQUIRES: max_connections > 0
-  ConnectionLimit(size_t max_connections, std::chrono::nanoseconds idle_after, size_t spare_connections = 0)
-      : max_connections_(max_connections), idle_after_(idle_after), spare_connections_(spare_connections) {}
+  ConnectionLimit(DynamicLimit max_connections, std::chrono::nanoseconds idle_after,
+                  DynamicLimit spare_connections = 0)
+      : max_connections_(std::move(max_connections)),
+        idle_after_(idle_after),
+        spare_connections_(std::move(spare_connections)) {}
 
   struct Admission {
     std::shared_ptr<Slot> slot = nullptr;  ///< null if there is no room
@@ -46,7 +50,7 @@ class ConnectionLimit final : public std::enable_shared_from_this<ConnectionLimi
   /// `address` has no port. The connection is served on `executor`, which outlives the slot.
   Admission Admit(const std::string& address, Executor& executor, Circumstances circumstances = {});
 
-  size_t max_connections() const { return max_connections_; }
+  size_t max_connections() const { return max_connections_.value(); }
 
  private:
   using Slots = std::list<Slot*>;
@@ -57,9 +61,9 @@ class ConnectionLimit final : public std::enable_shared_from_this<ConnectionLimi
   void Unlink(Slot& slot) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void Release(Slot& slot);
 
-  const size_t max_connections_;
+  const DynamicLimit max_connections_;
   const std::chrono::nanoseconds idle_after_;
-  const size_t spare_connections_;
+  const DynamicLimit spare_connections_;
 
   absl::Mutex mutex_;
   std::map<std::string, Slots> by_address_ ABSL_GUARDED_BY(mutex_);

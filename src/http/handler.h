@@ -49,7 +49,8 @@ struct Request : std::enable_shared_from_this<Request> {
   const std::string_view* Find(std::string_view name) const;
 };
 
-/// HTTP/2's error code CANCEL.
+/// HTTP/2's error codes REFUSED_STREAM and CANCEL.
+inline constexpr uint32_t kHttp2RefusedStream = 7;
 inline constexpr uint32_t kHttp2Cancel = 8;
 
 /// The way back to the client; used on the connection's loop only. When the client is gone every call does

@@ -61,7 +61,7 @@ apply::StateOptions MemberImpl::OptionsOfState(MemberId id, ClusterId cluster_id
           .min_lease_ttl_seconds = MinTtlSeconds(options_),
           .lease_checkpoint_interval = options_.lease_checkpoint_interval,
           .auth_token_ttl = options_.auth_token_ttl,
-          .watch_queue_bytes = static_cast<int64_t>(options_.memory.watch_bytes()),
+          .budget = options_.memory,
           .memory = options_.memory_gauge,
           .backend = ports_.backend,
           .clock = ports_.clock,

@@ -132,6 +132,29 @@ TEST_F(MemberTest, RefusesARequestThatIsTooLarge) {
             "etcdserver: request is too large");
 }
 
+TEST_F(MemberTest, AnEntryThatIsAppliedWhileItsTimeoutIsReportedReachesTheLateWait) {
+  world_.HoldDisk(true);
+  etcdserverpb::PutRequest request;
+  request.set_key("a");
+  const std::string encoded = request.SerializeAsString();
+  std::optional<apply::Result> late;
+  Writes& writes = world_.member().writes();
+  // The maintenance thread reports timeouts too, and the apply thread can overtake it at this point.
+  Proposal proposal = writes.NewProposal({apply::RequestKind::kPut, encoded}, {}, MonotonicTime::max(),
+                                         [&](const apply::Result& result) {
+                                           EXPECT_TRUE(result.is_overdue);
+                                           world_.HoldDisk(false);
+                                           world_.Settle();
+                                           EXPECT_TRUE(late.has_value());
+                                         });
+  proposal.late = std::make_unique<LateWait>(
+      LateWait{seconds(60), [&](apply::Result result) { late = std::move(result); }});
+  writes.ProposeAll(std::span(&proposal, 1));
+  world_.Advance(seconds(10));
+  ASSERT_TRUE(late.has_value());
+  EXPECT_EQ(late->revision, 2);
+}
+
 TEST_F(MemberTest, RefusesMoreThanItCanHold) {
   world_.Crash();
   world_.options().max_pending_bytes = 10'000;

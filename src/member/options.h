@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "auth/simple_tokens.h"
+#include "base/dynamic_limit.h"
 #include "base/memory_gauge.h"
 #include "base/version.h"
 #include "cluster/cluster.h"
@@ -26,7 +27,7 @@ struct MemberOptions : replication::Options {
   /// Accepts lease revocations up to twice the apply backlog at which other requests are refused.
   bool priority_requests = false;
   /// New proposals are refused while the pending ones exceed this size.
-  uint64_t max_pending_bytes = uint64_t{512} << 20;
+  DynamicLimit max_pending_bytes = uint64_t{512} << 20;
   int64_t quota_bytes = int64_t{2} << 30;  ///< negative: none
   reads::Limits read_limits;
   const MemoryGauge* memory_gauge = nullptr;  ///< borrowed; null: memory is never short

@@ -81,9 +81,16 @@ std::vector<PendingRequest> PendingRequests::TakeOverdue(MonotonicTime now, bool
         ++it;
         continue;
       }
-      Count(shard, -1, -static_cast<int64_t>(it->second.bytes));
-      overdue.push_back(std::move(it->second));
-      shard.requests.erase(it++);
+      PendingRequest& request = overdue.emplace_back(std::move(it->second));
+      const std::unique_ptr<LateWait> late = std::move(request.late);
+      const bool stays = late != nullptr && !shard.stopped;
+      Count(shard, stays ? 0 : -1, -static_cast<int64_t>(request.bytes));
+      if (stays) {
+        (it++)->second = {
+            .id = request.id, .start = now, .deadline = now + late->timeout, .done = std::move(late->done)};
+      } else {
+        shard.requests.erase(it++);
+      }
     }
     *left = *left || !shard.requests.empty();
   }
@@ -135,8 +142,7 @@ void PendingRequests::FailOverdue(std::vector<PendingRequest> overdue) {
     if (!health) health = health_.Current();
     metrics_.proposals_failed.Add();
     absl::Status why = TimeoutErrorFor(request, *health);
-    const apply::RequestId id = request.id;
-    answers.push_back({std::move(request), {.status = std::move(why), .overdue = id}});
+    answers.push_back({std::move(request), {.status = std::move(why), .is_overdue = true}});
   }
   Deliver(answers);
 }

@@ -27,6 +27,7 @@ struct PendingRequest {
   Bytes entry;          ///< null if the request must not be proposed again
   bool is_own = false;  ///< issued by the member, not by a client
   apply::Done done;
+  std::unique_ptr<LateWait> late = nullptr;
 };
 
 /// Tracks each request from the proposal until the result, a timeout or Stop. The write path carries only the
@@ -79,7 +80,8 @@ class PendingRequests final : public replication::Waiters {
   bool AddTo(Shard& shard, PendingRequest& request);
   /// Adjusts the counters of pending requests and bytes.
   void Count(Shard& shard, int64_t count, int64_t bytes) ABSL_EXCLUSIVE_LOCKS_REQUIRED(shard.mutex);
-  /// Removes the overdue requests, and returns them sorted by ID. Sets `left` if other requests remain.
+  /// Removes the overdue requests, and returns them sorted by ID. A LateWait takes its request's place in the
+  /// same step, so that no entry is applied in between. Sets `left` if other requests remain.
   std::vector<PendingRequest> TakeOverdue(MonotonicTime now, bool* left, bool with_own = true);
   void FailOverdue(std::vector<PendingRequest> overdue);
   /// Schedules AnswerOverdue, unless already scheduled.
@@ -95,7 +97,7 @@ class PendingRequests final : public replication::Waiters {
 
   /// A shard publishes changes of at least this size, so the total is off by at most 1/64 of the limit.
   const int64_t publish_threshold_bytes_ =
-      std::min<int64_t>(64 << 10, static_cast<int64_t>(options_.max_pending_bytes / (64 * kShards)));
+      std::min<int64_t>(64 << 10, static_cast<int64_t>(options_.max_pending_bytes.value() / (64 * kShards)));
 
   std::array<Shard, kShards> shards_;
   std::atomic<bool> is_scan_scheduled_{false};  // AnswerOverdue is scheduled

@@ -50,7 +50,7 @@ absl::Status Proposer::CheckBacklog(uint64_t max_lag) const {
   const uint64_t applied = shared_.applied.load(std::memory_order_acquire);
   const bool behind = committed > applied + max_lag;
   const int64_t waiting = shared_.pending_bytes.load(std::memory_order_relaxed);
-  if (behind || waiting > static_cast<int64_t>(options_.max_pending_bytes)) {
+  if (behind || waiting > options_.max_pending_bytes.signed_value()) {
     return TooManyRequestsError();
   }
   return absl::OkStatus();
@@ -83,7 +83,8 @@ void Proposer::ProposeAll(std::span<Proposal> proposals) {
                    .deadline = deadline,
                    .bytes = proposal.entry.size(),
                    .entry = proposal.entry,
-                   .done = std::move(proposal.done)});
+                   .done = std::move(proposal.done),
+                   .late = std::move(proposal.late)});
     compression::SharedValues compressed =
         proposal.is_v2 ? nullptr : compressor_.Compress(proposal.entry.view());
     entries.push_back({.id = replication::ProposalId(proposal.id.value()),
@@ -92,11 +93,6 @@ void Proposer::ProposeAll(std::span<Proposal> proposals) {
                        .compressed = std::move(compressed)});
   }
   if (!entries.empty()) loop_->Propose(std::span(entries.data(), entries.size()));
-}
-
-void Proposer::AwaitOverdue(apply::RequestId id, std::chrono::nanoseconds patience, apply::Done done) {
-  const MonotonicTime now = ports_.clock->Now();
-  requests_.Add({.id = id, .start = now, .deadline = now + patience, .done = std::move(done)});
 }
 
 absl::Status Proposer::CheckQuota(int64_t cost_bytes) {

@@ -25,7 +25,6 @@ class Proposer final : public Writes {
 
   apply::RequestId NextRequestId() override { return apply::RequestId(id_prefix_ | requests_.NextNumber()); }
   void ProposeAll(std::span<Proposal> proposals) override;
-  void AwaitOverdue(apply::RequestId id, std::chrono::nanoseconds patience, apply::Done done) override;
   absl::Status CheckQuota(int64_t cost_bytes) override;
   void ProposeOwn(const apply::Request& request, Leader leader, apply::Done done) override;
   void ProposeLegacyPut(std::string_view path, std::string_view value, apply::Done done) override;

@@ -2,6 +2,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <memory>
 #include <span>
 #include <string_view>
 
@@ -15,6 +16,12 @@
 
 namespace kvorum::member {
 
+/// Waits for the result of a request that has timed out, without proposing the request again.
+struct LateWait {
+  std::chrono::nanoseconds timeout;
+  apply::Done done;  ///< may run before the request's own `done`, on another thread
+};
+
 struct Proposal {
   apply::RequestId id;
   Bytes entry;             ///< has the same id
@@ -22,6 +29,7 @@ struct Proposal {
   apply::Done done;
   /// A v2 request is refused while some member could not apply it. api/ limits the size.
   bool is_v2 = false;
+  std::unique_ptr<LateWait> late = nullptr;  ///< may be null
 };
 
 /// The result of a request of the v2 API (docs/reference/v2-replication.md).
@@ -52,9 +60,6 @@ class Writes {
   /// "etcdserver: request timed out" and its variants (docs/reference/v3-errors.md, "Time-outs"),
   /// "etcdserver: server stopped".
   virtual void ProposeAll(std::span<Proposal> proposals) = 0;
-  /// Waits another `timeout` for a request that timed out, without proposing the request again.
-  /// REQUIRES: called inside the request's `done`, so that no entry is applied in between
-  virtual void AwaitOverdue(apply::RequestId id, std::chrono::nanoseconds timeout, apply::Done done) = 0;
   /// Returns "etcdserver: no space", and raises the alarm, if a write of `cost_bytes` would cross the quota.
   virtual absl::Status CheckQuota(int64_t cost_bytes) = 0;
 

@@ -53,10 +53,10 @@ HeldRanges::List HeldRanges::Before(int64_t revision) {
   return list;
 }
 
-bool HeldRanges::MayHold(size_t bytes) const {
+bool MayRescue(size_t bytes, const MemoryGauge* memory) {
   constexpr size_t kAlwaysBytes = 4 << 20;
   constexpr size_t kMaxBytes = 1 << 30;
-  return bytes <= kAlwaysBytes || (bytes <= kMaxBytes && (memory_ == nullptr || !memory_->IsShort()));
+  return bytes <= kAlwaysBytes || (bytes <= kMaxBytes && (memory == nullptr || !memory->IsShort()));
 }
 
 void RangeRescue::OnDropped(std::string_view key, std::span<const KeyHistory::Item> dropped,

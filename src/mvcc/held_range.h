@@ -33,6 +33,10 @@ struct HeldRange {
   size_t bytes = 0;
 };
 
+/// Whether so many bytes that compactions have removed may stay in memory for slow clients. `memory` may be
+/// null.
+bool MayRescue(size_t bytes, const MemoryGauge* memory);
+
 /// The held ranges of a store. Thread-safe.
 class HeldRanges {
  public:
@@ -45,7 +49,7 @@ class HeldRanges {
   /// The ranges that a compaction to `revision` affects.
   List Before(int64_t revision);
   /// Whether the ranges may hold `bytes` together.
-  bool MayHold(size_t bytes) const;
+  bool MayHold(size_t bytes) const { return MayRescue(bytes, memory_); }
 
  private:
   const MemoryGauge* const memory_;

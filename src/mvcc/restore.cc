@@ -151,6 +151,7 @@ void StoreImpl::Take(Content* content) {
   leases_.swap(content->leases);
   current_.store(std::max(content->current, compacted), std::memory_order_release);
   compacted_.store(compacted, std::memory_order_release);
+  oldest_stored_.store(compacted, std::memory_order_release);
   live_keys_.store(index_.live_count(), std::memory_order_relaxed);
   metrics_.keys.Set(key_count());
   metrics_.current_revision.Set(current_revision());

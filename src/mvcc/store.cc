@@ -18,7 +18,7 @@ constexpr size_t kWalkedPerHold = 4096;
 constexpr size_t kVisitedBytesPerHold = 256 << 10;
 /// One reading of history ends with the revision that exceeds this.
 constexpr size_t kHistoryBytesPerRead = 1 << 20;
-/// A revision is read in parts of this size.
+/// A larger revision is not read at once.
 constexpr size_t kRevisionBytesPerRead = 4 << 20;
 
 absl::Status ReportMissing(backend::Backend& backend, int64_t revision) {
@@ -44,7 +44,7 @@ StoreImpl::StoreImpl(const StoreOptions& options)
       memory_(options.memory),
       metrics_(options.metrics),
       compactor_(&index_, &mutex_, &held_, backend_, clock_, logger_, &metrics_),
-      hub_(this, logger_, &metrics_, options.watch_queue_bytes) {
+      hub_(this, logger_, &metrics_, options.budget, memory_) {
   KVORUM_CHECK(backend_ != nullptr);
 }
 
@@ -345,6 +345,10 @@ absl::Status StoreImpl::StartCompaction(int64_t revision) {
 bool StoreImpl::CompactStep(size_t max_records) {
   if (abandoned_) return false;
   KVORUM_CHECK(!in_txn_);
+  if (oldest_stored_revision() < compact_revision()) {
+    if (hub_.RescueStep(compact_revision())) return true;
+    oldest_stored_.store(compact_revision(), std::memory_order_release);
+  }
   const bool more = compactor_.Step(max_records);
   compacting_.store(more, std::memory_order_release);
   return more;
@@ -365,7 +369,8 @@ void StoreImpl::BindLease(const IndexedKey* key, LeaseId lease) {
 }
 
 absl::StatusOr<Revision> StoreImpl::ReadChanges(backend::ReadView& view, Revision from, int64_t to,
-                                                size_t max_records, std::vector<HistoryChange>* changes) {
+                                                size_t max_records, Split split,
+                                                std::vector<HistoryChange>* changes) {
   absl::Status bad;
   Revision next{to + 1, 0};
   size_t bytes = 0;
@@ -382,7 +387,8 @@ absl::StatusOr<Revision> StoreImpl::ReadChanges(backend::ReadView& view, Revisio
       next = {changes->back().revision.main + 1, 0};
       return false;
     }
-    if (enough && bytes + changes->size() * 2 * sizeof(HistoryChange) >= kRevisionBytesPerRead) {
+    if (enough && (split == Split::kAnywhere ||
+                   bytes + changes->size() * 2 * sizeof(HistoryChange) >= kRevisionBytesPerRead)) {
       next = parsed->revision;
       return false;
     }
@@ -404,29 +410,19 @@ absl::StatusOr<Revision> StoreImpl::ReadChanges(backend::ReadView& view, Revisio
   return next;
 }
 
-bool StoreImpl::MayHoldRevision(size_t bytes) const {
-  if (bytes <= kUsualRevisionBytes) return true;
-  if (memory_ != nullptr && memory_->IsShort()) return false;
-  // Plain records are bounded by the database that holds them.
-  constexpr int64_t kLeastBytes = 256 << 20;
-  const bool is_compressed =
-      backend_->compression().is_enabled() || backend_->compression().has_compressed_records();
-  return !is_compressed ||
-         static_cast<int64_t>(bytes) <= std::max(kLeastBytes, backend_->sizes().total_bytes);
-}
-
-absl::StatusOr<std::optional<std::string_view>> StoreImpl::RecordAt(backend::ReadView& view,
-                                                                    std::string_view key, int64_t revision) {
+absl::StatusOr<std::optional<std::string_view>> StoreImpl::StoredRecordAt(backend::ReadView& view,
+                                                                          std::string_view key,
+                                                                          int64_t revision) {
   std::optional<Revision> found;
   {
     absl::ReaderMutexLock lock(&mutex_);
-    if (revision < compact_revision()) return std::nullopt;
+    if (revision < oldest_stored_revision()) return std::nullopt;
     found = index_.Find(key, revision);
   }
   if (!found.has_value()) return std::nullopt;
   KVORUM_ASSIGN_OR_RETURN(const std::optional<std::string_view> record,
                           view.Get(backend::Bucket::kKey, RevisionKey(*found).view()));
-  if (!record.has_value() && revision >= compact_revision()) return ReportMissing(*backend_, revision);
+  if (!record.has_value() && revision >= oldest_stored_revision()) return ReportMissing(*backend_, revision);
   return record;
 }
 

@@ -15,6 +15,7 @@
 #include "backend/backend.h"
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/memory_budget.h"
 #include "base/memory_gauge.h"
 #include "base/metrics.h"
 #include "mvcc/selection.h"
@@ -29,9 +30,8 @@ struct StoreOptions {
   Logger* logger = &NullLogger();        ///< borrowed
   metrics::Registry* metrics = nullptr;  ///< borrowed; may be null
   const Clock* clock = nullptr;          ///< borrowed; for durations in metrics and logs alone
-  /// When the queues of all watch streams hold more, each stream gets only one revision at a time.
-  int64_t watch_queue_bytes = 64 << 20;
-  const MemoryGauge* memory = nullptr;  ///< borrowed; null: memory is never short
+  MemoryBudget budget{};                 ///< for the events that wait for watchers
+  const MemoryGauge* memory = nullptr;   ///< borrowed; null: memory is never short
 };
 
 struct HeldRange;

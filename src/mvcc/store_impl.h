@@ -68,11 +68,12 @@ class StoreImpl final : public Store, public WatchHistory {
     uint64_t generation = 0;
     return NewView(&generation);
   }
-  bool MayHoldRevision(size_t bytes) const override;
+  int64_t oldest_stored_revision() const override { return oldest_stored_.load(std::memory_order_acquire); }
   absl::StatusOr<Revision> ReadChanges(backend::ReadView& view, Revision from, int64_t to, size_t max_records,
-                                       std::vector<HistoryChange>* changes) override;
-  absl::StatusOr<std::optional<std::string_view>> RecordAt(backend::ReadView& view, std::string_view key,
-                                                           int64_t revision) override;
+                                       Split split, std::vector<HistoryChange>* changes) override;
+  absl::StatusOr<std::optional<std::string_view>> StoredRecordAt(backend::ReadView& view,
+                                                                 std::string_view key,
+                                                                 int64_t revision) override;
 
  private:
   class Txn;
@@ -176,6 +177,7 @@ class StoreImpl final : public Store, public WatchHistory {
   // Invariant: compacted_ <= current_
   std::atomic<int64_t> current_{1};
   std::atomic<int64_t> compacted_{-1};
+  std::atomic<int64_t> oldest_stored_{-1};  // at most compacted_
   std::atomic<int64_t> live_keys_{0};
   std::atomic<bool> compacting_{false};
 

@@ -29,6 +29,10 @@ struct KeyRange {
     if (single()) return k == key;
     return k >= key && (open_ended() || k < end);
   }
+  /// Whether a key from `lowest` to `highest`, both included, can be in the range.
+  bool overlaps(std::string_view lowest, std::string_view highest) const {
+    return key <= highest && contains(key < lowest ? lowest : key);
+  }
 };
 
 /// OutOfRange "mvcc: required revision has been compacted".

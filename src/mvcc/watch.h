@@ -8,6 +8,7 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "base/bytes.h"
 #include "mvcc/types.h"
 
@@ -23,7 +24,18 @@ struct WatchSpec {
   bool no_delete = false;
 };
 
-/// Some of a watcher's events, in order.
+/// Reads the events of a large revision in pieces, each of which has the wire forms of whole events. A
+/// compaction does not affect the cursor, unless memory is short. Must be destroyed before the store.
+class EventCursor {
+ public:
+  virtual ~EventCursor() = default;
+  /// The size of as many next pieces as fit into `max_bytes`, and at least of one.
+  virtual size_t BytesWithin(size_t max_bytes) const = 0;
+  /// Errors: CompactedError, DataLoss. REQUIRES: a piece is left
+  virtual absl::StatusOr<Bytes> Next() = 0;
+};
+
+/// Some of a watcher's events, in order: those of one revision, unless the watcher was behind.
 struct WatchBatch {
   int64_t watch_id = 0;
   /// Everything up to here was handed out to the watcher: never under the last event's revision. 0 in a
@@ -37,8 +49,10 @@ struct WatchBatch {
   /// Each the wire form of one `WatchResponse.events` element, tag and length included, so that a response is
   /// its head followed by these bytes, and may be split between any two. Watchers share the buffers.
   std::vector<Bytes> events;
+  /// In place of `events`, if the revision is large. Shared only so that a batch can be copied.
+  std::shared_ptr<EventCursor> cursor;
   size_t event_count = 0;
-  size_t bytes = 0;  ///< of `events` together
+  size_t bytes = 0;  ///< of all events together
 };
 
 /// The watchers of one client stream. Owned and called by one thread; the hub only ever calls `ready`.
@@ -61,9 +75,10 @@ class WatchStream {
   /// Cancels the watchers whose keys `allowed` refuses, and gives their ids, in ascending order.
   virtual std::vector<int64_t> CancelUnless(absl::FunctionRef<bool(const KeyRange&)> allowed) = 0;
 
-  /// What is there to be sent, about `max_bytes` of it (at least one batch): in the order in which it came,
-  /// so fair between the stream's watchers; all events of one revision of one watcher in one batch, and
-  /// so is what one turn read of its history. Arms `ready` again, and calls it where something is left.
+  /// What is there to be sent, about `max_bytes` of it: in the order in which it came, so fair between the
+  /// stream's watchers; all events of one revision of one watcher in one batch, and so is what one turn read
+  /// of its history. Only the last batch can have a cursor. Arms `ready` again, and calls it where something
+  /// is left.
   /// With `hold`, the batches count as queued until the next Take, which must follow once they are sent.
   virtual std::vector<WatchBatch> Take(size_t max_bytes, bool hold = false) = 0;
 
@@ -89,9 +104,9 @@ class WatchHub {
   /// once the stream's destructor returns; the stream must go before the store does. Thread-safe.
   virtual std::unique_ptr<WatchStream> NewStream(absl::AnyInvocable<void()> ready) = 0;
 
-  /// One fair turn of reading history for streams that are behind, at most about `max_records` records; true
-  /// where there is more to do. To be called on a background executor, by one thread at a time, whenever
-  /// `on_behind` was called, until it returns false.
+  /// One fair turn of reading history for streams that are behind, at most about `max_records` records, and
+  /// of measuring large revisions; true where there is more to do. To be called on a background executor, by
+  /// one thread at a time, whenever `on_behind` was called, until it returns false.
   virtual bool CatchUpStep(size_t max_records) = 0;
   /// `on_behind` is called, from any thread, when a stream falls behind and no catch-up is known to be
   /// needed. It must return at once, without calling into the hub.

@@ -9,10 +9,11 @@ namespace kvorum::mvcc {
 namespace {
 
 /// How many watchers one turn serves at most, and how many it looks at for them.
-constexpr size_t kWatchersPerTurn = 512;
-/// Up to this many changes times watchers are read under the lock, so that watchers that are almost there
-/// get there while transactions go on.
+constexpr size_t kWatchersPerTurn = 4096;
+/// Up to this many changes times watchers, and at least kMinReadUnderLock changes, are read under the lock,
+/// so that watchers that are almost there get there while transactions go on.
 constexpr int64_t kReadUnderLock = 4096;
+constexpr int64_t kMinReadUnderLock = 64;
 /// History is read in pieces, so that a turn ends soon after its watchers have enough.
 constexpr size_t kRecordsPerPiece = 1000;
 constexpr size_t kPiecesPerTurn = 32;
@@ -27,9 +28,6 @@ constexpr int64_t kFirstTurnBytes = 16 << 20;
 constexpr int64_t kShortTurnBytes = 32 << 10;
 /// Only a single revision makes a response larger: most gRPC libraries take no more than 4 MiB by default.
 constexpr size_t kResponseBytes = 3 << 20;
-
-/// Of all watchers of a turn together. Only a single watcher gets more, because a revision is never split.
-constexpr size_t kTurnEvents = 1 << 20;
 
 }  // namespace
 
@@ -68,7 +66,8 @@ struct WatchHubImpl::Turn {
     entry.watcher->Ref();
     entry.events.push_back(
         {.watcher = entry.watcher, .event = event, .revision = main, .header = 0, .charge = 0});
-    ++events;
+    memory_bytes +=
+        sizeof(QueuedEvent) + (std::exchange(last_event, event.data()) == event.data() ? 0 : event.size());
     const auto size = static_cast<int64_t>(sizeof(QueuedEvent) + event.size());
     StreamState* stream = entry.watcher->stream;
     stream->turn_bytes += size;
@@ -81,18 +80,6 @@ struct WatchHubImpl::Turn {
     return !entry.was_synced && total_bytes < limit_bytes / 4 * 3 ? kFirstTurnBytes : kTurnBytes;
   }
 
-  /// Leaves revision `main` and what follows to a later turn for half of the watchers.
-  void Shed(int64_t main) {
-    for (const size_t kept = (serving + 1) / 2; serving > kept; --serving) {
-      Entry& entry = entries[serving - 1];
-      entry.DropFrom(main);
-      entry.stop = std::min(entry.stop, main - 1);
-      std::erase(entry.group->synced, entry.watcher);
-    }
-    events = 0;
-    for (size_t i = 0; i < serving; ++i) events += entries[i].events.size();
-  }
-
   /// A damaged record does not tell its key. Watchers that start after `reached` may be behind it.
   void Fail(int64_t reached, const absl::Status& status) {
     for (Entry& entry : entries) {
@@ -102,8 +89,9 @@ struct WatchHubImpl::Turn {
 
   std::string decompressed;  ///< the record that is being served
   std::vector<Entry> entries;
-  size_t serving = 0;              ///< so many of the first entries were not shed
-  size_t events = 0;               ///< of those
+  size_t memory_bytes = 0;  ///< of the events that were read; a shared one counts once
+  const char* last_event = nullptr;
+  bool has_cursors = false;
   Streams streams;                 ///< of the entries; each once
   WatcherTable table;              ///< of the entries; each group lists them in `synced`
   int64_t total_bytes = 0;         ///< of the queues of all streams, with what was read
@@ -118,13 +106,13 @@ struct WatchHubImpl::Turn {
 bool WatchHubImpl::CatchUpStep(size_t max_records) {
   Turn turn;
   Streams ready;
-  BeginTurn(&turn);
+  BeginTurn(&turn, max_records);
   if (!turn.entries.empty()) {
     size_t records = 0;
     for (size_t piece = 0; piece < kPiecesPerTurn && records < max_records; ++piece) {
       const size_t read = ReadPiece(&turn, std::min(kRecordsPerPiece, max_records - records));
       records += read;
-      if (read == 0 || turn.complete >= turn.to) break;
+      if (read == 0 || turn.has_cursors || turn.complete >= turn.to) break;
       if (std::ranges::all_of(turn.entries, &Turn::Entry::has_enough)) break;
     }
     EndTurn(&turn, &ready);
@@ -136,86 +124,112 @@ bool WatchHubImpl::CatchUpStep(size_t max_records) {
     }
   }
   for (const auto& stream : ready) stream->ready.Call();
+  LargeRevisions::Streams measured;
+  large_.MeasureStep(&measured);
+  Wake(measured);
   absl::MutexLock lock(&mutex_);
-  behind_known_ = !queue_.empty();
+  behind_known_ = !queue_.empty() || large_.has_unmeasured();
   return behind_known_;
 }
 
-/// Takes the watcher whose turn it is, and others that can be served with it.
-void WatchHubImpl::BeginTurn(Turn* turn) {
+/// Takes the watcher whose turn it is, and others that can be served with it. The turn begins at a somewhat
+/// older watcher if there is one, or else watchers that come newest first would each need a turn of their
+/// own.
+void WatchHubImpl::BeginTurn(Turn* turn, size_t max_records) {
   absl::MutexLock lock(&mutex_);
   turn->to = published_;
   turn->published_changes = published_changes_;
   turn->total_bytes = queued_.bytes.load(std::memory_order_relaxed);
-  turn->limit_bytes = queued_.limit;
+  turn->limit_bytes = queued_.limit();
+  int64_t oldest = 0;
   Watcher* next = queue_.front();
   for (size_t seen = 0; next != nullptr && seen < kWatchersPerTurn; ++seen) {
     Watcher* watcher = std::exchange(next, next->list_next);
-    if (!turn->entries.empty() && watcher->next_revision <= turn->complete) continue;
+    if (watcher->next_revision < oldest) continue;
     StreamState* stream = watcher->stream;
     queue_.Remove(watcher);
     {
       absl::MutexLock stream_lock(&stream->mutex);
-      if (!stream->HasRoom(stream->watchers, -1)) {
+      if (!stream->HasRoom(stream->watchers)) {
         stream->has_parked = true;
         watcher->state = WatcherState::kParked;
         stream->parked.PushBack(watcher);
         continue;
       }
     }
-    if (turn->entries.empty()) turn->complete = watcher->next_revision - 1;
-    if (!std::exchange(stream->in_turn, true)) {
-      stream->turn_bytes = 0;
-      stream->turn_stop = INT64_MAX;
-      turn->streams.push_back(stream->shared_from_this());
+    if (turn->entries.empty()) {
+      const size_t reach =
+          watcher->was_missed ? 0 : std::min(max_records, kPiecesPerTurn * kRecordsPerPiece) / 2;
+      oldest = watcher->next_revision - static_cast<int64_t>(reach);
+      turn->complete = watcher->next_revision - 1;
     }
-    watcher->state = WatcherState::kInTurn;
-    watcher->turn_slot = static_cast<uint32_t>(turn->entries.size());
-    watcher->Ref();
-    const WatchGroup* group = watcher->group;
-    const std::string_view end =
-        group->single ? "" : std::string_view(static_cast<const RangeGroup*>(group)->end);
-    WatchGroup* own = turn->table.Acquire({group->key, end});
-    own->synced.push_back(watcher);
-    turn->entries.push_back({.watcher = watcher,
-                             .group = own,
-                             .next = watcher->next_revision,
-                             .was_synced = watcher->was_synced});
+    turn->complete = std::min(turn->complete, watcher->next_revision - 1);
+    AddToTurn(turn, watcher);
   }
-  turn->serving = turn->entries.size();
+}
+
+void WatchHubImpl::AddToTurn(Turn* turn, Watcher* watcher) {
+  StreamState* stream = watcher->stream;
+  if (!std::exchange(stream->in_turn, true)) {
+    stream->turn_bytes = 0;
+    stream->turn_stop = INT64_MAX;
+    turn->streams.push_back(stream->shared_from_this());
+  }
+  watcher->state = WatcherState::kInTurn;
+  watcher->turn_slot = static_cast<uint32_t>(turn->entries.size());
+  watcher->Ref();
+  WatchGroup* own = turn->table.Acquire(watcher->group->watched());
+  own->synced.push_back(watcher);
+  turn->entries.push_back(
+      {.watcher = watcher, .group = own, .next = watcher->next_revision, .was_synced = watcher->was_synced});
 }
 
 size_t WatchHubImpl::ReadPiece(Turn* turn, size_t max_records) {
-  size_t records = 0;
-  Revision from{turn->complete + 1, 0};
-  do {
-    const std::unique_ptr<backend::ReadView> view = history_->NewView();
-    std::vector<HistoryChange> changes;
-    const int64_t to = from.sub == 0 ? turn->to : from.main;
-    const absl::StatusOr<Revision> next = history_->ReadChanges(*view, from, to, max_records, &changes);
-    if (!next.ok()) {
-      turn->Fail(changes.empty() ? from.main : changes.back().revision.main, next.status());
-      records = 0;
-      break;
+  const Revision from{turn->complete + 1, 0};
+  const std::unique_ptr<backend::ReadView> view = history_->NewView();
+  std::vector<HistoryChange> changes;
+  const absl::StatusOr<Revision> next = history_->ReadChanges(*view, from, turn->to, max_records,
+                                                              WatchHistory::Split::kOnlyVeryLarge, &changes);
+  if (!next.ok()) {
+    turn->Fail(changes.empty() ? from.main : changes.back().revision.main, next.status());
+    changes.clear();
+  }
+  int64_t large = next.ok() && next->sub != 0 ? next->main : 0;
+  int64_t main = 0;
+  size_t bytes_before_main = 0;
+  // A view keeps all that it has decompressed, and the events have their own copy.
+  std::unique_ptr<backend::ReadView> later_view;
+  size_t renewed_at = turn->memory_bytes;
+  for (const HistoryChange& change : changes) {
+    if (std::exchange(main, change.revision.main) != change.revision.main)
+      bytes_before_main = turn->memory_bytes;
+    if (turn->memory_bytes - bytes_before_main > queued_.large_revision_bytes()) large = main;
+    if (main == large) break;
+    if (turn->memory_bytes > renewed_at + kFirstTurnBytes) {
+      later_view = history_->NewView();
+      renewed_at = turn->memory_bytes;
     }
-    // A view keeps all that it has decompressed, and the events have their own copy.
-    std::unique_ptr<backend::ReadView> later_view;
-    int64_t renewed_at = turn->total_bytes;
-    for (const HistoryChange& change : changes) {
-      if (turn->total_bytes > renewed_at + kFirstTurnBytes) {
-        later_view = history_->NewView();
-        renewed_at = turn->total_bytes;
-      }
-      ServeChange(turn, *view, later_view == nullptr ? view.get() : later_view.get(), change);
-      if (turn->events > kTurnEvents && turn->serving > 1) turn->Shed(change.revision.main);
-    }
-    records += changes.size();
-    from = *next;
-    turn->complete = from.main - 1;
-  } while (from.sub != 0);
+    ServeChange(turn, *view, later_view == nullptr ? view.get() : later_view.get(), change);
+  }
+  if (next.ok()) turn->complete = next->main - 1;
+  if (large != 0) ServeLargeRevision(turn, large);
   // What was compacted before the reading ended may be missing in it.
   turn->compacted = std::max<int64_t>(history_->compact_revision(), 0);
-  return records;
+  return changes.size();
+}
+
+void WatchHubImpl::ServeLargeRevision(Turn* turn, int64_t main) {
+  LargeRevisions::Opener opener(&large_, main);
+  for (Turn::Entry& entry : turn->entries) {
+    entry.DropFrom(main);
+    if (main < entry.next || main > entry.last() || !entry.failure.ok()) continue;
+    entry.watcher->Ref();
+    entry.events.push_back({.watcher = entry.watcher,
+                            .revision = main,
+                            .cursor = opener.Open(*entry.watcher, entry.group->watched())});
+  }
+  turn->complete = main;
+  turn->has_cursors = true;
 }
 
 void WatchHubImpl::ServeChange(Turn* turn, backend::ReadView& source, backend::ReadView* view,
@@ -244,16 +258,6 @@ void WatchHubImpl::ServeChange(Turn* turn, backend::ReadView& source, backend::R
       }
       turn->Add(entry, forms->For(*watcher, previous), main);
       if (forms->NeedsPrevious(*watcher)) entry.failure.Update(previous_read);
-      const size_t bytes = entry.bytes + entry.events.size() * sizeof(QueuedEvent);
-      if (entry.revisions != 1 || history_->MayHoldRevision(bytes)) continue;
-      entry.failure = absl::ResourceExhaustedError(
-          watcher->prev_kv ? fmt::format("etcdserver: the previous values of revision {} are too large for a "
-                                         "watch: read it without prev_kv",
-                                         main)
-                           : fmt::format("etcdserver: the events of revision {} do not fit into the member's "
-                                         "memory: list the keys, and watch from there",
-                                         main));
-      entry.DropFrom(0);
     }
   });
 }
@@ -262,11 +266,13 @@ void WatchHubImpl::EndTurn(Turn* turn, Streams* ready) {
   absl::MutexLock lock(&mutex_);
   const int64_t gap =
       std::max(published_ - turn->to, static_cast<int64_t>(published_changes_ - turn->published_changes));
-  if (turn->complete == turn->to && gap > 0 &&
-      gap * static_cast<int64_t>(turn->entries.size()) <= kReadUnderLock) {
+  if (turn->complete == turn->to && !turn->has_cursors && gap > 0 &&
+      gap <= std::max(kReadUnderLock / std::ssize(turn->entries), kMinReadUnderLock)) {
     turn->to = published_;
     ReadPiece(turn, kReadUnderLock);
   }
+  const Turn::Entry& first = turn->entries.front();
+  first.watcher->was_missed = first.next > std::min(turn->complete, first.last());
   // Those for whom nothing was read were before the others, and stay so.
   for (const bool served : {false, true}) {
     for (size_t i = 0; i < turn->entries.size(); ++i) {
@@ -296,7 +302,10 @@ void WatchHubImpl::FinishEntry(Turn* turn, size_t i, Streams* ready) {
     Deliver(stream, &entry.events, ready);
   } else {
     const int64_t end = std::min(turn->complete, entry.last());
-    for (QueuedEvent& event : entry.events) event.header = end;
+    // A cursor's revision is a batch of its own.
+    const bool has_cursor = !entry.events.empty() && entry.events.back().cursor != nullptr;
+    for (QueuedEvent& event : entry.events)
+      event.header = has_cursor && event.cursor == nullptr ? end - 1 : end;
     watcher->next_revision = std::max(entry.next, end + (IsPlanted(PlantedBug::kWatchSkipsNext) ? 2 : 1));
     if (watcher->next_revision > published_) {
       --stream->behind;

@@ -28,23 +28,30 @@ class WatchHistory {
   virtual ~WatchHistory() = default;
 
   virtual int64_t compact_revision() const = 0;
+  /// The records that this revision and later ones need are all in the database. Follows the compact revision
+  /// when the compaction begins to remove records.
+  virtual int64_t oldest_stored_revision() const = 0;
   virtual std::unique_ptr<backend::ReadView> NewView() = 0;
-  /// Whether the events of one revision may take `bytes` (docs/limits.md, "Size limits").
-  virtual bool MayHoldRevision(size_t bytes) const = 0;
-  /// Always allowed.
-  static constexpr size_t kUsualRevisionBytes = 16 << 20;
 
+  /// Whether a read may end inside a main revision.
+  enum class Split : uint8_t { kOnlyVeryLarge, kAnywhere };
   /// The changes from `from` on with main <= to, oldest first, until `max_records` or a megabyte, and the
-  /// last main revision begun, are read. Returns where to go on, which is inside a main revision only if that
-  /// is very large. Where it is under the compact revision by the end, changes may be missing. After an
-  /// error, `changes` has those before it.
+  /// last main revision begun, are read. Returns where to go on. Where it is under the compact revision by
+  /// the end, changes may be missing. After an error, `changes` has those before it.
   virtual absl::StatusOr<Revision> ReadChanges(backend::ReadView& view, Revision from, int64_t to,
-                                               size_t max_records, std::vector<HistoryChange>* changes) = 0;
+                                               size_t max_records, Split split,
+                                               std::vector<HistoryChange>* changes) = 0;
 
   /// The record that the key had at `revision`; nothing where it had none, or where that was compacted.
-  virtual absl::StatusOr<std::optional<std::string_view>> RecordAt(backend::ReadView& view,
-                                                                   std::string_view key,
-                                                                   int64_t revision) = 0;
+  absl::StatusOr<std::optional<std::string_view>> RecordAt(backend::ReadView& view, std::string_view key,
+                                                           int64_t revision) {
+    if (revision < compact_revision()) return std::nullopt;
+    return StoredRecordAt(view, key, revision);
+  }
+  /// The same, but also for a compacted revision from oldest_stored_revision() on.
+  virtual absl::StatusOr<std::optional<std::string_view>> StoredRecordAt(backend::ReadView& view,
+                                                                         std::string_view key,
+                                                                         int64_t revision) = 0;
 };
 
 }  // namespace kvorum::mvcc

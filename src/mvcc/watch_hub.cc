@@ -2,18 +2,13 @@
 
 #include <algorithm>
 
+#include "absl/container/flat_hash_set.h"
 #include "base/check.h"
 #include "base/planted_bug.h"
 #include "mvcc/record_format.h"
 #include "mvcc/watch_stream.h"
 
 namespace kvorum::mvcc {
-namespace {
-
-/// A transaction with more events than this, summed over all watchers, is not handed out by the writer.
-constexpr size_t kMaxPublishedEvents = 1 << 20;
-
-}  // namespace
 
 const Bytes& EventForms::Get(Bytes* form, const std::string_view* previous) {
   if (form->is_null()) {
@@ -72,11 +67,12 @@ void WatchHubImpl::Publish(int64_t main, const std::vector<PublishedChange>& cha
     {
       absl::MutexLock lock(&mutex_);
       KVORUM_CHECK(main == published_ + 1, "revision {} published after {}", main, published_);
-      // Catching up comes to the same damaged record, and tells the watchers that need it.
-      const bool leave = !readable || count > changes.size() || HasTooManyEvents(changes);
-      if (leave || synced_prev_kv_ == 0 || !FindWanted(changes, &previous)) {
-        if (leave) {
-          LeaveToCatchUp(main, changes);
+      // A cursor comes to the same damaged record, and tells the watchers that need it.
+      const bool large = !readable || count > changes.size() || HasTooManyEvents(changes);
+      if (large || synced_prev_kv_ == 0 || !FindWanted(changes, &previous)) {
+        if (large) {
+          StageCursors(main, changes, /*matches_each_key=*/count == changes.size());
+          FlushStaged(main, &ready);
           tell = TellBehind();
         } else if (changes.size() == 1) {
           PublishOne(main, changes[0], previous.data(), &ready);
@@ -93,6 +89,7 @@ void WatchHubImpl::Publish(int64_t main, const std::vector<PublishedChange>& cha
     readable = ReadPrevious(*view, main, changes, &previous);
   }
   view.reset();
+  large_.ReleaseIfShort();
   if (tell) on_behind_.Call();
   for (size_t i = 0; i < ready.size(); ++i) {
     if (i + 4 < ready.size()) __builtin_prefetch(&ready[i + 4]->ready);
@@ -100,23 +97,64 @@ void WatchHubImpl::Publish(int64_t main, const std::vector<PublishedChange>& cha
   }
 }
 
+bool WatchHubImpl::RescueStep(int64_t revision) {
+  LargeRevisions::Streams measured;
+  const bool more = large_.RescueStep(revision, &measured);
+  Wake(measured);
+  return more;
+}
+
+void WatchHubImpl::Wake(const LargeRevisions::Streams& streams) {
+  for (const std::weak_ptr<StreamState>& weak : streams) {
+    const std::shared_ptr<StreamState> stream = weak.lock();
+    if (stream == nullptr) continue;
+    absl::ReleasableMutexLock lock(&stream->mutex);
+    if (!stream->CanTake() || std::exchange(stream->ready_called, true)) continue;
+    lock.Release();
+    stream->ready.Call();
+  }
+}
+
 bool WatchHubImpl::HasTooManyEvents(const std::vector<PublishedChange>& changes) const {
-  if (changes.size() == 1 || changes.size() * registered_ <= kMaxPublishedEvents) return false;
+  if (changes.size() == 1) return false;
+  // Cursors cost some work for each watcher, so a few events for each are always cheaper.
+  const size_t max_events = std::max(queued_.large_revision_bytes() / sizeof(QueuedEvent), 8 * registered_);
+  if (changes.size() * registered_ <= max_events) return false;
   size_t events = 0;
   for (const PublishedChange& change : changes) {
     table_.ForEachMatch(change.key, [&events](WatchGroup& group) { events += group.members; });
-    if (events > kMaxPublishedEvents) return true;
+    if (events > max_events) return true;
   }
   return false;
 }
 
-/// Makes the watchers that may be concerned read this transaction from history.
-void WatchHubImpl::LeaveToCatchUp(int64_t main, const std::vector<PublishedChange>& changes) {
+/// Without `matches_each_key`, or if that takes too long, every watcher between the lowest and the highest
+/// key gets a cursor, which may turn out to be empty.
+void WatchHubImpl::StageCursors(int64_t main, const std::vector<PublishedChange>& changes,
+                                bool matches_each_key) {
+  LargeRevisions::Opener opener(&large_, main);
+  absl::flat_hash_set<const WatchGroup*> staged;
+  size_t matches = 0;
+  const auto stage = [&](WatchGroup& group) ABSL_NO_THREAD_SAFETY_ANALYSIS {
+    ++matches;
+    if (!staged.insert(&group).second) return;
+    for (Watcher* watcher : group.synced) {
+      if (watcher->next_revision > main) continue;
+      Stage({.watcher = watcher,
+             .revision = main,
+             .header = main,
+             .cursor = opener.Open(*watcher, group.watched())});
+    }
+  };
+  if (matches_each_key) {
+    constexpr size_t kMaxMatches = 1 << 20;
+    for (size_t i = 0; i < changes.size() && matches < kMaxMatches; ++i)
+      table_.ForEachMatch(changes[i].key, stage);
+    if (matches < kMaxMatches) return;
+  }
   const auto keys = std::ranges::minmax_element(changes, {}, &PublishedChange::key);
-  table_.ForEach([&](WatchGroup& group) ABSL_NO_THREAD_SAFETY_ANALYSIS {
-    const KeyRange range = group.single ? KeyRange{group.key, {}} : static_cast<RangeGroup&>(group).range();
-    const bool overlaps = range.key <= keys.max->key && range.contains(std::max(range.key, keys.min->key));
-    if (overlaps) QueueSynced(group, main, main);
+  table_.ForEach([&](WatchGroup& group) {
+    if (group.watched().overlaps(keys.min->key, keys.max->key)) stage(group);
   });
 }
 
@@ -129,7 +167,7 @@ bool WatchHubImpl::ReadPrevious(backend::ReadView& view, int64_t main,
     Previous& p = (*previous)[i];
     if (!p.wanted || p.read) continue;
     const auto record = history_->RecordAt(view, changes[i].key, main - 1);
-    if (!record.ok() || bytes > WatchHistory::kUsualRevisionBytes) return false;
+    if (!record.ok() || bytes > queued_.large_revision_bytes()) return false;
     bytes += record->value_or("").size();
     p.record = *record;
     p.read = true;
@@ -167,7 +205,7 @@ void WatchHubImpl::PublishOne(int64_t main, const PublishedChange& change, const
       StreamState* stream = watcher->stream;
       const Bytes& event = forms.For(*watcher, [&] { return previous->record; });
       absl::MutexLock lock(&stream->mutex);
-      if (!stream->HasRoom(stream->watchers, main)) {
+      if (!stream->KeepsUp(stream->watchers, main)) {
         stream->has_parked = true;
         refused_.push_back(watcher);
         continue;
@@ -193,17 +231,21 @@ void WatchHubImpl::StageAll(int64_t main, const std::vector<PublishedChange>& ch
     table_.ForEachMatch(change.key, [&](WatchGroup& group) ABSL_NO_THREAD_SAFETY_ANALYSIS {
       for (Watcher* watcher : group.synced) {
         if (watcher->next_revision > main || !watcher->Wants(change.tombstone)) continue;
-        StreamState* stream = watcher->stream;
-        if (stream->staged.empty()) touched_.push_back(stream);
-        watcher->Ref();
-        stream->staged.push_back({.watcher = watcher,
-                                  .event = forms.For(*watcher, [&] { return previous[i].record; }),
-                                  .revision = main,
-                                  .header = main,
-                                  .charge = 0});
+        Stage({.watcher = watcher,
+               .event = forms.For(*watcher, [&] { return previous[i].record; }),
+               .revision = main,
+               .header = main,
+               .charge = 0});
       }
     });
   }
+}
+
+void WatchHubImpl::Stage(QueuedEvent event) {
+  StreamState* stream = event.watcher->stream;
+  if (stream->staged.empty()) touched_.push_back(stream);
+  event.watcher->Ref();
+  stream->staged.push_back(std::move(event));
 }
 
 void WatchHubImpl::FlushStaged(int64_t main, Streams* ready) {
@@ -215,7 +257,7 @@ void WatchHubImpl::FlushStaged(int64_t main, Streams* ready) {
     bool room = false;
     {
       absl::MutexLock lock(&stream->mutex);
-      room = stream->HasRoom(stream->watchers, main);
+      room = stream->KeepsUp(stream->watchers, main);
       if (room) {
         metrics_.pending_events.Add(static_cast<int64_t>(staged.size()));
         if (stream->Append(&staged)) ready->push_back(stream->shared_from_this());
@@ -299,7 +341,7 @@ void WatchHubImpl::Retire(Watcher* watcher) {
 }
 
 bool WatchHubImpl::TellBehind() {
-  if (queue_.empty() || behind_known_) return false;
+  if (behind_known_ || (queue_.empty() && !large_.has_unmeasured())) return false;
   behind_known_ = true;
   return true;
 }

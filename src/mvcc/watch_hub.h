@@ -60,13 +60,19 @@ class EventForms {
 /// its stream's queue. Where that has no room, the watcher is behind: its next revision is remembered, and
 /// the catch-up thread reads history for it, in turns with all others that are behind, as its stream takes
 /// what is queued. It is synced again when it has everything up to `published_`; that is decided under the
-/// lock that Publish holds, so that no transaction falls between.
+/// lock that Publish holds, so that no transaction falls between. On either way, a large revision enters the
+/// queue as a cursor (LargeRevisions).
 ///
 /// Locks: `mutex_`, and inside it the streams' own. No callback is called under either.
 class WatchHubImpl final : public WatchHub {
  public:
-  WatchHubImpl(WatchHistory* history, Logger* logger, StoreMetrics* metrics, int64_t queue_bytes)
-      : history_(history), logger_(*logger), metrics_(*metrics), queued_{.limit = queue_bytes} {}
+  WatchHubImpl(WatchHistory* history, Logger* logger, StoreMetrics* metrics, const MemoryBudget& budget,
+               const MemoryGauge* memory)
+      : history_(history),
+        logger_(*logger),
+        metrics_(*metrics),
+        queued_{.budget = budget, .memory = memory},
+        large_(history, budget, memory) {}
 
   /// The store's revision at start; before any other call.
   void Start(int64_t revision);
@@ -76,8 +82,11 @@ class WatchHubImpl final : public WatchHub {
   void Restart(int64_t revision);
 
   /// Hands out one transaction of `count` changes. If `changes` has fewer, it must have the lowest and the
-  /// highest key, and watchers read the transaction from history. Writer only.
+  /// highest key. Writer only.
   void Publish(int64_t main, const std::vector<PublishedChange>& changes, size_t count);
+
+  /// As LargeRevisions::RescueStep.
+  bool RescueStep(int64_t revision);
 
   std::unique_ptr<WatchStream> NewStream(absl::AnyInvocable<void()> ready) override;
   bool CatchUpStep(size_t max_records) override;
@@ -97,7 +106,7 @@ class WatchHubImpl final : public WatchHub {
   // Publishing.
   bool HasTooManyEvents(const std::vector<PublishedChange>& changes) const
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  void LeaveToCatchUp(int64_t main, const std::vector<PublishedChange>& changes)
+  void StageCursors(int64_t main, const std::vector<PublishedChange>& changes, bool matches_each_key)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   bool ReadPrevious(backend::ReadView& view, int64_t main, const std::vector<PublishedChange>& changes,
                     std::vector<Previous>* previous);
@@ -107,6 +116,7 @@ class WatchHubImpl final : public WatchHub {
                 const std::vector<Previous>& previous) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void PublishOne(int64_t main, const PublishedChange& change, const Previous* previous, Streams* ready)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void Stage(QueuedEvent event) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void FlushStaged(int64_t main, Streams* ready) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   // The states of a watcher.
@@ -120,22 +130,28 @@ class WatchHubImpl final : public WatchHub {
   bool TellBehind() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   // Catching up.
-  void BeginTurn(Turn* turn);
+  void BeginTurn(Turn* turn, size_t max_records);
+  void AddToTurn(Turn* turn, Watcher* watcher) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   /// Reads on behind `turn->complete`. Gives how many records that were; 0 after an error.
   size_t ReadPiece(Turn* turn, size_t max_records);
   /// `change` was read from `source`. Its previous record is read from `view`.
   void ServeChange(Turn* turn, backend::ReadView& source, backend::ReadView* view,
                    const HistoryChange& change);
+  /// Ends the turn with cursors over `main`, in place of what was read of that revision.
+  void ServeLargeRevision(Turn* turn, int64_t main);
   void EndTurn(Turn* turn, Streams* ready);
   void FinishEntry(Turn* turn, size_t entry, Streams* ready) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void Deliver(StreamState* stream, std::vector<QueuedEvent>* events, Streams* ready)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+
+  static void Wake(const LargeRevisions::Streams& streams);
 
   WatchHistory* const history_;
   Logger& logger_;
   StoreMetrics& metrics_;
   SharedCallback on_behind_;
   QueuedBytes queued_;
+  LargeRevisions large_;
 
   absl::Mutex mutex_;
   WatcherTable table_ ABSL_GUARDED_BY(mutex_);

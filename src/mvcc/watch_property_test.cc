@@ -5,6 +5,7 @@
 #include "gtest/gtest.h"
 #include "mvcc/store.h"
 #include "mvcc/testing/watch_texts.h"
+#include "mvcc/testing/whole_batches.h"
 #include "rapidcheck/gtest.h"
 
 namespace kvorum::mvcc {
@@ -32,7 +33,10 @@ std::string SomeKey() { return std::string(1, static_cast<char>('a' + *rc::gen::
 
 struct Run {
   std::unique_ptr<backend::MemoryBackend> backend = backend::MemoryBackend::Create();
-  std::unique_ptr<Store> store = *Store::Open({.backend = backend.get()});
+  // With the smaller budgets, many revisions are large.
+  std::unique_ptr<Store> store =
+      *Store::Open({.backend = backend.get(),
+                    .budget = MemoryBudget(*rc::gen::element<uint64_t>(4 << 10, 32 << 20, 1 << 30))});
   std::vector<Told> history;
   std::map<std::string, std::string> values;
   std::vector<std::unique_ptr<WatchStream>> streams{kStreams};
@@ -99,7 +103,7 @@ struct Run {
 
   void Take(int stream) {
     const bool was_ready = std::exchange(ready[stream], false);
-    const auto batches = streams[stream]->Take(*rc::gen::element<size_t>(1, 1000, 1'000'000));
+    const auto batches = testing::TakeWhole(*streams[stream], *rc::gen::element<size_t>(1, 1000, 1'000'000));
     RC_ASSERT(was_ready || batches.empty());
     for (const WatchBatch& batch : batches) Check(stream, batch);
   }

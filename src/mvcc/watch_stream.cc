@@ -5,9 +5,6 @@
 namespace kvorum::mvcc {
 namespace {
 
-/// After this much, a batch takes only events that must not be separated from its last one.
-constexpr size_t kBatchBytes = 512 << 10;
-constexpr size_t kBatchEvents = 1000;
 /// How many watchers are looked at under one hold of the hub's lock.
 constexpr size_t kWatchersPerHold = 256;
 
@@ -30,19 +27,18 @@ WatchStreamImpl::~WatchStreamImpl() {
   state_->ready.Set(nullptr);
   {
     absl::MutexLock lock(&state_->mutex);
-    hub_.metrics_.pending_events.Add(-static_cast<int64_t>(state_->queued()));
-    for (const QueuedEvent& event : state_->TakeSome(SIZE_MAX)) event.watcher->Unref();
+    hub_.metrics_.pending_events.Add(-static_cast<int64_t>(state_->Clear()));
   }
   hub_.metrics_.watch_streams.Add(-1);
 }
 
 absl::StatusOr<int64_t> WatchStreamImpl::Watch(int64_t watch_id, WatchSpec spec) {
+  if (spec.start_revision < 0) return CompactedError();
   if (spec.key.empty()) spec.key.assign(1, '\0');
   const KeyRange range{spec.key, spec.end};
   if (!range.single() && !range.open_ended() && spec.end <= spec.key) {
     return absl::InvalidArgumentError("mvcc: watcher range is empty");
   }
-  if (spec.start_revision < 0) return CompactedError();
   if (watchers_.size() >= kMaxWatchers) {
     return absl::ResourceExhaustedError("mvcc: too many watchers on the WatchStream");
   }
@@ -102,19 +98,29 @@ std::vector<int64_t> WatchStreamImpl::CancelUnless(absl::FunctionRef<bool(const 
   return cancelled;
 }
 
-/// The batch that the event goes to: its watcher's latest one, or a new one.
-WatchBatch& WatchStreamImpl::BatchFor(std::vector<WatchBatch>* batches, const QueuedEvent& event) {
-  Watcher* watcher = event.watcher;
-  if (watcher->take_number == take_number_ && event.revision != 0) {
-    WatchBatch& open = (*batches)[watcher->batch];
-    const bool full = open.bytes >= kBatchBytes || open.event_count >= kBatchEvents;
-    if (!full || open.revision == event.header) return open;
+WatchBatch WatchStreamImpl::Notice(Watcher* watcher, int64_t compact_revision, const absl::Status& failure) {
+  WatchBatch notice{.watch_id = watcher->id, .compact_revision = compact_revision, .failure = failure};
+  watcher->cancelled = true;
+  gone_.insert(watcher->id);
+  Forget(*watcher);
+  watcher->Unref();
+  return notice;
+}
+
+void WatchStreamImpl::TakeCursor(QueuedEvent& event, std::vector<WatchBatch>* batches) {
+  const absl::StatusOr<LargeRevisions::Cursor::Size> size = event.cursor->size();
+  if (!size.ok()) {
+    hub_.Unregister({&event.watcher, 1});
+    const bool is_compacted = IsCompacted(size.status());
+    batches->push_back(Notice(event.watcher, is_compacted ? hub_.history_->compact_revision() : 0,
+                              is_compacted ? absl::OkStatus() : size.status()));
+  } else if (size->event_count > 0) {
+    batches->push_back({.watch_id = event.watcher->id,
+                        .revision = event.header,
+                        .cursor = std::move(event.cursor),
+                        .event_count = size->event_count,
+                        .bytes = size->bytes});
   }
-  watcher->take_number = take_number_;
-  watcher->batch = static_cast<uint32_t>(batches->size());
-  batches->push_back({});
-  batches->back().watch_id = watcher->id;
-  return batches->back();
 }
 
 std::vector<WatchBatch> WatchStreamImpl::Take(size_t max_bytes, bool hold) {
@@ -124,38 +130,37 @@ std::vector<WatchBatch> WatchStreamImpl::Take(size_t max_bytes, bool hold) {
   {
     absl::MutexLock lock(&state_->mutex);
     events = state_->TakeSome(max_bytes, hold);
-    more = state_->queued() > 0;
+    more = state_->CanTake();
     state_->ready_called = more;
     unpark = state_->has_parked && state_->HalfEmpty();
   }
   hub_.metrics_.pending_events.Add(-static_cast<int64_t>(events.size()));
-  ++take_number_;
   std::vector<WatchBatch> batches;
-  uint64_t sent = 0;
   for (QueuedEvent& event : events) {
     Watcher* watcher = event.watcher;
-    if (!watcher->cancelled) {
-      WatchBatch& batch = BatchFor(&batches, event);
-      if (event.event.is_null()) {
-        batch.compact_revision = event.header;
-        batch.failure = watcher->failure;
-        watcher->cancelled = true;
-        gone_.insert(watcher->id);
-        Forget(*watcher);
-        watcher->Unref();
-      } else {
-        batch.revision = event.header;
-        batch.bytes += event.event.size();
-        ++batch.event_count;
-        batch.events.push_back(std::move(event.event));
-        ++sent;
-      }
+    if (watcher->cancelled) {
+      // The client gets nothing more.
+    } else if (event.cursor != nullptr) {
+      TakeCursor(event, &batches);
+    } else if (event.event.is_null()) {
+      batches.push_back(Notice(watcher, event.header, watcher->failure));
+    } else {
+      if (batches.empty() || batches.back().watch_id != watcher->id ||
+          batches.back().revision != event.header)
+        batches.push_back({.watch_id = watcher->id, .revision = event.header});
+      WatchBatch& batch = batches.back();
+      batch.bytes += event.event.size();
+      ++batch.event_count;
+      batch.events.push_back(std::move(event.event));
     }
     watcher->Unref();
   }
+  uint64_t sent = 0;
+  for (const WatchBatch& batch : batches) sent += batch.event_count;
   if (sent > 0) hub_.metrics_.events.Add(sent);
   if (unpark) hub_.Unpark(state_.get());
-  if (more) state_->ready.Call();
+  // Without a batch to send, nothing else would lead to the Take that ends the hold.
+  if (more || (hold && batches.empty() && !events.empty())) state_->ready.Call();
   return batches;
 }
 

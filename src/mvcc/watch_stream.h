@@ -24,7 +24,9 @@ class WatchStreamImpl final : public WatchStream {
   size_t watcher_count() const override { return watchers_.size(); }
 
  private:
-  WatchBatch& BatchFor(std::vector<WatchBatch>* batches, const QueuedEvent& event);
+  void TakeCursor(QueuedEvent& event, std::vector<WatchBatch>* batches);
+  /// Forgets a watcher that has ended by itself, and gives the notice for it.
+  WatchBatch Notice(Watcher* watcher, int64_t compact_revision, const absl::Status& failure);
   bool IsInUse(int64_t watch_id) const { return watchers_.contains(watch_id) || gone_.contains(watch_id); }
   void Forget(const Watcher& watcher);
 
@@ -35,7 +37,6 @@ class WatchStreamImpl final : public WatchStream {
   absl::flat_hash_set<int64_t> gone_;  ///< ended by a notice, and not cancelled since
   int64_t next_id_ = 0;
   absl::btree_multiset<int64_t> starts_;  ///< the start revisions of the watchers that have one
-  uint64_t take_number_ = 0;
 };
 
 }  // namespace kvorum::mvcc

@@ -4,6 +4,7 @@
 #include "mvcc/store.h"
 #include "mvcc/testing/damaged_backend.h"
 #include "mvcc/testing/watch_texts.h"
+#include "mvcc/testing/whole_batches.h"
 
 namespace kvorum::mvcc {
 namespace {
@@ -34,7 +35,7 @@ struct WatchTest : ::testing::Test {
   /// Takes everything: "id: event, event | revision" for each batch.
   Strings Take(size_t max_bytes = SIZE_MAX) {
     Strings texts;
-    for (const WatchBatch& batch : stream->Take(max_bytes)) {
+    for (const WatchBatch& batch : testing::TakeWhole(*stream, max_bytes)) {
       if (batch.compact_revision != 0) {
         texts.push_back(fmt::format("{}: compacted {}", batch.watch_id, batch.compact_revision));
         continue;
@@ -64,7 +65,7 @@ TEST_F(WatchTest, StreamsThatDoNotSendHoldLittleBeyondTheLimit) {
   constexpr int64_t kLimitBytes = 2 << 20;
   constexpr size_t kStreams = 50;
   constexpr size_t kRevisions = 200;
-  store = *Store::Open({.backend = backend.get(), .watch_queue_bytes = kLimitBytes});
+  store = *Store::Open({.backend = backend.get(), .budget = MemoryBudget(16 * kLimitBytes)});
   for (size_t i = 0; i < kRevisions; ++i) Put("a", std::string(10'000, 'v'));
   std::vector<std::unique_ptr<WatchStream>> streams;
   std::vector<size_t> events(kStreams);
@@ -97,7 +98,7 @@ TEST_F(OneStream, GetsWhatHappensAfterItsStart) {
   Put("b", "1");
   Delete({"a", ""});
   EXPECT_EQ(ready_calls, 1);
-  EXPECT_EQ(Take(), (Strings{"0: a=1@3, a-@5 | 5"}));
+  EXPECT_EQ(Take(), (Strings{"0: a=1@3 | 3", "0: a-@5 | 5"}));
   EXPECT_EQ(Take(), Strings{});
   Put("a", "2");
   EXPECT_EQ(ready_calls, 2);
@@ -204,12 +205,11 @@ TEST_F(OneStream, EndsWhereThePreviousRecordIsDamaged) {
   Put("a", "3");
   EXPECT_EQ(behind_calls, 1);
   CatchUp();
-  Strings taken = Take();
-  std::sort(taken.begin(), taken.end());
-  EXPECT_EQ(taken, (Strings{"0: checksum mismatch", "1: a=3@3 | 3"}));
+  EXPECT_EQ(Take(), (Strings{"0: checksum mismatch"}));
+  EXPECT_EQ(Take(), (Strings{"1: a=3@3 | 3"}));
 }
 
-TEST_F(OneStream, GetsAHugeTransactionFromHistoryInTurns) {
+TEST_F(OneStream, GetsAHugeTransactionThroughCursors) {
   constexpr size_t kKeys = 11'000;
   constexpr int kWatchers = 100;
   for (int i = 0; i < kWatchers; ++i) Watch({.key = "a", .end = "b"});
@@ -218,14 +218,13 @@ TEST_F(OneStream, GetsAHugeTransactionFromHistoryInTurns) {
     auto txn = store->Begin();
     for (size_t i = 0; i < kKeys; ++i) txn->Put(fmt::format("a{}", i), "", LeaseId(0));
   }
-  EXPECT_EQ(Gauge("pending_events_total"), 0) << "the writer leaves them to the catch-up";
-  EXPECT_EQ(Gauge("slow_watcher_total"), kWatchers);
+  EXPECT_EQ(Gauge("pending_events_total"), kWatchers) << "one cursor each";
+  EXPECT_EQ(Gauge("slow_watcher_total"), 0);
   int served = 0;
   while (stream->SyncedRevision() == 0) {
     CatchUp();
-    EXPECT_LE(Gauge("pending_events_total"), 1 << 20);
-    for (const WatchBatch& batch : stream->Take(SIZE_MAX)) {
-      EXPECT_EQ(batch.event_count, kKeys);
+    for (const WatchBatch& batch : testing::TakeWhole(*stream, SIZE_MAX)) {
+      EXPECT_EQ(batch.events.size(), kKeys);
       ++served;
     }
   }
@@ -256,7 +255,8 @@ TEST_F(OneStream, SendsWhatWasThereBefore) {
   Put("a", "3");
   Delete({"a", ""});
   Put("a", "5");
-  EXPECT_EQ(Take(), (Strings{"0: a=3@3 (2), a-@4 (3), a=5@5 | 5", "1: a=3@3, a-@4, a=5@5 | 5"}));
+  EXPECT_EQ(Take(), (Strings{"0: a=3@3 (2) | 3", "1: a=3@3 | 3", "0: a-@4 (3) | 4", "1: a-@4 | 4",
+                             "0: a=5@5 | 5", "1: a=5@5 | 5"}));
   Compact(3);
   Watch({.key = "a", .start_revision = 3, .prev_kv = true});
   CatchUp();
@@ -279,7 +279,7 @@ TEST_F(OneStream, RefusesEmptyRangesAndNegativeStarts) {
   const auto empty = absl::InvalidArgumentError("mvcc: watcher range is empty");
   EXPECT_EQ(stream->Watch(0, {.key = "b", .end = "a"}).status(), empty);
   EXPECT_EQ(stream->Watch(0, {.key = "b", .end = "b"}).status(), empty);
-  EXPECT_EQ(stream->Watch(0, {.key = "b", .start_revision = -1}).status(), CompactedError());
+  EXPECT_EQ(stream->Watch(0, {.key = "b", .end = "a", .start_revision = -1}).status(), CompactedError());
   EXPECT_EQ(*stream->Watch(0, {.key = "b", .end = std::string(kZero)}), 0);
 }
 
@@ -381,6 +381,21 @@ TEST_F(OneStream, ReadsHistoryInFairTurns) {
   EXPECT_EQ(batches[0].revision, 11);
   EXPECT_EQ(batches[1].watch_id, 1);
   EXPECT_EQ(batches[1].revision, 99) << "the far one has its turn before the old one is done";
+}
+
+TEST_F(OneStream, IsNotStarvedByWatchersThatBeginALittleEarlier) {
+  for (int i = 0; i < 20; ++i) {
+    auto txn = store->Begin();
+    for (int key = 0; key < 20; ++key) txn->Put(std::to_string(key), "", LeaseId(0));
+  }
+  Watch({.key = "0", .start_revision = 10});
+  bool is_served = false;
+  for (int turn = 0; turn < 2; ++turn) {
+    Watch({.key = "1", .start_revision = 6});
+    store->watch_hub().CatchUpStep(10);
+    for (const WatchBatch& batch : stream->Take(SIZE_MAX)) is_served |= batch.watch_id == 0;
+  }
+  EXPECT_TRUE(is_served);
 }
 
 TEST_F(OneStream, EndsAPieceOfHistoryWithAWholeRevision) {

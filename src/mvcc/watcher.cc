@@ -1,5 +1,7 @@
 #include "mvcc/watcher.h"
 
+#include <algorithm>
+
 #include "base/check.h"
 #include "base/planted_bug.h"
 
@@ -9,8 +11,11 @@ namespace {
 // A stream's queue: what it holds, and with it the memory of one that does not take, is bounded by these and
 // one transaction.
 constexpr int64_t kStreamBytes = 1 << 20;
-constexpr size_t kStreamEvents = 1024;
-constexpr size_t kStreamEventsPerWatcher = 8;
+constexpr size_t kStreamBatches = 1024;
+constexpr size_t kStreamBatchesPerWatcher = 8;
+constexpr size_t kCursorBytes = 512;
+/// About the size of a response without its events.
+constexpr size_t kResponseHeadBytes = 48;
 /// A queue keeps room for this many when it is taken, so that the writer allocates nothing for a stream that
 /// gets an event now and then.
 constexpr size_t kKeptEvents = 4;
@@ -33,30 +38,57 @@ void WatcherList::Remove(Watcher* watcher) {
 
 StreamState::~StreamState() {
   absl::MutexLock lock(&mutex);
-  for (size_t i = head_; i < queue_.size(); ++i) queue_[i].watcher->Unref();
-  total_.Add(-bytes_ - held_bytes_);
+  Clear();
 }
 
-bool StreamState::HasRoom(size_t watcher_count, int64_t revision) const {
+size_t StreamState::Clear() {
+  const size_t entries = queued();
+  for (size_t i = head_; i < queue_.size(); ++i) queue_[i].watcher->Unref();
+  queue_.clear();
+  head_ = batches_ = 0;
+  total_.Add(-std::exchange(bytes_, 0) - std::exchange(held_bytes_, 0));
+  return entries;
+}
+
+bool StreamState::HasFewBatches(size_t watcher_count) const {
+  return batches_ < kStreamBatches + kStreamBatchesPerWatcher * watcher_count;
+}
+
+bool StreamState::HasRoom(size_t watcher_count) const {
   if (queued() == 0) return held_bytes_ == 0 || !total_.exceeded();
-  if (queue_.back().revision == revision) return true;
-  return bytes_ < kStreamBytes && queued() < kStreamEvents + kStreamEventsPerWatcher * watcher_count &&
-         !total_.exceeded();
+  return bytes_ < kStreamBytes && HasFewBatches(watcher_count) && !total_.exceeded();
+}
+
+bool StreamState::KeepsUp(size_t watcher_count, int64_t revision) const {
+  if (HasRoom(watcher_count) || (queued() > 0 && queue_.back().revision == revision)) return true;
+  // Several large values can be applied at once, and the total counts shared events many times. Neither means
+  // that the client is slow, so the measured memory decides.
+  const int64_t limit = total_.limit();
+  return HasFewBatches(watcher_count) && bytes_ < std::max(kStreamBytes, limit / 8) &&
+         total_.bytes.load(std::memory_order_relaxed) < 16 * limit && total_.memory != nullptr &&
+         total_.memory->used_bytes() < static_cast<int64_t>(total_.budget.bytes() / 2);
 }
 
 bool StreamState::HalfEmpty() const {
-  return queued() == 0 || (bytes_ < kStreamBytes / 2 && queued() < kStreamEvents / 2);
+  return queued() == 0 || (bytes_ < kStreamBytes / 2 && batches_ < kStreamBatches / 2);
+}
+
+bool StreamState::CanTake() const {
+  return queued() > 0 && (queue_[head_].cursor == nullptr || queue_[head_].cursor->is_measured());
+}
+
+void StreamState::Charge(QueuedEvent& event, const QueuedEvent* before) {
+  const bool shared = before != nullptr && before->event.data() == event.event.data();
+  const size_t size = event.cursor != nullptr ? kCursorBytes : shared ? 0 : event.event.size();
+  event.charge = static_cast<uint32_t>(sizeof(QueuedEvent) + size);
+  bytes_ += event.charge;
+  if (before == nullptr || !event.ContinuesBatchOf(*before)) ++batches_;
 }
 
 bool StreamState::Append(std::vector<QueuedEvent>* events) {
-  int64_t added = 0;
-  const char* previous = nullptr;
-  for (QueuedEvent& event : *events) {
-    const size_t size = event.event.data() == previous ? 0 : event.event.size();
-    previous = event.event.data();
-    event.charge = static_cast<uint32_t>(sizeof(QueuedEvent) + size);
-    added += event.charge;
-  }
+  const int64_t bytes_before = bytes_;
+  const QueuedEvent* before = queued() > 0 ? &queue_.back() : nullptr;
+  for (QueuedEvent& event : *events) Charge(event, std::exchange(before, &event));
   if (queue_.empty()) {
     queue_.swap(*events);
   } else {
@@ -64,15 +96,12 @@ bool StreamState::Append(std::vector<QueuedEvent>* events) {
                   std::make_move_iterator(events->end()));
   }
   events->clear();
-  bytes_ += added;
-  total_.Add(added);
+  total_.Add(bytes_ - bytes_before);
   return !std::exchange(ready_called, true);
 }
 
 bool StreamState::AppendOne(QueuedEvent event) {
-  const bool shared = queued() > 0 && queue_.back().event.data() == event.event.data();
-  event.charge = static_cast<uint32_t>(sizeof(QueuedEvent) + (shared ? 0 : event.event.size()));
-  bytes_ += event.charge;
+  Charge(event, queued() > 0 ? &queue_.back() : nullptr);
   total_.Add(event.charge);
   queue_.push_back(std::move(event));
   return !std::exchange(ready_called, true);
@@ -84,14 +113,15 @@ std::vector<QueuedEvent> StreamState::TakeSome(size_t max_bytes, bool hold) {
   size_t end = head_;
   while (end < queue_.size()) {
     const QueuedEvent& event = queue_[end];
-    if (end > head_ && taken_bytes >= max_bytes) {
-      const QueuedEvent& last = queue_[end - 1];
-      const bool next = last.watcher != event.watcher || last.header != event.header;
-      if (next || IsPlanted(PlantedBug::kWatchSplitsRevision)) break;
-    }
-    taken_bytes += event.event.size();
+    const bool next = end == head_ || !event.ContinuesBatchOf(queue_[end - 1]);
+    if (end > head_ && taken_bytes >= max_bytes && (next || IsPlanted(PlantedBug::kWatchSplitsRevision)))
+      break;
+    if (event.cursor != nullptr && !event.cursor->is_measured()) break;
+    taken_bytes += event.event.size() + (next ? kResponseHeadBytes : 0);
+    if (next && batches_ > 0) --batches_;
     charge += event.charge;
     ++end;
+    if (event.cursor != nullptr) break;
   }
   bytes_ -= charge;
   const int64_t released = std::exchange(held_bytes_, hold ? charge : 0) + (hold ? 0 : charge);

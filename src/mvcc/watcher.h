@@ -11,6 +11,7 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/synchronization/mutex.h"
 #include "base/bytes.h"
+#include "mvcc/large_revisions.h"
 #include "mvcc/watch.h"
 
 namespace kvorum::mvcc {
@@ -59,6 +60,7 @@ struct Watcher {
   // Guarded by the hub's mutex; `next_revision` is the turn's while kInTurn.
   WatcherState state = WatcherState::kSynced;
   bool was_synced = false;
+  bool was_missed = false;    ///< its own turn began at older watchers, and did not get as far
   uint32_t group_slot = 0;    ///< in WatchGroup::synced, while kSynced
   int64_t next_revision = 0;  ///< its events from here on are still to come into the stream's queue
   Watcher* list_previous = nullptr;
@@ -70,8 +72,6 @@ struct Watcher {
 
   // The stream's thread's.
   bool cancelled = false;
-  uint32_t batch = 0;  ///< its open batch within the Take numbered `take_number`
-  uint64_t take_number = 0;
 
   std::atomic<uint32_t> references{1};  // dropped by whichever thread is last
 
@@ -95,7 +95,8 @@ class WatcherList {
   Watcher* tail_ = nullptr;
 };
 
-/// Something for one watcher: an event, or with a null `event` the notice that it is gone.
+/// Something for one watcher: an event, a cursor over those of a large revision, or with neither the notice
+/// that it is gone.
 struct QueuedEvent {
   Watcher* watcher;  ///< holds a reference
   Bytes event;
@@ -104,15 +105,25 @@ struct QueuedEvent {
   /// compact revision.
   int64_t header;
   uint32_t charge;  ///< what it counts in the queue's bytes
+  std::unique_ptr<LargeRevisions::Cursor> cursor = nullptr;
+
+  bool ContinuesBatchOf(const QueuedEvent& before) const {
+    return watcher == before.watcher && header == before.header && !event.is_null();
+  }
 };
 
-/// What the queues of all streams hold, with what was taken from them and is not sent yet. Thread-safe.
+/// What the queues of all streams hold, with what was taken from them and is not sent yet. An event that
+/// streams share counts for each of them. Thread-safe.
 struct QueuedBytes {
-  const int64_t limit;
+  const MemoryBudget budget;
+  const MemoryGauge* const memory;  ///< may be null
   std::atomic<int64_t> bytes{0};
 
+  int64_t limit() const { return static_cast<int64_t>(budget.watch_bytes()); }
   void Add(int64_t more) { bytes.fetch_add(more, std::memory_order_relaxed); }
-  bool exceeded() const { return bytes.load(std::memory_order_relaxed) >= limit; }
+  bool exceeded() const { return bytes.load(std::memory_order_relaxed) >= limit(); }
+  /// Watchers read a revision through cursors if its events would take more memory than this.
+  size_t large_revision_bytes() const { return budget.watch_bytes() / 16; }
 };
 
 /// What hub and stream share of a stream. The stream holds it, and whoever is about to call its `ready` or
@@ -122,15 +133,20 @@ class StreamState : public std::enable_shared_from_this<StreamState> {
   explicit StreamState(QueuedBytes* total) : total_(*total) {}
   ~StreamState();
 
-  /// Whether one more transaction may be appended; or more of `revision`, of which there is something
-  /// already.
-  bool HasRoom(size_t watchers, int64_t revision) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex);
+  /// Whether events from the history may be appended.
+  bool HasRoom(size_t watchers) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex);
+  /// Whether the events of `revision` may be appended as they are published. If not, their watcher is behind.
+  bool KeepsUp(size_t watchers, int64_t revision) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex);
   /// Appends, and empties `events`. True where `ready` is to be called.
   bool Append(std::vector<QueuedEvent>* events) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex);
   bool AppendOne(QueuedEvent event) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex);
   /// Moves the oldest events out, about `max_bytes` of them; never only some of those that go into one
-  /// batch. With `hold`, they count in the total until the next call.
+  /// batch, and none after a cursor. With `hold`, they count in the total until the next call.
   std::vector<QueuedEvent> TakeSome(size_t max_bytes, bool hold = false) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex);
+  /// False also while the first entry is a cursor that is being measured.
+  bool CanTake() const ABSL_SHARED_LOCKS_REQUIRED(mutex);
+  /// Drops everything. Returns how many entries there were.
+  size_t Clear() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex);
   size_t queued() const ABSL_SHARED_LOCKS_REQUIRED(mutex) { return queue_.size() - head_; }
   /// Less than half of what it may hold is queued.
   bool HalfEmpty() const ABSL_SHARED_LOCKS_REQUIRED(mutex);
@@ -147,8 +163,13 @@ class StreamState : public std::enable_shared_from_this<StreamState> {
   bool has_parked ABSL_GUARDED_BY(mutex) = false;
 
  private:
+  bool HasFewBatches(size_t watchers) const ABSL_SHARED_LOCKS_REQUIRED(mutex);
+  /// Sets the charge of an event that is about to follow `before`, which may be null.
+  void Charge(QueuedEvent& event, const QueuedEvent* before) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex);
+
   std::vector<QueuedEvent> queue_ ABSL_GUARDED_BY(mutex);  // from head_ on
   size_t head_ ABSL_GUARDED_BY(mutex) = 0;
+  size_t batches_ ABSL_GUARDED_BY(mutex) = 0;
   int64_t bytes_ ABSL_GUARDED_BY(mutex) = 0;
   int64_t held_bytes_ ABSL_GUARDED_BY(mutex) = 0;  // see TakeSome
   QueuedBytes& total_;

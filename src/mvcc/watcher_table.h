@@ -20,6 +20,7 @@ struct WatchGroup {
   std::vector<Watcher*> synced;
 
   WatchGroup(std::string_view k, bool is_single) : key(k), single(is_single) {}
+  KeyRange watched() const;
   void AddSynced(Watcher* watcher);
   void RemoveSynced(Watcher* watcher);
 };
@@ -36,6 +37,10 @@ struct RangeGroup : WatchGroup {
       : WatchGroup(k, false), end(e), priority(p), farthest(this) {}
   KeyRange range() const { return {key, end}; }
 };
+
+inline KeyRange WatchGroup::watched() const {
+  return single ? KeyRange{key, {}} : static_cast<const RangeGroup*>(this)->range();
+}
 
 /// The groups by what they watch: single keys in a hash table, ranges in an interval tree. Finding the groups
 /// of a key costs the logarithm of the number of distinct ranges and what is found. Not thread-safe.

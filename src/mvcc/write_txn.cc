@@ -8,7 +8,7 @@ namespace {
 
 /// How many keys are deleted under one hold of the lock.
 constexpr size_t kDeletedPerHold = 256;
-/// After tombstones of this size, a transaction packs them, and watchers read its changes from history.
+/// After tombstones of this size, a transaction packs them, and watchers read its changes through cursors.
 constexpr size_t kUnpackedTombstoneBytes = 8 << 20;
 constexpr size_t kBytesBesideKey = 128;
 constexpr size_t kPackBytes = 14'000;

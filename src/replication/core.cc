@@ -54,7 +54,7 @@ class Core::QuietLogger final : public Logger {
 
 Core::Core(const Setup& setup, const Options& options, const raft::MemoryStorage* log, Logger* logger)
     : id_(setup.id),
-      limits_(options.memory),
+      budget_(options.memory),
       logger_(*logger),
       node_logger_(std::make_unique<QuietLogger>(logger)),
       storage_(std::make_unique<Storage>(log, setup.conf_state)) {}

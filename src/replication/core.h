@@ -34,7 +34,11 @@ class Core {
   ~Core();
 
   raft::NodeId id() const { return id_; }
+  /// As of the start, because Raft's flow control is configured with these.
   const Limits& limits() const { return limits_; }
+  const MemoryBudget& budget() const { return budget_; }
+  /// Limits::backlog_bytes of the current budget.
+  uint64_t max_backlog_bytes() const { return Limits(budget_).backlog_bytes; }
   raft::RawNode& node() { return *node_; }
   const raft::RawNode& node() const { return *node_; }
 
@@ -66,7 +70,8 @@ class Core {
   Core(const Setup& setup, const Options& options, const raft::MemoryStorage* log, Logger* logger);
 
   const raft::NodeId id_;
-  const Limits limits_;
+  const MemoryBudget budget_;
+  const Limits limits_{budget_};
   Logger& logger_;
   const std::unique_ptr<QuietLogger> node_logger_;
   const std::unique_ptr<Storage> storage_;

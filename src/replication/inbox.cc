@@ -43,7 +43,7 @@ void Inbox::AddMessage(raft::Message&& message) {
   const uint64_t bytes = raft::PayloadSize(message.entries);
   Post([&](Batch& batch) {
     if (batch.messages.size() >= kMaxWaitingMessages) return;
-    if (bytes > 0 && batch.message_bytes > max_message_bytes_) return;
+    if (bytes > 0 && batch.message_bytes > max_message_bytes_.value()) return;
     batch.message_bytes += bytes;
     batch.messages.push_back(std::move(message));
   });

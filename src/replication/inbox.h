@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "absl/synchronization/mutex.h"
+#include "base/dynamic_limit.h"
 #include "base/executor.h"
 #include "raft/types.h"
 #include "replication/ports.h"
@@ -68,8 +69,8 @@ class Inbox {
 
   /// `turn` is posted to `executor` whenever there is something to take. Messages with entries are dropped
   /// while more than `max_message_bytes` of them wait.
-  Inbox(Executor* executor, uint64_t max_message_bytes, std::function<void()> turn)
-      : executor_(*executor), max_message_bytes_(max_message_bytes), turn_(std::move(turn)) {}
+  Inbox(Executor* executor, DynamicLimit max_message_bytes, std::function<void()> turn)
+      : executor_(*executor), max_message_bytes_(std::move(max_message_bytes)), turn_(std::move(turn)) {}
 
   /// Calls `add(Batch&)` and wakes the loop. Once closed, does neither and returns false.
   template <typename Add>
@@ -107,7 +108,7 @@ class Inbox {
   void PostTurn() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   Executor& executor_;
-  const uint64_t max_message_bytes_;
+  const DynamicLimit max_message_bytes_;
   const std::function<void()> turn_;
 
   mutable absl::Mutex mutex_;

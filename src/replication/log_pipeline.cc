@@ -17,7 +17,7 @@ constexpr size_t kMaxWaitingWrites = 16384;
 LogPipeline::LogPipeline(Parts parts, std::unique_ptr<raft::MemoryStorage> log, const Options& options)
     : parts_(std::move(parts)),
       core_(*parts_.core),
-      log_(std::move(log), options.snapshot_catchup_entries, core_.limits()),
+      log_(std::move(log), options.snapshot_catchup_entries, core_.budget()),
       catch_up_(
           {.core = &core_, .inbox = parts_.inbox, .outbox = parts_.outbox, .log = &log_, .wal = parts_.wal},
           parts_.transport, parts_.clock, parts_.logger, options),
@@ -129,7 +129,7 @@ uint64_t LogPipeline::BacklogBytes() const {
 }
 
 bool LogPipeline::IsBehind() const {
-  return core_.is_leader() && (BacklogBytes() > core_.limits().backlog_bytes || catch_up_.holds_writers());
+  return core_.is_leader() && (BacklogBytes() > core_.max_backlog_bytes() || catch_up_.holds_writers());
 }
 
 bool LogPipeline::IgnoresAppends() {
@@ -137,7 +137,7 @@ bool LogPipeline::IgnoresAppends() {
   // Uncommitted entries may need further appends to become committed.
   const bool shrinks_by_itself = unwritten_bytes_ > 0 || log.applied() < log.committed();
   // Resumes only when there is room for all that the leader sends at once, so that little is sent twice.
-  const uint64_t limit = core_.limits().backlog_bytes * (ignores_appends_ ? 1 : 2);
+  const uint64_t limit = core_.max_backlog_bytes() * (ignores_appends_ ? 1 : 2);
   ignores_appends_ = shrinks_by_itself && BacklogBytes() > limit;
   return ignores_appends_;
 }

@@ -15,8 +15,8 @@ uint64_t MemoryBytes(std::span<const raft::Entry> entries) {
 }
 
 MemoryLog::MemoryLog(std::unique_ptr<raft::MemoryStorage> storage, uint64_t catch_up_entries,
-                     const Limits& limits)
-    : storage_(std::move(storage)), catch_up_entries_(catch_up_entries), limits_(limits) {
+                     const MemoryBudget& budget)
+    : storage_(std::move(storage)), catch_up_entries_(catch_up_entries), budget_(budget) {
   Reset();
   // A forced start replaces entries without changing their term, so the WAL may be ambiguous up to here.
   wal_after_ = std::max(wal_after_, storage_->GetInitialState().value().hard_state.commit);
@@ -77,7 +77,7 @@ void MemoryLog::Compact(const SnapshotPoint& point, const Demand& demand) {
   const raft::Index base = storage_->FirstIndex() - 1;
   const uint64_t total = TotalAt(point.index);
   const auto within_limit =
-      std::ranges::lower_bound(totals_, total - std::min(total, limits_.applied_log_bytes));
+      std::ranges::lower_bound(totals_, total - std::min(total, Limits(budget_).applied_log_bytes));
   const raft::Index cut = std::max(unneeded, base + static_cast<uint64_t>(within_limit - totals_.begin()));
   if (cut == base) return;
   earlier_totals_.emplace(base, totals_.front());

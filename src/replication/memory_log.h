@@ -37,7 +37,8 @@ struct Terms {
 /// sizes. On the Raft thread only.
 class MemoryLog {
  public:
-  MemoryLog(std::unique_ptr<raft::MemoryStorage> storage, uint64_t catch_up_entries, const Limits& limits);
+  MemoryLog(std::unique_ptr<raft::MemoryStorage> storage, uint64_t catch_up_entries,
+            const MemoryBudget& budget);
 
   const raft::MemoryStorage& storage() const { return *storage_; }
   /// The MemoryBytes of the entries after `index`; approximate if those are not all in memory.
@@ -70,7 +71,7 @@ class MemoryLog {
 
   const std::unique_ptr<raft::MemoryStorage> storage_;
   const uint64_t catch_up_entries_;
-  const Limits limits_;
+  const MemoryBudget budget_;
 
   /// The running sum of MemoryBytes at each index of `storage_`, from the one before its first entry on.
   std::deque<uint64_t> totals_;

@@ -22,8 +22,7 @@ class MemoryLogTest : public ::testing::Test {
   uint64_t first() const { return log_->storage().FirstIndex().value(); }
 
   std::unique_ptr<MemoryLog> NewLog(uint64_t catch_up_entries, MemoryBudget budget = {}) {
-    return std::make_unique<MemoryLog>(std::make_unique<raft::MemoryStorage>(), catch_up_entries,
-                                       Limits(budget));
+    return std::make_unique<MemoryLog>(std::make_unique<raft::MemoryStorage>(), catch_up_entries, budget);
   }
 
   std::unique_ptr<MemoryLog> log_ = NewLog(50);

@@ -35,7 +35,7 @@ void ProposalQueue::Add(Proposal&& proposal) {
 
 void ProposalQueue::AddForwarded(raft::Message&& message, bool log_is_behind) {
   if (!log_is_behind && forwarded_.empty()) return ProposeForwarded(std::move(message));
-  if (forwarded_bytes_ > core_.limits().backlog_bytes) return;
+  if (forwarded_bytes_ > core_.max_backlog_bytes()) return;
   forwarded_bytes_ += QueuedBytes(message);
   forwarded_.push_back({.message = std::move(message), .deadline = clock_.Now() + request_timeout_});
 }

@@ -27,7 +27,7 @@ RaftLoop::RaftLoop(std::unique_ptr<Core> core, std::unique_ptr<raft::MemoryStora
           "etcd_server_heartbeat_send_failures_total",
           "The total number of leader heartbeat send failures (likely overloaded from slow disk).")),
       core_(std::move(core)),
-      inbox_(ports.executor, core_->limits().backlog_bytes, [this] { Turn(); }),
+      inbox_(ports.executor, DynamicLimit([this] { return core_->max_backlog_bytes(); }), [this] { Turn(); }),
       outbox_(core_.get(), ports.transport, ports.executor),
       log_({.core = core_.get(),
             .inbox = &inbox_,

@@ -32,6 +32,16 @@ bool ServesClientsWithTls(const config::Config& config) {
          std::ranges::any_of(config.listen_client_http_urls, &config::Url::IsSecure);
 }
 
+/// A lower memory limit closes no connection, but new ones then replace old ones.
+std::shared_ptr<http::ConnectionLimit> NewClientLimit(const config::Config& config, int descriptors) {
+  const auto limits = [descriptors, budget = BudgetOf(config), with_tls = ServesClientsWithTls(config)] {
+    return LimitsOf(descriptors, budget.connection_bytes(), with_tls);
+  };
+  return std::make_shared<http::ConnectionLimit>(DynamicLimit([limits] { return limits().clients; }),
+                                                 kClientIdleAfter,
+                                                 DynamicLimit([limits] { return limits().spare_clients; }));
+}
+
 /// Clients of the JSON gateway try another member after the gRPC code Unavailable, but some v2 clients do so
 /// only if the connection fails. Closing the connection lets a load balancer choose again.
 void SendClientElsewhere(const http::Request& request, http::ResponseWriter& writer,
@@ -116,8 +126,7 @@ Listeners::Listeners(const config::Config& config, const ProcessTls& tls, http::
       peer_loops_(peer_loops),
       limits_(
           LimitsOf(client_descriptors, BudgetOf(config).connection_bytes(), ServesClientsWithTls(config))),
-      client_limit_(
-          std::make_shared<http::ConnectionLimit>(limits_.clients, kClientIdleAfter, limits_.spare_clients)),
+      client_limit_(NewClientLimit(config, client_descriptors)),
       admission_(std::move(admission)),
       logger_(logger),
       grpc_(std::make_unique<http::LateHandler>()),

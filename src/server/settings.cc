@@ -60,7 +60,7 @@ member::MemberOptions MemberOptions(const config::Config& config) {
   options.memory_gauge = &ProcessMemory();
   options.snapshot_catchup_entries = config.snapshot_catchup_entries;
   options.memory = BudgetOf(config);
-  options.max_pending_bytes = options.memory.client_bytes();
+  options.max_pending_bytes = DynamicLimit([budget = options.memory] { return budget.client_bytes(); });
   options.max_request_bytes = config.max_request_bytes;
   options.quota_bytes = OrDefault(config.quota_backend_bytes, kDefaultQuotaBytes);
   if (config.compaction_batch_limit > 0) {
@@ -165,7 +165,7 @@ wal::Options WalOptions(const config::Config& config, Logger* logger, metrics::R
 
 MemoryBudget BudgetOf(const config::Config& config) {
   if (config.memory_budget_bytes != 0) return MemoryBudget(config.memory_budget_bytes);
-  return MemoryBudget::ForLimit(MemoryLimit());
+  return MemoryBudget(ProcessMemory());
 }
 
 std::shared_ptr<admission::Admission> NewAdmission(const config::Config& config, size_t io_threads,
@@ -175,12 +175,22 @@ std::shared_ptr<admission::Admission> NewAdmission(const config::Config& config,
                             "The memory budget for connections, requests and queues.",
                             [budget] { return static_cast<double>(budget.bytes()); });
   return std::make_shared<admission::Admission>(admission::Options{
-      .memory_bytes = static_cast<int64_t>(budget.client_bytes()),
-      .plentiful_bytes = std::min(static_cast<int64_t>(budget.bytes()), ProcessMemory().limit_bytes() / 2),
+      .memory_bytes = DynamicLimit([budget] { return budget.client_bytes(); }),
+      .plentiful_bytes = DynamicLimit([budget] {
+        return std::min(budget.bytes(), static_cast<uint64_t>(ProcessMemory().limit_bytes()) / 2);
+      }),
       .gauge = &ProcessMemory(),
       .threads = static_cast<int64_t>(io_threads),
       .logger = logger,
       .metrics = metrics});
+}
+
+void FollowMemoryLimit(const MemoryBudget& budget, Logger* logger, Executor* executor) {
+  if (RefreshProcessMemoryLimit()) {
+    KVORUM_LOG(*logger, kInfo, "the memory limit has changed", {"limit-bytes", ProcessMemory().limit_bytes()},
+               {"budget-bytes", budget.bytes()});
+  }
+  executor->PostAfter(std::chrono::seconds(1), [=] { FollowMemoryLimit(budget, logger, executor); });
 }
 
 uint64_t MapSize(const config::Config& config) {

@@ -21,6 +21,8 @@ bootstrap::Options BootstrapOptions(const config::Config& config, Logger* logger
 wal::Options WalOptions(const config::Config& config, Logger* logger, metrics::Registry* metrics);
 /// From the flag, or else from the limit of the process's control group or machine.
 MemoryBudget BudgetOf(const config::Config& config);
+/// Reads the process's memory limit once a second, as long as `executor` runs.
+void FollowMemoryLimit(const MemoryBudget& budget, Logger* logger, Executor* executor);
 std::shared_ptr<admission::Admission> NewAdmission(const config::Config& config, size_t io_threads,
                                                    Logger* logger, metrics::Registry* metrics);
 /// Address space for the database file.

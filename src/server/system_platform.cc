@@ -52,7 +52,8 @@ absl::StatusOr<backend::Backend*> SystemPlatform::OpenBackend(const bootstrap::P
   }
   // The other half is for LMDB's dirty pages. A commit takes at most half of the buffers, and a record can
   // take twice its size in pages.
-  options.buffer_limit_bytes = BudgetOf(config_).write_buffer_bytes() / 2;
+  options.buffer_limit_bytes =
+      DynamicLimit([budget = BudgetOf(config_)] { return budget.write_buffer_bytes() / 2; });
   options.map_size_bytes = MapSize(config_);
   // A forgotten flag must not let the next defragmentation make the database larger than its quota.
   if (config_.compression || prepared.compressed_before) options.compression = true;

@@ -116,8 +116,9 @@ struct Plan {
   uint64_t snapshot_catchup_entries = 20;
   uint64_t snapshot_bytes = member::MemberOptions().snapshot_bytes;
   MemoryBudget memory{};
-  uint64_t max_pending_bytes = member::MemberOptions().max_pending_bytes;  ///< beyond it, writes are refused
-  uint64_t compaction_batch = 1000;                                        ///< records
+  uint64_t max_pending_bytes =
+      member::MemberOptions().max_pending_bytes.value();  ///< beyond it, writes are refused
+  uint64_t compaction_batch = 1000;                       ///< records
   reads::Limits read_limits;
   bool pre_vote = true;
   bool logs = false;  ///< the observer is told what the members log; it changes nothing of the run

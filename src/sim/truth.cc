@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "base/wire.h"
 #include "member/inspect.h"
+#include "mvcc/testing/whole_batches.h"
 
 namespace kvorum::sim {
 
@@ -79,7 +80,7 @@ void Truth::Leave(Node& node) {
 }
 
 void Truth::Take(Follower& follower) {
-  for (const mvcc::WatchBatch& batch : follower.stream->Take(kTakeBytes)) {
+  for (const mvcc::WatchBatch& batch : mvcc::testing::TakeWhole(*follower.stream, kTakeBytes)) {
     if (batch.compact_revision != 0) {
       // What it lacks the others tell.
       follower.stream

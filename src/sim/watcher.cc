@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "member/inspect.h"
+#include "mvcc/testing/whole_batches.h"
 #include "sim/clients/wire.h"
 
 namespace kvorum::sim {
@@ -109,7 +110,8 @@ void Watcher::Take(uint64_t attempt) {
     return;
   }
   // In the end it hurries: what it has not read by then counts as lost.
-  for (const mvcc::WatchBatch& batch : stream_->Take(stopped_ ? 1024 * kTakeBytes : kTakeBytes)) {
+  for (const mvcc::WatchBatch& batch :
+       mvcc::testing::TakeWhole(*stream_, stopped_ ? 1024 * kTakeBytes : kTakeBytes)) {
     if (!batch.failure.ok()) return End();
     etcdserverpb::WatchResponse response;
     if (batch.compact_revision != 0) {

@@ -354,7 +354,7 @@ class KeyCall final : public http::RequestSink, public ProposalBatcher::Writer {
     if (!writer_.Keep(static_cast<ptrdiff_t>(bytes))) return false;
     kept_ += bytes;
     const size_t all = service_.form_bytes.fetch_add(bytes, std::memory_order_relaxed) + bytes;
-    return all <= service_.member.options().max_pending_bytes;
+    return all <= service_.member.options().max_pending_bytes.value();
   }
   void DropTexts() {
     texts_.Clear();

@@ -179,9 +179,7 @@ class ObserveHandler final : public grpc::StreamHandler {
     payload.head = response.SerializeAsString();
     counter_.Sent(payload.size());
     writer_.Send(std::move(payload));
-    if (writer_.buffered() > kMaxBufferedBytes) {
-      End(absl::ResourceExhaustedError("etcdserver: the stream's responses are not being read"));
-    }
+    if (LacksMemoryForUnread(writer_)) End(StreamOverloadError());
   }
 
   void End(const absl::Status& status) {

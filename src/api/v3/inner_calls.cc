@@ -77,7 +77,11 @@ class Exchange final : public InnerCall, private http::ResponseWriter {
     KVORUM_CHECK(status.ok(), "a response of our own: {}", status.ToString());
   }
   void End(const http::Headers& trailers) override { Finish(grpc::StatusOf(trailers)); }
-  void Abort(uint32_t) override { Finish(absl::DeadlineExceededError("context deadline exceeded")); }
+  void Abort(uint32_t code) override {
+    Finish(code == http::kHttp2RefusedStream
+               ? absl::UnavailableError("etcdserver: the response was interrupted")
+               : absl::DeadlineExceededError("context deadline exceeded"));
+  }
   size_t buffered() const override { return 0; }
   void PauseInput() override {}
   void ResumeInput() override {}

@@ -129,7 +129,8 @@ class KeepAliveHandler final : public grpc::StreamHandler {
     static constexpr FieldKind kKinds[] = {FieldKind::kInt64};
     if (ParseFlat(message, kKinds, {&id, 1}) == Form::kMalformed)
       return Break("receive", MalformedRequestError());
-    if (waiting_.size() >= kMaxWaiting || writer_.buffered() > kMaxBufferedBytes) {
+    if (LacksMemoryForUnread(writer_)) return Break("send", StreamOverloadError());
+    if (waiting_.size() >= kMaxWaiting) {
       return Break("send", absl::ResourceExhaustedError("etcdserver: too many keep-alives at once"));
     }
     const uint64_t number = first_ + waiting_.size();

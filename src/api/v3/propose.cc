@@ -45,16 +45,17 @@ class TurnProposals final : public http::TurnEnd {
   absl::InlinedVector<member::Proposal, kMaxBatchSize> proposals_;
 };
 
-/// Forwards the result of a timed-out write, if the call has a LateResult. On the apply thread.
-void AwaitLateResult(const Call& call, apply::RequestId id) {
+/// Forwards the result of a timed-out write. Null unless the call has a LateResult.
+std::unique_ptr<member::LateWait> LateWaitOf(const Call& call) {
   const LateResult* const wanted = LateResultOf(call.info());
-  if (wanted == nullptr) return;
-  call.member().writes().AwaitOverdue(id, kCleanupTime,
-                                      [&loop = call.loop(), late = *wanted](apply::Result result) mutable {
-                                        loop.Post([late = std::move(late), result = std::move(result)] {
-                                          if (result.status.ok()) late(result);
-                                        });
-                                      });
+  if (wanted == nullptr) return nullptr;
+  auto forward = [&loop = call.loop(), late = *wanted](apply::Result result) mutable {
+    loop.Post([late = std::move(late), result = std::move(result)] {
+      if (result.status.ok()) late(result);
+    });
+  };
+  return std::make_unique<member::LateWait>(
+      member::LateWait{.timeout = kCleanupTime, .done = std::move(forward)});
 }
 
 void ProposeNow(Call call, const auth::Caller& caller, const apply::Request& request, Ticket ticket,
@@ -62,15 +63,14 @@ void ProposeNow(Call call, const auth::Caller& caller, const apply::Request& req
   member::Member& member = call.member();
   const MonotonicTime deadline = call.Deadline();
   http::Loop& home = call.loop();
+  std::unique_ptr<member::LateWait> late = LateWaitOf(call);
   member::Proposal proposal =
       member.writes().NewProposal(request, caller, deadline,
                                   [call = std::move(call), ticket = std::move(ticket),
                                    then = std::move(then)](apply::Result result) mutable {
                                     call.NoteApplied(result.index);
-                                    if (result.overdue) {
+                                    if (result.is_overdue)
                                       ticket.Abandon();  // the entry may still be in the backlog
-                                      AwaitLateResult(call, *result.overdue);
-                                    }
                                     http::Loop& loop = call.loop();
                                     loop.Post([call = std::move(call), ticket = std::move(ticket),
                                                then = std::move(then), result = std::move(result)]() mutable {
@@ -79,6 +79,7 @@ void ProposeNow(Call call, const auth::Caller& caller, const apply::Request& req
                                       then(std::move(call), std::move(result));
                                     });
                                   });
+  proposal.late = std::move(late);
   TurnProposals::Add(home, member, std::move(proposal));
 }
 

@@ -36,6 +36,7 @@ class RangeSource final : public grpc::MessageSource {
     tail_sent_ += tail_.copy(out + head + records, room - head - records, tail_sent_);
     return absl::OkStatus();
   }
+  bool is_repeatable() const override { return true; }
   size_t held_bytes() const override { return records_.held_bytes(); }
   absl::Status Pause() override { return ToClientError(records_.Pause()); }
 

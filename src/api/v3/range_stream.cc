@@ -76,7 +76,15 @@ class RangeStreamHandler final : public grpc::StreamHandler {
     core_->auditor().Record(writer_.info(), *encoded_, ToClientError(chunks.status()));
     if (!chunks.ok()) return End(ToClientError(chunks.status()));
     chunks_ = *std::move(chunks);
-    if (Reserve(chunks_->SelectionBytes(), selection_memory_)) Pump();
+    // One reservation for both, because streams that each hold a part could wait for each other for ever.
+    const int64_t bytes = chunks_->SelectionBytes();
+    if (Reserve(bytes == 0 ? 0 : bytes + ChunkBytes(), selection_memory_)) Pump();
+  }
+
+  /// A chunk has at least one record, however large that is.
+  int64_t ChunkBytes() const {
+    return static_cast<int64_t>(
+        std::min<size_t>(core_->member().options().max_request_bytes, 2 * kChunkBytes));
   }
 
   bool tight() const { return client_ != nullptr && client_->admission().tight(); }
@@ -103,9 +111,7 @@ class RangeStreamHandler final : public grpc::StreamHandler {
   void Pump() {
     const size_t request_bytes = core_->member().options().max_request_bytes;
     while (!waiting_ && writer_.Room() > 0) {
-      // A chunk has at least one record, however large that is.
-      if (tight() && !Reserve(static_cast<int64_t>(std::min(request_bytes, 2 * kChunkBytes)), chunk_memory_))
-        return;
+      if (tight() && selection_memory_ == nullptr && !Reserve(ChunkBytes(), chunk_memory_)) return;
       auto chunk = chunks_->Next(chunk_records_,
                                  tight() ? kTightChunkBytes : std::min(request_bytes / 2, kChunkBytes));
       if (!chunk) return Wait();

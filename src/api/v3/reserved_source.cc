@@ -31,6 +31,7 @@ class ReservedSource final : public grpc::MessageSource {
       : reservation_(std::move(reservation)), source_(std::move(source)), client_(client), clock_(clock) {}
 
   size_t size() const override { return source_->size(); }
+  bool is_repeatable() const override { return source_->is_repeatable(); }
   size_t held_bytes() const override { return source_->held_bytes(); }
   absl::Status Fill(char* out, size_t bytes) override {
     sent_at_ = clock_.Now();

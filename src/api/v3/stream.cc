@@ -1,10 +1,21 @@
 #include "api/v3/stream.h"
 
+#include "admission/client.h"
 #include "api/v3/errors.h"
 
 namespace kvorum::api_v3 {
 
 constexpr int kMaxTicksWithoutLeader = 3;
+constexpr size_t kFreeBytes = 1 << 10;
+
+bool LacksMemoryForUnread(const grpc::StreamWriter& writer, size_t waiting_bytes) {
+  admission::Client* const client = writer.info().client();
+  const bool is_little = writer.buffered() + waiting_bytes <= 2 * http::ResponseWriter::kHighWater;
+  if (is_little || client == nullptr || client->Fits(waiting_bytes + http::ResponseWriter::kHighWater))
+    return false;
+  client->CountRefusal();
+  return true;
+}
 
 LeaderGuard::LeaderGuard(Core* core, grpc::StreamWriter* writer, absl::AnyInvocable<void()> lost)
     : core_(core), loop_(writer->loop()), lost_(std::move(lost)) {
@@ -39,9 +50,11 @@ void LeaderGuard::Tick() {
 void GuardedStream::OnMessage(std::string_view message) {
   if (handler_ != nullptr) return handler_->OnMessage(message);
   waiting_bytes_ += message.size();
-  if (waiting_bytes_ > kMaxWaitingBytes) {
-    return Finish(absl::ResourceExhaustedError(
-        "etcdserver: too much data was sent before the authentication finished"));
+  // The first message is a part of the stream's fixed cost, so that a lease renewal is never refused.
+  if (!waiting_.empty() || message.size() > kFreeBytes) {
+    const auto bytes = static_cast<ptrdiff_t>(sizeof(std::string) + message.size());
+    if (!writer_.Keep(bytes)) return Finish(StreamOverloadError());
+    kept_bytes_ += bytes;
   }
   waiting_.emplace_back(message);
   Begin();
@@ -75,6 +88,7 @@ void GuardedStream::Admit() {
                             ToClientError(admitted));
     return Finish(ToClientError(admitted));
   }
+  writer_.Keep(-std::exchange(kept_bytes_, 0));
   handler_ = make_();
   const Alive::Handle alive = alive_.handle();
   for (const std::string& message : std::exchange(waiting_, {})) {

@@ -67,9 +67,6 @@ class GuardedStream final : public grpc::StreamHandler {
   }
 
  private:
-  /// What a client may send before its login is known here.
-  static constexpr size_t kMaxWaitingBytes = 1 << 20;
-
   /// These may end the stream, and this with it.
   void Begin();
   void Admit();
@@ -82,6 +79,7 @@ class GuardedStream final : public grpc::StreamHandler {
   std::unique_ptr<grpc::StreamHandler> handler_;
   std::vector<std::string> waiting_;
   size_t waiting_bytes_ = 0;
+  ptrdiff_t kept_bytes_ = 0;
   bool begun_ = false;
   bool half_closed_ = false;
   bool ended_ = false;
@@ -111,8 +109,8 @@ std::unique_ptr<grpc::StreamHandler> MakeStream(Core* core, MethodStats* stats, 
   return std::make_unique<Handler>(core, stats, writer);
 }
 
-/// What a client may make us queue without reading it, beyond which its stream is ended with
-/// ResourceExhausted.
-inline constexpr size_t kMaxBufferedBytes = 64 << 20;
+/// Whether a stream has to end because the member has no memory for the responses that its client has not
+/// read. `waiting_bytes`: responses that the writer does not have yet.
+bool LacksMemoryForUnread(const grpc::StreamWriter& writer, size_t waiting_bytes = 0);
 
 }  // namespace kvorum::api_v3

@@ -14,14 +14,6 @@ constexpr uint32_t kCancelReason = 6;
 constexpr uint32_t kFragment = 7;
 constexpr size_t kFragmentFieldBytes = 2;
 
-std::string EncodeHead(const ResponseHeader& header, uint64_t term, int64_t revision, int64_t watch_id) {
-  std::string head;
-  head.reserve(ResponseHeader::kMaxSize + 16);
-  header.Append(head, revision, term);
-  if (watch_id != 0) wire::AppendUint(head, kWatchId, static_cast<uint64_t>(watch_id));
-  return head;
-}
-
 /// Collects events into pieces under a size.
 class Fragmenter {
  public:
@@ -35,7 +27,7 @@ class Fragmenter {
 
   std::vector<grpc::Payload> Finish() {
     Close();
-    for (size_t i = 0; i + 1 < pieces_.size(); ++i) wire::AppendUint(pieces_[i].head, kFragment, 1);
+    for (size_t i = 0; i + 1 < pieces_.size(); ++i) MarkAsFragment(pieces_[i].head);
     return std::move(pieces_);
   }
 
@@ -55,8 +47,18 @@ class Fragmenter {
 
 }  // namespace
 
+std::string EncodeWatchHead(const ResponseHeader& header, uint64_t term, int64_t revision, int64_t watch_id) {
+  std::string head;
+  head.reserve(ResponseHeader::kMaxSize + 16);
+  header.Append(head, revision, term);
+  if (watch_id != 0) wire::AppendUint(head, kWatchId, static_cast<uint64_t>(watch_id));
+  return head;
+}
+
+void MarkAsFragment(std::string& head) { wire::AppendUint(head, kFragment, 1); }
+
 std::string EncodeWatchNotice(const ResponseHeader& header, uint64_t term, const WatchNotice& notice) {
-  std::string out = EncodeHead(header, term, notice.revision, notice.watch_id);
+  std::string out = EncodeWatchHead(header, term, notice.revision, notice.watch_id);
   if (notice.created) wire::AppendUint(out, kCreated, 1);
   if (notice.canceled) wire::AppendUint(out, kCanceled, 1);
   if (notice.compact_revision != 0) {
@@ -67,13 +69,13 @@ std::string EncodeWatchNotice(const ResponseHeader& header, uint64_t term, const
 }
 
 grpc::Payload EncodeWatchBatch(const ResponseHeader& header, uint64_t term, mvcc::WatchBatch batch) {
-  return {.head = EncodeHead(header, term, batch.revision, batch.watch_id),
+  return {.head = EncodeWatchHead(header, term, batch.revision, batch.watch_id),
           .shared = std::move(batch.events)};
 }
 
 std::vector<grpc::Payload> EncodeWatchFragments(const ResponseHeader& header, uint64_t term,
                                                 mvcc::WatchBatch batch, size_t limit) {
-  std::string head = EncodeHead(header, term, batch.revision, batch.watch_id);
+  std::string head = EncodeWatchHead(header, term, batch.revision, batch.watch_id);
   if (batch.event_count < 2 || head.size() + batch.bytes < limit) {
     std::vector<grpc::Payload> whole(1);
     whole[0] = {.head = std::move(head), .shared = std::move(batch.events)};

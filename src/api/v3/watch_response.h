@@ -25,6 +25,11 @@ struct WatchNotice {
 };
 std::string EncodeWatchNotice(const ResponseHeader& header, uint64_t term, const WatchNotice& notice);
 
+/// The fields in front of the events.
+std::string EncodeWatchHead(const ResponseHeader& header, uint64_t term, int64_t revision, int64_t watch_id);
+/// Adds to such a head that further fragments follow.
+void MarkAsFragment(std::string& head);
+
 /// The response that carries a batch. REQUIRES: a batch with events.
 grpc::Payload EncodeWatchBatch(const ResponseHeader& header, uint64_t term, mvcc::WatchBatch batch);
 

@@ -10,6 +10,7 @@
 #include "api/v3/errors.h"
 #include "api/v3/stream.h"
 #include "api/v3/watch_response.h"
+#include "api/v3/watch_sender.h"
 #include "base/alive.h"
 #include "base/random.h"
 #include "proto/console.pb.h"
@@ -20,7 +21,8 @@ namespace {
 
 constexpr std::chrono::milliseconds kProgressRetry(500);
 constexpr int64_t kNoWatchId = -1;
-constexpr size_t kOverheadBytes = 512 << 10;  // docs/reference/v3-api.md, "Limits and keep-alive"
+constexpr size_t kMaxResponseBytes = INT32_MAX - 1024;  // of events
+constexpr size_t kOverheadBytes = 512 << 10;            // docs/reference/v3-api.md, "Limits and keep-alive"
 
 /// The loop's histograms of what one turn of a stream took (docs/reference/metrics.md, "Debugging").
 struct WatchMetrics {
@@ -126,9 +128,9 @@ class WatchHandler final : public grpc::StreamHandler {
     }
     metrics_->control.Observe(core_->Now() - begin);
     if (!ended_) KeepWatchers(stream_->watcher_count());
-    if (!ended_ && writer_.buffered() > kMaxBufferedBytes) {
+    if (!ended_ && LacksMemoryForUnread(writer_, sender_.waiting_bytes())) {
       core_->metrics().stream_failures().With({"send", "watch"}).Add();
-      End(absl::ResourceExhaustedError("etcdserver: the watch stream's responses are not being read"));
+      End(StreamOverloadError());
     }
   }
 
@@ -213,15 +215,23 @@ class WatchHandler final : public grpc::StreamHandler {
     return true;
   }
 
-  /// Whether the client has room for the events. A revision is never split, so a batch can be large.
-  bool Fits(const std::vector<mvcc::WatchBatch>& batches) {
+  /// Whether the client has room for so many bytes of events. If not, ends the stream.
+  bool Admit(absl::FunctionRef<size_t()> own_bytes) {
     constexpr size_t kSmallBytes = 128 << 10;
     if (client_ == nullptr || !client_->admission().tight()) return true;
+    if (const size_t bytes = own_bytes(); bytes <= kSmallBytes || writer_.info().client()->Fits(bytes))
+      return true;
+    client_->CountRefusal();
+    End(StreamOverloadError());
+    return false;
+  }
+
+  static size_t OwnBytes(const std::vector<mvcc::WatchBatch>& batches) {
     size_t bytes = 0;
     for (const mvcc::WatchBatch& batch : batches) {
       for (const Bytes& event : batch.events) bytes += event.share();
     }
-    return bytes <= kSmallBytes || writer_.info().client()->Fits(bytes);
+    return bytes;
   }
 
   /// The watch's own errors are told as they are, others as a call's.
@@ -297,6 +307,10 @@ class WatchHandler final : public grpc::StreamHandler {
     MonotonicTime begin;
     size_t bytes = 0;
     for (size_t room = writer_.Room(); room > 0; room = writer_.Room()) {
+      if (sender_.is_busy()) {
+        if (!SendPiece()) return;
+        continue;
+      }
       reads::WatchStream::Taken taken = stream_->Take(room, /*hold=*/true);
       for (const int64_t id : taken.forbidden) {
         options_.erase(id);
@@ -305,11 +319,8 @@ class WatchHandler final : public grpc::StreamHandler {
               .canceled = true,
               .cancel_reason = ReasonOf(taken.why)});
       }
-      if (taken.batches.empty()) break;
-      if (!Fits(taken.batches)) {
-        client_->CountRefusal();
-        return End(StreamOverloadError());
-      }
+      if (taken.batches.empty() && taken.forbidden.empty()) break;
+      if (!Admit([&] { return OwnBytes(taken.batches); })) return;
       if (events == 0) begin = core_->Now();
       const uint64_t term = core_->member().status().term;
       for (mvcc::WatchBatch& batch : taken.batches) {
@@ -329,10 +340,35 @@ class WatchHandler final : public grpc::StreamHandler {
                    begin, [this] { return std::string_view(prefix_); });
   }
 
+  /// Goes on with a large revision. Returns false if the stream has ended; its client then resumes the
+  /// watches.
+  bool SendPiece() {
+    absl::StatusOr<Bytes> piece = sender_.ReadPiece();
+    if (!piece.ok()) {
+      End(absl::UnavailableError(ToClientError(piece.status()).message()));
+      return false;
+    }
+    if (!Admit([&] { return piece->share(); })) return false;
+    sender_.SendPiece(*std::move(piece));
+    return true;
+  }
+
   void SendBatch(uint64_t term, mvcc::WatchBatch batch) {
     if (batch.compact_revision != 0) {
       options_.erase(batch.watch_id);
       return Send({.watch_id = batch.watch_id, .canceled = true, .compact_revision = batch.compact_revision});
+    }
+    size_t fragment_bytes = SIZE_MAX;
+    if (const auto found = options_.empty() ? options_.end() : options_.find(batch.watch_id);
+        found != options_.end()) {
+      found->second.quiet = false;
+      if (found->second.fragment) fragment_bytes = fragment_bytes_;
+    }
+    if (batch.bytes > kMaxResponseBytes && fragment_bytes == SIZE_MAX) {
+      stream_->Cancel(batch.watch_id);
+      batch.failure = absl::ResourceExhaustedError(fmt::format(
+          "etcdserver: the events of revision {} exceed the 2 GiB of a gRPC message: watch with fragments",
+          batch.revision));
     }
     if (!batch.failure.ok()) {
       options_.erase(batch.watch_id);
@@ -341,31 +377,25 @@ class WatchHandler final : public grpc::StreamHandler {
                    .canceled = true,
                    .cancel_reason = RpcErrorText(batch.failure)});
     }
-    if (!options_.empty()) {
-      if (const auto found = options_.find(batch.watch_id); found != options_.end()) {
-        found->second.quiet = false;
-        if (found->second.fragment) return SendFragments(term, std::move(batch));
-      }
+    if (batch.cursor != nullptr) {
+      return sender_.Begin(EncodeWatchHead(core_->header(), term, batch.revision, batch.watch_id),
+                           std::move(batch.cursor), batch.bytes, fragment_bytes);
     }
-    Send(EncodeWatchBatch(core_->header(), term, std::move(batch)));
+    if (fragment_bytes != SIZE_MAX) return SendFragments(term, std::move(batch));
+    sender_.Send(EncodeWatchBatch(core_->header(), term, std::move(batch)));
   }
 
   void SendFragments(uint64_t term, mvcc::WatchBatch batch) {
     for (grpc::Payload& piece :
          EncodeWatchFragments(core_->header(), term, std::move(batch), fragment_bytes_)) {
-      Send(std::move(piece));
+      sender_.Send(std::move(piece));
     }
-  }
-
-  void Send(grpc::Payload payload) {
-    counter_.Sent(payload.size());
-    writer_.Send(std::move(payload));
   }
 
   void Send(const WatchNotice& notice) {
     grpc::Payload payload;
     payload.head = EncodeWatchNotice(core_->header(), core_->member().status().term, notice);
-    Send(std::move(payload));
+    sender_.Send(std::move(payload));
   }
 
   /// REQUIRES: the caller touches nothing of this afterwards.
@@ -396,6 +426,7 @@ class WatchHandler final : public grpc::StreamHandler {
 
   Alive alive_;
   std::unique_ptr<reads::WatchStream> stream_;
+  WatchSender sender_{&writer_, &counter_};
   LeaderGuard guard_;
 };
 

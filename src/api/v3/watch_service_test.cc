@@ -147,8 +147,7 @@ TEST_F(ApiV3Watch, FiltersAndAddsThePreviousPair) {
   const WatchResponse first = stream_.Next();
   EXPECT_EQ(first.events(0).kv().value(), "new");
   EXPECT_FALSE(first.events(0).has_prev_kv());
-  const WatchResponse second = first.events_size() > 1 ? first : stream_.Next();
-  EXPECT_EQ(second.events(second.events_size() - 1).prev_kv().value(), "new");
+  EXPECT_EQ(stream_.Next().events(0).prev_kv().value(), "new");
 }
 
 TEST_F(ApiV3Watch, AnswersAProgressRequestWhenCaughtUp) {
@@ -205,6 +204,31 @@ TEST_F(ApiV3Watch, CutsLargeResponsesWhereAsked) {
   }
   EXPECT_EQ(whole, 4);
   EXPECT_EQ(pieces, (std::vector<int>{2, 2}));
+}
+
+TEST_F(ApiV3Watch, SendsALargeRevisionWholeAndBeforeLaterResponses) {
+  constexpr int kKeys = 60;
+  const std::string big(100 << 10, 'x');
+  for (int i = 0; i < kKeys; ++i) member_.Put({{fmt::format("k{}", i), big}});
+  Open(stream_, "key: 'k' range_end: 'l' prev_kv: true fragment: true");
+  Open(stream_, "key: 'other'");
+  member_.Delete("k", "l");
+  member_.Put({{"other", "v"}});
+  WatchResponse response = stream_.Next();
+  stream_.Send(Progress());
+  int events = 0;
+  for (;; response = stream_.Next()) {
+    ASSERT_EQ(response.watch_id(), 0);
+    EXPECT_EQ(response.header().revision(), kKeys + 2);
+    EXPECT_LT(response.ByteSizeLong(), 2U << 20);
+    EXPECT_EQ(response.events(0).prev_kv().value(), big);
+    events += response.events_size();
+    if (!response.fragment()) break;
+    EXPECT_GT(response.ByteSizeLong() + big.size() + 100, 2U << 20);
+  }
+  EXPECT_EQ(events, kKeys);
+  EXPECT_EQ(stream_.Next().watch_id(), 1);
+  EXPECT_EQ(stream_.Next().watch_id(), -1);
 }
 
 TEST_F(ApiV3Watch, GoesOnAfterTheClientHalfClosed) {

@@ -7,6 +7,7 @@
 
 #include "absl/functional/any_invocable.h"
 #include "archive/format/codec.h"
+#include "base/dynamic_limit.h"
 #include "base/env.h"
 #include "base/executor.h"
 #include "base/log.h"
@@ -37,8 +38,8 @@ struct ArchiverOptions {
   std::string place;   ///< the archive's location, for messages
   std::string origin;  ///< the point that this member was restored to, if any
   std::string wal_dir;
-  size_t keep_segments = 5;                 ///< minimum WAL segments; 0: all
-  size_t waiting_bytes = size_t{32} << 20;  ///< entries in memory; older ones are read from the WAL
+  size_t keep_segments = 5;                       ///< minimum WAL segments; 0: all
+  DynamicLimit waiting_bytes = size_t{32} << 20;  ///< entries in memory; older ones are read from the WAL
   std::chrono::nanoseconds base_interval = std::chrono::hours(24);  ///< between base backups
   std::chrono::nanoseconds keep{0};                                 ///< retention period; 0: forever
   uint64_t keep_bytes = 0;                                          ///< size limit; 0: none

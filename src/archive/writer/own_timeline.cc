@@ -109,7 +109,7 @@ void OwnTimeline::Publish() {
 // ---- The log and the head.
 
 absl::StatusOr<bool> OwnTimeline::WriteLog() {
-  const size_t piece_bytes = std::min(options_.waiting_bytes / 2, kMaxPieceBytes);
+  const size_t piece_bytes = std::min(options_.waiting_bytes.value() / 2, kMaxPieceBytes);
   // Entries that arrive during a write wait for the next turn, unless they fill a whole piece.
   for (const uint64_t taken = log_.last().index; end() < taken || log_.waiting_bytes() >= piece_bytes;) {
     Tip end = end_;

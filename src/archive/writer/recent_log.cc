@@ -17,7 +17,7 @@ void RecentLog::Add(std::span<const raft::Entry> entries, int64_t revision) {
     chunk.revision = revision;
   }
   last_ = {.index = entries.back().index.value(), .term = entries.back().term.value(), .revision = revision};
-  while (bytes_ > max_bytes_) PopFront();
+  while (bytes_ > max_bytes_.value()) PopFront();
 }
 
 void RecentLog::Skip(const State& state) {

@@ -8,6 +8,7 @@
 
 #include "absl/synchronization/mutex.h"
 #include "archive/format/log_object.h"
+#include "base/dynamic_limit.h"
 #include "raft/types.h"
 
 namespace kvorum::archive {
@@ -28,7 +29,7 @@ class RecentLog {
   };
 
   /// The oldest entries are dropped when the total exceeds `max_bytes`.
-  explicit RecentLog(size_t max_bytes) : max_bytes_(max_bytes) {}
+  explicit RecentLog(DynamicLimit max_bytes) : max_bytes_(std::move(max_bytes)) {}
 
   /// Entries must be added in log order. `revision` is the store's revision after the last entry.
   void Add(std::span<const raft::Entry> entries, int64_t revision);
@@ -51,7 +52,7 @@ class RecentLog {
   void Begin() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void PopFront() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
-  const size_t max_bytes_;
+  const DynamicLimit max_bytes_;
   mutable absl::Mutex mutex_;
   std::deque<std::shared_ptr<Chunk>> chunks_ ABSL_GUARDED_BY(mutex_);
   bool open_ ABSL_GUARDED_BY(mutex_) = false;  ///< the last chunk is not shared, and may grow

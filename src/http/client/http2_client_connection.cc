@@ -222,7 +222,7 @@ void Http2ClientConnection::OnRequestEnd(Request* request, uint32_t http2_error)
   requests_.pop_back();
   if (ended->unsent) std::erase(unsent_, ended.get());
   if (!std::exchange(ended->finished, true)) {
-    if (ended->refused || http2_error == NGHTTP2_REFUSED_STREAM) {
+    if (ended->refused || (http2_error == NGHTTP2_REFUSED_STREAM && !ended->head_delivered)) {
       ended->exchange->OnDisplaced(/*dial=*/retired_);
     } else {
       const std::string why = ended->header_bytes > kHeaderLimit

@@ -83,10 +83,10 @@ class FakeMember final : public Member, Writes, Leases, Membership, Database {
     for (const auto& [key, value] : pairs) txn->Put(key, value, LeaseId(0));
     txn->End();
   }
-  void Delete(std::string_view key) {
+  void Delete(std::string_view key, std::string_view end = {}) {
     absl::MutexLock lock(&writer_mutex_);
     auto txn = store_->Begin();
-    txn->DeleteRange({.key = key, .end = {}});
+    txn->DeleteRange({.key = key, .end = end});
     txn->End();
   }
   void Compact(int64_t revision) {
@@ -132,7 +132,6 @@ class FakeMember final : public Member, Writes, Leases, Membership, Database {
     return state_;
   }
   apply::RequestId NextRequestId() override { return apply::RequestId(next_id_.fetch_add(1)); }
-  void AwaitOverdue(apply::RequestId, std::chrono::nanoseconds, apply::Done) override {}
   void ProposeAll(std::span<Proposal> proposals) override {
     for (Proposal& proposal : proposals) proposal.is_v2 ? ApplyV2(proposal) : Answer(proposal);
   }

@@ -18,9 +18,12 @@ void ClientPort::Send(int64_t watch_id, Bytes body) {
   if (ended_) return;
   outgoing_.push_back({.watch_id = watch_id, .body = std::move(body)});
   const size_t charge = Charge(outgoing_.back());
+  const size_t unread_bytes = outgoing_bytes_ + on_way_.load(std::memory_order_relaxed);
   outgoing_bytes_ += charge;
+  // One revision can have any size, and must not end a stream that is being read.
+  largest_charge_ = unread_bytes < kRoomBytes ? charge : std::max(largest_charge_, charge);
   if (!std::exchange(listed_, true)) office_->List(shared_from_this());
-  if (outgoing_bytes_ - charge + on_way_.load(std::memory_order_relaxed) > kMostBytes) {
+  if (unread_bytes > kMostBytes + largest_charge_) {
     End(absl::ResourceExhaustedError("etcdserver: the stream's responses are not being read"));
   }
 }

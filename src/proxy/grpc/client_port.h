@@ -73,6 +73,7 @@ class ClientPort final : public ClientSink, public std::enable_shared_from_this<
   bool listed_ = false;
   std::vector<Message> outgoing_;
   size_t outgoing_bytes_ = 0;
+  size_t largest_charge_ = 0;  // of the messages since there last was room
   std::optional<absl::Status> end_;
 
   // The client's loop.

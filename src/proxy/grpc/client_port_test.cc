@@ -18,6 +18,8 @@ class FakeWriter final : public grpc::StreamWriter {
     buffered_ += message.size();
     sent.push_back(std::move(message));
   }
+  void BeginMessage(std::string_view, size_t) override { ADD_FAILURE(); }
+  void ContinueMessage(Bytes) override { ADD_FAILURE(); }
   void Finish(const absl::Status& status) override { finished = status; }
   size_t buffered() const override { return buffered_; }
   void TakeAll() { buffered_ = 0; }

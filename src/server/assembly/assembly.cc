@@ -229,7 +229,8 @@ void Assembly::OpenRecorder(const bootstrap::Prepared& prepared, std::unique_ptr
       .origin = prepared.origin,
       .wal_dir = prepared.layout.wal_dir,
       .keep_segments = options_.keep_segments,
-      .waiting_bytes = replication::Limits(options_.member.memory).archive_bytes,
+      .waiting_bytes = DynamicLimit(
+          [budget = options_.member.memory] { return replication::Limits(budget).archive_bytes; }),
       .base_interval = options_.archive_base_interval,
       .keep = options_.archive_keep,
       .keep_bytes = options_.archive_keep_bytes,

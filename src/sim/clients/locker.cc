@@ -4,6 +4,7 @@
 
 #include "base/alive.h"
 #include "fmt/format.h"
+#include "mvcc/testing/whole_batches.h"
 #include "sim/clients/users.h"
 
 namespace kvorum::sim {
@@ -167,7 +168,7 @@ class Locker::Calls final : public lock::KeyCalls {
 
   void Take() {
     if (stream_ == nullptr || node_.paused()) return;
-    for (const mvcc::WatchBatch& batch : stream_->Take(1 << 16).batches) {
+    for (const mvcc::WatchBatch& batch : mvcc::testing::Whole(*stream_, stream_->Take(1 << 16).batches)) {
       etcdserverpb::WatchResponse response;
       std::string encoded;
       for (const Bytes& event : batch.events) encoded += event.view();

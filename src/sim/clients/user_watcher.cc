@@ -1,5 +1,6 @@
 #include "sim/clients/user_watcher.h"
 
+#include "mvcc/testing/whole_batches.h"
 #include "sim/clients/users.h"
 #include "sim/truth.h"
 
@@ -36,7 +37,7 @@ void UserWatcher::Open() {
 
 void UserWatcher::Take(uint64_t attempt) {
   if (attempt != attempt_ || stream_ == nullptr || node_->paused()) return;
-  for (const mvcc::WatchBatch& batch : stream_->Take(kTakeBytes).batches) {
+  for (const mvcc::WatchBatch& batch : mvcc::testing::Whole(*stream_, stream_->Take(kTakeBytes).batches)) {
     for (const Revision& revision : RevisionsOf(batch)) {
       for (const mvccpb::Event& event : revision.events) {
         history_.sightings.push_back(

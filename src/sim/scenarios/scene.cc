@@ -7,6 +7,7 @@
 #include "fmt/format.h"
 #include "health/risks.h"
 #include "member/inspect.h"
+#include "mvcc/testing/whole_batches.h"
 #include "sim/check/member_checker.h"
 #include "sim/check/raft_checker.h"
 #include "sim/clients/wire.h"
@@ -284,7 +285,7 @@ SceneWatch::SceneWatch(Scene* scene, Node& node, mvcc::WatchSpec spec, bool read
 
 void SceneWatch::Read() {
   reading_ = true;
-  for (const mvcc::WatchBatch& batch : stream_->Take(kTakeBytes)) {
+  for (const mvcc::WatchBatch& batch : mvcc::testing::TakeWhole(*stream_, kTakeBytes)) {
     if (batch.compact_revision != 0) compacted_ = batch.compact_revision;
     for (const Revision& revision : RevisionsOf(batch)) {
       for (const mvccpb::Event& event : revision.events) {

@@ -224,6 +224,23 @@ def test_a_request_that_cannot_fit_is_refused_with_advice():
 
 
 @pytest.mark.part("ci")
+def test_the_budget_follows_the_memory_limit():
+    with limited_member(limit=128 << 20) as member:
+        def limit_to(limit):
+            for name in ("memory.max", "memory/memory.limit_in_bytes"):
+                Path(f"/proc/{member.process.pid}/root/sys/fs/cgroup", name).write_text(str(limit))
+            cluster.wait_until(lambda: metric(member, "kvorum_memory_budget_bytes") == limit // 2, "the budget is half of the new limit")
+            assert metric(member, "kvorum_client_memory_limit_bytes") == limit // 32 * 5
+
+        fill(member, 150, 1_000_000)
+        list_in_txn = txn(("range", {"key": text64("d/"), "range_end": text64("d0")}))
+        limit_to(2 << 30)
+        assert call(member, "kv/txn", list_in_txn)["responses"][0]["response_range"]["count"] == "150"
+        limit_to(128 << 20)
+        assert "raise the memory limit" in refusal(member, "kv/txn", list_in_txn)
+
+
+@pytest.mark.part("ci")
 def test_a_json_watch_has_one_chunk_for_each_message():
     """etcd3gw relies on that."""
     with limited_member() as member, contextlib.closing(member.client().connect(cluster.PATIENCE)) as connection:
@@ -237,6 +254,14 @@ def test_a_json_watch_has_one_chunk_for_each_message():
         for keys, value_bytes in ((1, 1_000_000), (2000, 100)):
             fill(member, keys, value_bytes)
             assert len(next_chunk()["events"]) == keys
+
+
+def test_a_revision_larger_than_the_memory_limit_reaches_its_watcher():
+    with limited_member() as member:
+        fill(member, 800, 1_000_000)
+        watch = grpc_frame("Watch/Watch", {"create_request": ALL | {"prev_kv": True, "start_revision": member.client().revision() + 1}})
+        call(member, "kv/deleterange", {"key": text64("d/"), "range_end": text64("d0")})
+        storm(member, "watch", 3, functools.partial(ask, grpc_words(member, "Watch/Watch"), watch, 800_000_000))
 
 
 def test_five_thousand_tls_clients_keep_a_lease_and_a_watch():
