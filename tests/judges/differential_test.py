@@ -21,7 +21,7 @@ FLAGS = [*cluster.STABLE_LEADER, "--unsafe-no-fsync", "--bcrypt-cost=4", "--auth
 USERS_AND_GATEWAY = ("-users", "-gateway")
 # A run must have counted each of these, or the run has not compared what it should.
 EXPECTED_COUNTS = {
-    "-seed": ("keys compared", "events compared", "slow reads", "same error: etcdserver: key is not provided"),
+    "-seed": ("keys compared", "events compared", "watch responses compared", "slow reads", "same error: etcdserver: key is not provided"),
     "-users": ("successful calls by other users than root", "same error: etcdserver: permission denied"),
     "-gateway": ("calls through the gateway",),
 }

@@ -141,6 +141,7 @@ func (r *run) oneStep() {
 			action{12, r.beginSlowRead},
 			action{40, r.changeWatchers},
 			action{4, r.compareWatchers},
+			action{5, r.compareDivision},
 			action{8, r.compact},
 			action{3, r.requestsDuringAlarm},
 			action{weightIf(*withUsers && r.isAuthEnabled, 1), r.disableAuth},
