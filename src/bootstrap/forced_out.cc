@@ -94,14 +94,15 @@ std::optional<Plan> YieldToForcedStart(StartContext& start) {
   const auto has_returned = [&](const Greeting& peer) {
     return peer.id == record.yielded_to && RunsOwnHistory(start, peer);
   };
-  const recovery::ForcedOutVerdict verdict =
-      recovery::JudgeForcedOut({.meets_forced_member = forced != nullptr,
-                                .has_yielded = record.is_forced_out,
-                                .is_undone = std::ranges::any_of(start.heard.probed, has_returned),
-                                .has_working_quorum = HasWorkingQuorum(start),
-                                .uses_join = start.flags.uses_join,
-                                .would_be_admitted = leader != nullptr && leader->objection.empty(),
-                                .may_find_quorum = MayFindQuorum(start, fellows)});
+  const recovery::ForcedOutVerdict verdict = recovery::JudgeForcedOut(
+      {.meets_forced_member = forced != nullptr,
+       .has_yielded = record.is_forced_out,
+       .is_undone = std::ranges::any_of(start.heard.probed, has_returned),
+       .has_working_quorum =
+           HasWorkingQuorum(start) || (forced != nullptr && record.HasServedBeside(forced->history.value)),
+       .uses_join = start.flags.uses_join,
+       .would_be_admitted = leader != nullptr && leader->objection.empty(),
+       .may_find_quorum = MayFindQuorum(start, fellows)});
   if (verdict == recovery::ForcedOutVerdict::kStart) {
     record.StopYielding();
     return std::nullopt;
@@ -119,8 +120,8 @@ std::optional<Plan> YieldToForcedStart(StartContext& start) {
                     leader != nullptr ? leader->objection : ""),
         fmt::format(
             "The forced cluster needs a leader that runs with --join. If the forced start was a mistake, "
-            "stop all machines, remove {} and the same file of the other old members, and start only those "
-            "members",
+            "stop all machines, remove {} and the same file of the other old members, unless they are being "
+            "repaired, and start only the old members",
             start.local.record_path));
   }
   start.own.history = leader->history;

@@ -167,6 +167,7 @@ std::string EncodeIdentity(const IdentityRecord& record) {
   out.set_yielded_to(record.yielded_to.value());
   out.set_yielded_to_url(record.yielded_to_url);
   out.set_is_forced_out(record.is_forced_out);
+  out.mutable_served_beside()->Add(record.served_beside.begin(), record.served_beside.end());
   for (const health::RevisionAge& sample : record.revision_ages) {
     kvorumpb::Record::RevisionAge& added = *out.add_revision_ages();
     added.set_revision(sample.revision);
@@ -195,7 +196,8 @@ std::optional<IdentityRecord> DecodeIdentity(std::string_view content) {
                         .copied_at = in->copied_at(),
                         .yielded_to = MemberId(in->yielded_to()),
                         .yielded_to_url = in->yielded_to_url(),
-                        .is_forced_out = in->is_forced_out()};
+                        .is_forced_out = in->is_forced_out(),
+                        .served_beside = {in->served_beside().begin(), in->served_beside().end()}};
   for (const kvorumpb::Record::RevisionAge& sample : in->revision_ages())
     record.revision_ages.push_back({sample.revision(), std::chrono::nanoseconds(sample.nanoseconds())});
   if (in->has_peers()) record.peers = Decode(in->peers());

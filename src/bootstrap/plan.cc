@@ -383,8 +383,8 @@ std::string DescribeForcedOut(const IdentityRecord& record, const std::string& r
       "history conflict: member {:x} at {} was started with --force-new-cluster, which has removed this "
       "member, and the old cluster has no working quorum. This member does not serve, and keeps its files. "
       "To rejoin, move the data directory away, and add this machine as a new member. If the forced start "
-      "was a mistake, stop the forced cluster, remove {} and the same file of the other old members, and "
-      "start those members",
+      "was a mistake, stop the forced cluster, remove {} and the same file of the other old members, "
+      "unless they are being repaired, and start the old members",
       record.yielded_to.value(), record.yielded_to_url, record_path);
 }
 

@@ -185,6 +185,9 @@ class Iteration {
       if (is_mismatch && before.repair.stage == Repair::Stage::kDetected)
         KVORUM_RETURN_IF_ERROR(AwaitRemovalOfMismatchedFiles(env, prepared_.layout));
       KVORUM_RETURN_IF_ERROR(RemoveAside(env, prepared_.layout));
+      // The forced history uses the same revisions for other writes.
+      if (plan.record.is_forced_out)
+        KVORUM_RETURN_IF_ERROR(env.RemoveTree(prepared_.layout.member_dir + "/moments"));
     }
     const bool was_other_member = before.stage == IdentityRecord::Stage::kLeaving || join_ == nullptr;
     if (plan.action == Action::kTakeNewId && was_other_member && (local_.has_log || local_.has_database))

@@ -65,14 +65,14 @@ void ConflictReporter::Tick() {
 void ConflictReporter::Publish() {
   const MonotonicTime now = executor_.clock().Now();
   const std::chrono::nanoseconds timeout = member_.options().election_timeout;
-  const auto is_undecided = [](const auto& item) {
-    return item.second.is_forced && !item.second.has_served_beside;
+  const auto is_undecided = [this](const auto& item) {
+    return item.second.forced_history != 0 && !HasServedBeside(item.second.forced_history);
   };
   if (std::ranges::any_of(entries_, is_undecided)) return member_.health().SetConflicts({});
   std::vector<std::string> reported;
   for (auto& [key, entry] : entries_) {
     const bool has_lasted = entry.last_seen >= entry.first_seen + kMinConflictTimeouts * timeout;
-    if (!has_lasted && !entry.has_served_beside) continue;
+    if (!has_lasted && entry.forced_history == 0) continue;
     const auto& [id, url] = key;
     const std::string other = url.empty() ? fmt::format("member {:x}", id.value()) : "the member at " + url;
     reported.push_back(fmt::format("history conflict with {}: {}. This side has {}. The other side has {}",
@@ -101,15 +101,19 @@ void ConflictReporter::FetchReport(const Key& key, Entry& entry) {
 void ConflictReporter::OnReport(const Key& key, Entry& entry, const health::Report& report) {
   if (!report.data_summary.empty()) entry.their_data = report.data_summary;
   const cluster::Member fellow = member_.cluster().Find(report.id).value_or(cluster::Member());
-  entry.is_forced =
-      report.id != member_.id() && std::ranges::count(fellow.peer_urls, key.second) != 0 &&
-      recovery::IsForcedFrom(member_.history_id(), report.history.value_or(identity::HistoryId()));
-  if (!entry.is_forced || entry.has_served_beside) return;
+  const identity::HistoryId history = report.history.value_or(identity::HistoryId());
+  const bool is_fellow = report.id != member_.id() && std::ranges::count(fellow.peer_urls, key.second) != 0;
+  // The machine has rejoined under a new ID.
+  if (is_fellow && key.first != MemberId(0) && key.first != report.id && history == member_.history_id())
+    return void(entries_.erase(key));
+  entry.forced_history =
+      is_fellow && recovery::IsForcedFrom(member_.history_id(), history) ? history.value : 0;
+  if (entry.forced_history == 0 || HasServedBeside(history.value)) return;
   WatchLeader();
   const MonotonicTime now = executor_.clock().Now();
   const std::chrono::nanoseconds timeout = member_.options().election_timeout;
   const auto yield = [this, forced = report.id, url = key.second] {
-    if (on_forced_out_) std::exchange(on_forced_out_, nullptr)(forced, url);
+    if (record_.on_forced_out) std::exchange(record_.on_forced_out, nullptr)(forced, url);
   };
   if (now >= leader_seen_ + kMaxLeaderlessTimeouts * timeout) return yield();
   if (HasFoundNoQuorum(member_)) {
@@ -119,14 +123,20 @@ void ConflictReporter::OnReport(const Key& key, Entry& entry, const health::Repo
   }
   // A known leader may be gone, but a confirmed read proves that the quorum works now. The next report
   // arrives before the deadline, so a read is pending when an election ends.
-  member_.reads().ConfirmAhead(now + 2 * timeout, [this, key](const absl::Status& confirmed) {
-    if (!confirmed.ok()) return;
-    executor_.Post([this, key] {
-      if (const auto found = entries_.find(key); found != entries_.end())
-        found->second.has_served_beside = true;
-      Publish();
-    });
-  });
+  member_.reads().ConfirmAhead(now + 2 * timeout,
+                               [this, forced = history.value](const absl::Status& confirmed) {
+                                 if (!confirmed.ok()) return;
+                                 executor_.Post([this, forced] {
+                                   if (HasServedBeside(forced)) return;
+                                   record_.served_beside.push_back(forced);
+                                   if (record_.on_served_beside) record_.on_served_beside(forced);
+                                   Publish();
+                                 });
+                               });
+}
+
+bool ConflictReporter::HasServedBeside(uint64_t forced_history) const {
+  return std::ranges::count(record_.served_beside, forced_history) != 0;
 }
 
 void ConflictReporter::WatchLeader() {

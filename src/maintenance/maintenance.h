@@ -37,7 +37,7 @@ class Maintenance {
     std::optional<JoinHandshakes::Options> handshakes{};  ///< with --join
     std::function<uint64_t()> entropy = nullptr;          ///< for a history ID; null: the cluster gets none
     health::RevisionAges revision_ages{};                 ///< as the previous process has saved them
-    ConflictReporter::OnForcedOut on_forced_out = nullptr;
+    ConflictReporter::Record forced_starts{};
   };
   Maintenance(const Options& options, Ports ports);
 
@@ -90,7 +90,7 @@ class Maintenance {
   Scheduler scheduler_;
   const std::unique_ptr<JoinHandshakes> handshakes_;  // null without --join
   Autopilot autopilot_;
-  ConflictReporter conflicts_{&member_, ports_.calls, ports_.executor, ports_.logger, ports_.on_forced_out};
+  ConflictReporter conflicts_{&member_, ports_.calls, ports_.executor, ports_.logger, ports_.forced_starts};
   SpaceKeeper space_;
   AutoCompaction compaction_;
   ServingStatus serving_;

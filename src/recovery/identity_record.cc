@@ -27,6 +27,17 @@ bool Peers::has_voter() const {
   return std::ranges::any_of(others, [](const auto& other) { return other.second.votes; });
 }
 
+bool IdentityRecord::HasServedBeside(uint64_t forced_history) const {
+  return std::ranges::count(served_beside, forced_history) != 0;
+}
+
+void IdentityRecord::ServeBeside(uint64_t forced_history) {
+  constexpr size_t kMaxHistories = 16;
+  if (HasServedBeside(forced_history)) return;
+  if (served_beside.size() >= kMaxHistories) served_beside.erase(served_beside.begin());
+  served_beside.push_back(forced_history);
+}
+
 void CheckStep(const IdentityRecord& before, const IdentityRecord& after) {
   if (after.id != before.id && before.id != MemberId(0)) {
     KVORUM_CHECK(before.stage == IdentityRecord::Stage::kEmpty || (!after.peers && after.repair == Repair()),

@@ -108,6 +108,9 @@ struct IdentityRecord {
   MemberId yielded_to{};
   std::string yielded_to_url{};  ///< empty if unknown
   bool is_forced_out = false;    ///< `yielded_to` was forced from this member's history
+  /// The values of the forced histories beside which this member's quorum has worked. The member never yields
+  /// to those, because both sides have writes.
+  std::vector<uint64_t> served_beside{};
   health::RevisionAges revision_ages{};
 
   /// Whether the machine is empty, and has seen a cluster at an address of --join or has left one. Such a
@@ -120,6 +123,9 @@ struct IdentityRecord {
     yielded_to_url = url;
     is_forced_out = true;
   }
+  bool HasServedBeside(uint64_t forced_history) const;
+  /// Keeps only the latest few.
+  void ServeBeside(uint64_t forced_history);
   void StopYielding() {
     yielded_to = {};
     yielded_to_url.clear();

@@ -83,6 +83,18 @@ void Assembly::OnForcedOut(MemberId forced, const std::string& url) {
   });
 }
 
+void Assembly::OnServedBeside(uint64_t forced_history) {
+  platform_.threads().background->Post([this, forced_history] {
+    const absl::Status saved =
+        record_->Update([&](recovery::IdentityRecord& record) { record.ServeBeside(forced_history); });
+    if (saved.ok()) return;
+    KVORUM_LOG(
+        *owner_.logger, kError,
+        "failed to record the history conflict; after a restart, this member may yield to the forced member",
+        {"error", std::string(saved.message())});
+  });
+}
+
 absl::Status Assembly::RecordRemoval() {
   return record_->Update(
       [](recovery::IdentityRecord& record) { record.stage = recovery::IdentityRecord::Stage::kRemoved; });
@@ -160,19 +172,22 @@ absl::Status Assembly::OpenParts(bootstrap::Prepared prepared) {
       member_, member::Member::Create(std::move(member_options), ports, std::move(prepared.start)));
   maintenance_ = std::make_unique<maintenance::Maintenance>(
       options_.maintenance,
-      maintenance::Maintenance::Ports{.member = member_.get(),
-                                      .executor = threads.maintenance,
-                                      .calls = network.calls,
-                                      .logger = owner_.logger,
-                                      .on_serving = owner_.on_serving,
-                                      .on_compact = owner_.on_compact,
-                                      .on_polled = [this] { repair_->peer_memory().Update(); },
-                                      .is_being_repaired = prepared.is_being_repaired,
-                                      .metrics = owner_.metrics,
-                                      .handshakes = HandshakeOptions(prepared),
-                                      .entropy = bootstrap_.entropy,
-                                      .revision_ages = record_->Get().revision_ages,
-                                      .on_forced_out = std::bind_front(&Assembly::OnForcedOut, this)});
+      maintenance::Maintenance::Ports{
+          .member = member_.get(),
+          .executor = threads.maintenance,
+          .calls = network.calls,
+          .logger = owner_.logger,
+          .on_serving = owner_.on_serving,
+          .on_compact = owner_.on_compact,
+          .on_polled = [this] { repair_->peer_memory().Update(); },
+          .is_being_repaired = prepared.is_being_repaired,
+          .metrics = owner_.metrics,
+          .handshakes = HandshakeOptions(prepared),
+          .entropy = bootstrap_.entropy,
+          .revision_ages = record_->Get().revision_ages,
+          .forced_starts = {.on_forced_out = std::bind_front(&Assembly::OnForcedOut, this),
+                            .on_served_beside = std::bind_front(&Assembly::OnServedBeside, this),
+                            .served_beside = record_->Get().served_beside}});
   repair_->Watch({.member = member_.get(),
                   .backend = ports.backend,
                   .scheduler = &maintenance_->scheduler(),

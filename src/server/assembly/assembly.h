@@ -80,6 +80,7 @@ class Assembly {
   void OnFatal(absl::Status status);
   void OnConflict(member::Conflict conflict);
   void OnForcedOut(MemberId forced, const std::string& url);
+  void OnServedBeside(uint64_t forced_history);
   void OnRemoved();
   std::optional<maintenance::JoinHandshakes::Options> HandshakeOptions(const bootstrap::Prepared& prepared);
   absl::Status RecordRemoval();

@@ -170,13 +170,15 @@ void MeetForced(Model& model, const World& world, size_t i, size_t other, bool i
   const std::string url = Model::UrlOf(static_cast<int>(other) + 1);
   if (fellow == nullptr || std::ranges::count(fellow->peer_urls, url) == 0) return;
   World next = world;
-  const bool serves = Serves(model, world, i);
+  IdentityRecord record = model.RecordOf(machine);
+  const bool serves = record.HasServedBeside(forced.history.value) || Serves(model, world, i);
   if (serves) {
     next.machines[i].has_served_beside = 1;
+    record.ServeBeside(forced.history.value);
+    model.Set(next.machines[i], record);
   } else {
     if (model.LeaderKnownTo(world, i) != MemberId(0) || !(is_disturbed || LacksMajority(model, world, i)))
       return;
-    IdentityRecord record = model.RecordOf(machine);
     record.YieldToForced(forced.id, url);
     model.Set(next.machines[i], record);
     Stop(next.machines[i]);

@@ -42,11 +42,17 @@ std::string_view CheckForcedOut(const IdentityRecord& before, const bootstrap::H
       heard.probed, [&](const Greeting& peer) { return is_own(peer) && peer.leader == peer.id; });
   if (has_leader && plan.record.is_forced_out && !before.is_forced_out)
     return "a member yields to a forced start although its own leader responds";
-  const bool meets_forced = heard.Find([&before](const Greeting& peer) {
+  const Greeting* const forced = heard.Find([&before](const Greeting& peer) {
     return peer.history.is_forced() && peer.history.parent == before.history.value && before.peers &&
            before.peers->others.contains(peer.id) &&
            before.peers->others.at(peer.id).urls == peer.profile.peer_urls;
-  }) != nullptr;
+  });
+  const bool meets_forced = forced != nullptr;
+  if (meets_forced && before.HasServedBeside(forced->history.value)) {
+    const bool yields =
+        plan.record.is_forced_out && !before.is_forced_out && plan.record.yielded_to == forced->id;
+    return yields ? "a member yields to a forced start beside which it has served" : "";
+  }
   const bool has_company = std::ranges::any_of(heard.probed, [&](const bootstrap::Heard::Process& peer) {
     return is_own(peer) &&
            (peer.leader != MemberId(0) || peer.reports_conflict || peer.id == before.yielded_to);

@@ -129,6 +129,30 @@ TEST_P(ForcedScenario, ARollingRestartDoesNotEndALiveCluster) {
   for (Node* node : site.scene.nodes()) EXPECT_TRUE(!node->ended() && ReportsConflict(*node)) << node->name();
 }
 
+TEST_P(ForcedScenario, NoRestartEndsAClusterThatHasServedBesideTheForcedMember) {
+  Recovery site(GetParam(), 3);
+  site.scene.CutOff(site.forced());
+  site.Force();
+  site.scene.network().HealAll();
+  site.scene.Let(10 * kSecond);
+  const auto expect_old_side = [&site] {
+    Supervise(site.scene, site.scene.nodes(), 40 * kSecond);
+    for (Node* node : site.others()) {
+      ASSERT_TRUE(node->ready()) << node->name();
+      EXPECT_EQ(site.scene.Get(*node, "side"), "old");
+      EXPECT_TRUE(ReportsConflict(*node));
+    }
+  };
+  for (Node* node : site.others()) node->Kill(/*power_cut=*/true);
+  ASSERT_NO_FATAL_FAILURE(expect_old_side());
+  // The forced member is away until the conflict is no longer reported, and returns while there is no quorum.
+  site.forced().Kill(false);
+  site.scene.Let(20 * kSecond);
+  site.scene.node(1).Kill(false);
+  Supervise(site.scene, {&site.forced(), &site.scene.node(2)}, 40 * kSecond);
+  expect_old_side();
+}
+
 TEST_P(ForcedScenario, TheOldMembersGoOnOnceTheForcedStartIsUndone) {
   for (const bool has_copy : {true, false}) {
     Recovery site(GetParam(), 3);
