@@ -8,7 +8,7 @@ namespace kvorum::proxy_grpc {
 constexpr uint32_t kWatchIdField = 2;
 
 bool ClientPort::HasRoom() {
-  if (on_way_.load() + outgoing_bytes_ < kRoomBytes) return true;
+  if (on_way_.load() + outgoing_bytes_ < kRoomBytes + largest_bytes_) return true;
   room_wanted_.store(true);
   // It may have become less before the client's side could see the wish: nobody else takes it back then.
   return on_way_.load() + outgoing_bytes_ < kRoomBytes / 2 && room_wanted_.exchange(false);
@@ -20,12 +20,18 @@ void ClientPort::Send(int64_t watch_id, Bytes body) {
   const size_t charge = Charge(outgoing_.back());
   const size_t unread_bytes = outgoing_bytes_ + on_way_.load(std::memory_order_relaxed);
   outgoing_bytes_ += charge;
-  // One revision can have any size, and must not end a stream that is being read.
-  largest_charge_ = unread_bytes < kRoomBytes ? charge : std::max(largest_charge_, charge);
   if (!std::exchange(listed_, true)) office_->List(shared_from_this());
-  if (unread_bytes > kMostBytes + largest_charge_) {
+  if (unread_bytes > kMostBytes + largest_bytes_) {
     End(absl::ResourceExhaustedError("etcdserver: the stream's responses are not being read"));
   }
+}
+
+void ClientPort::SendEvents(int64_t watch_id, std::span<const Bytes> bodies) {
+  size_t bytes = 0;
+  for (const Bytes& body : bodies) bytes += body.size() + kOverheadBytes;
+  if (on_way_.load(std::memory_order_relaxed) + outgoing_bytes_ == 0) largest_bytes_ = 0;
+  largest_bytes_ = std::max(largest_bytes_, bytes);
+  ClientSink::SendEvents(watch_id, bodies);
 }
 
 void ClientPort::End(const absl::Status& status) {

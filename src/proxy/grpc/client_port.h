@@ -34,6 +34,7 @@ class ClientPort final : public ClientSink, public std::enable_shared_from_this<
   void SetOnRoom(std::function<void()> on_room) { on_room_ = std::move(on_room); }
   bool HasRoom() override;
   void Send(int64_t watch_id, Bytes body) override;
+  void SendEvents(int64_t watch_id, std::span<const Bytes> bodies) override;
   void End(const absl::Status& status) override;
   /// Nothing is sent any more, `the room asked for not told.
   void Detach();
@@ -73,7 +74,9 @@ class ClientPort final : public ClientSink, public std::enable_shared_from_this<
   bool listed_ = false;
   std::vector<Message> outgoing_;
   size_t outgoing_bytes_ = 0;
-  size_t largest_charge_ = 0;  // of the messages since there last was room
+  // The largest response since the client last was up to date. A revision can have any size, so one response
+  // does not count as unread: it neither makes the client's watchers fall behind nor ends the stream.
+  size_t largest_bytes_ = 0;
   std::optional<absl::Status> end_;
 
   // The client's loop.

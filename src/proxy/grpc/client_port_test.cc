@@ -108,6 +108,18 @@ TEST_F(ProxyClientPort, KeepsAClientThatDoesNotReadWithinItsBound) {
   EXPECT_EQ(writer_.sent.size(), sent);
 }
 
+TEST_F(ProxyClientPort, OneLargeRevisionDoesNotCountAsUnread) {
+  const std::vector<Bytes> fragments(100, Bytes::Copy(std::string(1 << 20, 'x')));
+  OnUpstream([&] {
+    port_->SendEvents(1, fragments);
+    EXPECT_TRUE(port_->HasRoom());
+    port_->SendEvents(1, std::span(fragments).first(3));
+    EXPECT_FALSE(port_->HasRoom());
+  });
+  OnClient([] {});
+  EXPECT_FALSE(writer_.finished.has_value());
+}
+
 TEST_F(ProxyClientPort, CutsOffWhoDoesNotReadAnswers) {
   const Bytes piece = Bytes::Copy(std::string(1 << 20, 'x'));
   OnUpstream([&] {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 #include <memory>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -95,6 +96,10 @@ class ClientSink {
   /// Sends `body` with the watch id of a WatchResponse in front, or, where that is 0, as it is. Answers are
   /// sent whether or not there is room.
   virtual void Send(int64_t watch_id, Bytes body) = 0;
+  /// Sends the events of one response, which has several `bodies` if it is fragmented.
+  virtual void SendEvents(int64_t watch_id, std::span<const Bytes> bodies) {
+    for (const Bytes& body : bodies) Send(watch_id, body);
+  }
   /// Ends the stream once what was sent is out; what follows goes nowhere.
   virtual void End(const absl::Status& status) = 0;
 };

@@ -202,7 +202,7 @@ void WatchSession::Deliver(Broadcast* broadcast, const ResponseHeader& header,
       FallBehind(watcher);
       continue;
     }
-    for (const Bytes& body : bodies) watcher->client->sink->Send(watcher->id, body);
+    watcher->client->sink->SendEvents(watcher->id, {bodies.data(), bodies.size()});
     if (watcher->progress_notify) watcher->told = true;
   }
   broadcast->next = events.back().revision + 1;
