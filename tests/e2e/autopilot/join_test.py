@@ -29,7 +29,10 @@ def with_secret(fleet, *lines):
 
 
 def plain_status(member):
-    return request(member.listen_port, "GET", "/members")[0]
+    try:
+        return request(member.listen_port, "GET", "/members")[0]
+    except ConnectionResetError:  # a member closes its plain connections when it begins to require TLS
+        return None
 
 
 def restart_in_turn(fleet):
