@@ -7,12 +7,12 @@
 #include <future>
 #include <thread>
 
-#include "backend/backend_format.h"
-#include "backend/lmdb_backend.h"
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/random.h"
 #include "base/testing/temp_directory.h"
+#include "store/backend/backend_format.h"
+#include "store/backend/lmdb_backend.h"
 
 namespace kvorum::backend {
 namespace {

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "http/io/loop.h"
+#include "net/http/io/loop.h"
 #include "options.h"
 
 namespace kvorum::bench {

@@ -3,9 +3,9 @@
 #include <benchmark/benchmark.h>
 #include <malloc.h>
 
-#include "backend/memory_backend.h"
 #include "base/check.h"
-#include "lease/lessor.h"
+#include "store/backend/memory_backend.h"
+#include "store/lease/lessor.h"
 
 namespace kvorum::lease {
 namespace {

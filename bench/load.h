@@ -5,9 +5,9 @@
 #include <string>
 #include <vector>
 
-#include "grpc/client.h"
 #include "histogram.h"
-#include "http/io/loop.h"
+#include "net/grpc/client.h"
+#include "net/http/io/loop.h"
 #include "options.h"
 #include "requests.h"
 

@@ -6,9 +6,9 @@
 #include <thread>
 #include <utility>
 
-#include "http/io/system_loop.h"
 #include "kubernetes_load.h"
 #include "load.h"
+#include "net/http/io/system_loop.h"
 #include "nothing_server.h"
 #include "options.h"
 #include "replicate.h"

@@ -6,12 +6,12 @@
 
 #include <filesystem>
 
-#include "backend/lmdb_backend.h"
 #include "base/check.h"
 #include "base/random.h"
 #include "benchmark/benchmark.h"
-#include "mvcc/key_index.h"
-#include "mvcc/store.h"
+#include "store/backend/lmdb_backend.h"
+#include "store/mvcc/key_index.h"
+#include "store/mvcc/store.h"
 
 namespace kvorum::mvcc {
 namespace {

@@ -5,7 +5,7 @@
 #include <malloc.h>
 
 #include "base/check.h"
-#include "v2store/store.h"
+#include "store/v2store/store.h"
 
 namespace kvorum::v2store {
 namespace {

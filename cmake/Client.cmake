@@ -23,7 +23,7 @@ endif()
 
 include(Kvorum)
 add_subdirectory(proto EXCLUDE_FROM_ALL)
-foreach(folder base admission http client)
+foreach(folder base net/admission net/http api/client)
   add_subdirectory(src/${folder} EXCLUDE_FROM_ALL)
 endforeach()
 

@@ -10,10 +10,10 @@ target_include_directories(kvorum_pch PUBLIC ${PROJECT_SOURCE_DIR}/src ${PROJECT
 target_link_libraries(kvorum_pch PUBLIC absl::status absl::statusor absl::strings absl::synchronization
                       absl::flat_hash_map absl::btree fmt::fmt Threads::Threads)
 
-# The slowest translation units are those above src/member, and parsing these two headers takes about a fifth of their time.
+# The slowest translation units are those above src/node/member, and parsing these two headers takes about a fifth of their time.
 if(KVORUM_UNITY AND NOT KVORUM_CLIENT_ONLY)
   add_library(kvorum_member_pch STATIC EXCLUDE_FROM_ALL ${PROJECT_SOURCE_DIR}/cmake/pch.cc)
-  target_precompile_headers(kvorum_member_pch PRIVATE ${PROJECT_SOURCE_DIR}/cmake/pch.h <member/member.h> <proto/rpc.pb.h>)
+  target_precompile_headers(kvorum_member_pch PRIVATE ${PROJECT_SOURCE_DIR}/cmake/pch.h <node/member/member.h> <proto/rpc.pb.h>)
   target_link_libraries(kvorum_member_pch PRIVATE kvorum_pch kvorum_proto)
 endif()
 

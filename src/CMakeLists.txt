@@ -1,11 +1,12 @@
 # One folder, one library, lower floors first.
 foreach(folder
-        base compression
-        raft backend v2store identity settings admission http dns lock s3
-        bbolt wal snap mvcc lease auth cluster grpc
-        config discovery tracing health recovery replication apply reads member maintenance archive bootstrap repair peer restore
-        api/v2 api/v3 api/admin api/gateway console client
-        proxy/tcp proxy/http proxy/grpc
+        base base/compression
+        consensus/raft store/backend store/v2store store/identity store/settings net/admission net/http net/dns api/lock net/s3
+        store/bbolt consensus/wal consensus/snap store/mvcc store/lease store/auth store/cluster net/grpc
+        base/config net/discovery net/tracing node/health node/recovery consensus/replication store/apply store/reads node/member
+        operations/maintenance operations/archive operations/bootstrap operations/repair node/peer operations/restore
+        api/v2 api/v3 api/admin api/gateway api/console api/client
+        api/proxy/tcp api/proxy/http api/proxy/grpc
         server/assembly server
         sim/check sim sim/scenarios sim/explorer
         cmd/cli cmd/chart cmd/kvorumutl cmd/kvorum cmd/kvorumctl cmd/manual cmd/kvorum_sim)

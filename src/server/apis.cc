@@ -4,13 +4,13 @@
 #include <utility>
 
 #include "api/admin/handlers.h"
+#include "api/console/pages.h"
 #include "api/gateway/gateway.h"
+#include "api/proxy/grpc/proxy.h"
 #include "api/v2/handler.h"
-#include "config/flag_table.h"
-#include "console/pages.h"
-#include "peer/calls.h"
-#include "peer/peer_handler.h"
-#include "proxy/grpc/proxy.h"
+#include "base/config/flag_table.h"
+#include "node/peer/calls.h"
+#include "node/peer/peer_handler.h"
 #include "server/settings.h"
 
 namespace kvorum::server {

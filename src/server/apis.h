@@ -5,14 +5,14 @@
 #include <string>
 #include <vector>
 
+#include "api/console/reporter.h"
 #include "api/v2/open_keys_warning.h"
 #include "api/v3/services.h"
+#include "base/config/config.h"
 #include "base/json_logger.h"
 #include "base/thread_executor.h"
-#include "config/config.h"
-#include "console/reporter.h"
-#include "grpc/server.h"
-#include "peer/stop_turn.h"
+#include "net/grpc/server.h"
+#include "node/peer/stop_turn.h"
 #include "server/assembly/assembly.h"
 #include "server/listeners.h"
 #include "server/login.h"

@@ -3,7 +3,7 @@
 #include <string>
 #include <utility>
 
-#include "http/tls/expiry.h"
+#include "net/http/tls/expiry.h"
 
 namespace kvorum::server {
 

@@ -3,13 +3,13 @@
 #include <utility>
 
 #include "base/status.h"
-#include "discovery/srv.h"
-#include "discovery/v2.h"
-#include "discovery/v3.h"
-#include "dns/resolver.h"
 #include "fmt/format.h"
-#include "http/client/client.h"
-#include "http/tls/tls.h"
+#include "net/discovery/srv.h"
+#include "net/discovery/v2.h"
+#include "net/discovery/v3.h"
+#include "net/dns/resolver.h"
+#include "net/http/client/client.h"
+#include "net/http/tls/tls.h"
 
 namespace kvorum::server {
 namespace {

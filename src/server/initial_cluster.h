@@ -1,10 +1,10 @@
 #pragma once
 
 #include "absl/status/status.h"
+#include "base/config/config.h"
 #include "base/log.h"
-#include "bootstrap/bootstrap.h"
-#include "config/config.h"
-#include "http/io/loop.h"
+#include "net/http/io/loop.h"
+#include "operations/bootstrap/bootstrap.h"
 
 namespace kvorum::server {
 

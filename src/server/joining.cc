@@ -4,13 +4,13 @@
 #include <functional>
 #include <utility>
 
-#include "archive/format/catalog.h"
 #include "base/crc32c.h"
 #include "base/hex.h"
 #include "base/piped_input.h"
 #include "base/status.h"
 #include "fmt/format.h"
-#include "http/io/host_lookup.h"
+#include "net/http/io/host_lookup.h"
+#include "operations/archive/format/catalog.h"
 #include "server/restore_time.h"
 #include "server/routes.h"
 

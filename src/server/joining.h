@@ -7,13 +7,13 @@
 #include <vector>
 
 #include "absl/synchronization/mutex.h"
+#include "base/config/join.h"
 #include "base/thread_executor.h"
-#include "bootstrap/bootstrap.h"
-#include "bootstrap/greetings.h"
-#include "config/join.h"
-#include "dns/resolver.h"
-#include "maintenance/maintenance.h"
-#include "peer/greetings.h"
+#include "net/dns/resolver.h"
+#include "node/peer/greetings.h"
+#include "operations/bootstrap/bootstrap.h"
+#include "operations/bootstrap/greetings.h"
+#include "operations/maintenance/maintenance.h"
 
 namespace kvorum::server {
 

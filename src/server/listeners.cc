@@ -1,16 +1,16 @@
 #include "server/listeners.h"
 
-#include "health/report_format.h"
+#include "node/health/report_format.h"
 
 #include <algorithm>
 #include <thread>
 
 #include "api/gateway/transcoder.h"
 #include "base/status.h"
-#include "http/client/client.h"
-#include "http/connection_limit.h"
-#include "http/not_serving.h"
-#include "peer/peer_handler.h"
+#include "net/http/client/client.h"
+#include "net/http/connection_limit.h"
+#include "net/http/not_serving.h"
+#include "node/peer/peer_handler.h"
 #include "server/settings.h"
 
 namespace kvorum::server {

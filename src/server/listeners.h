@@ -6,10 +6,10 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "base/config/config.h"
 #include "base/log.h"
-#include "config/config.h"
-#include "http/late_handler.h"
-#include "http/server.h"
+#include "net/http/late_handler.h"
+#include "net/http/server.h"
 #include "server/joining.h"
 #include "server/member_tls.h"
 

@@ -4,12 +4,12 @@
 #include <utility>
 #include <vector>
 
+#include "base/config/auth_token.h"
+#include "base/config/go_text.h"
 #include "base/env.h"
 #include "base/log_sink.h"
 #include "base/piped_input.h"
 #include "base/status.h"
-#include "config/auth_token.h"
-#include "config/go_text.h"
 
 namespace kvorum::server {
 namespace {

@@ -6,10 +6,10 @@
 #include "absl/status/statusor.h"
 #include "api/v3/audit.h"
 #include "api/v3/user_limits.h"
-#include "auth/jwt.h"
+#include "base/config/config.h"
 #include "base/json_logger.h"
 #include "base/log.h"
-#include "config/config.h"
+#include "store/auth/jwt.h"
 
 namespace kvorum::server {
 

@@ -6,9 +6,9 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "base/config/config.h"
 #include "base/log.h"
-#include "config/config.h"
-#include "http/tls/tls.h"
+#include "net/http/tls/tls.h"
 
 namespace kvorum::server {
 

@@ -6,11 +6,11 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_split.h"
 #include "base/clock.h"
+#include "base/config/time_text.h"
 #include "base/env.h"
 #include "base/status.h"
-#include "bootstrap/bootstrap.h"
-#include "config/time_text.h"
 #include "fmt/format.h"
+#include "operations/bootstrap/bootstrap.h"
 
 namespace kvorum::server {
 namespace {

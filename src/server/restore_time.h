@@ -2,7 +2,7 @@
 
 #include <cstdint>
 
-#include "config/config.h"
+#include "base/config/config.h"
 
 namespace kvorum::server {
 

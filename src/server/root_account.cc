@@ -4,14 +4,14 @@
 #include <utility>
 
 #include "absl/strings/escaping.h"
-#include "auth/bcrypt.h"
 #include "base/env.h"
 #include "base/piped_input.h"
 #include "base/random.h"
 #include "base/utf8.h"
 #include "fmt/format.h"
-#include "member/old_password.h"
+#include "node/member/old_password.h"
 #include "proto/rpc.pb.h"
+#include "store/auth/bcrypt.h"
 
 namespace kvorum::server {
 

@@ -5,8 +5,8 @@
 #include <string>
 
 #include "absl/status/statusor.h"
-#include "config/config.h"
-#include "member/member.h"
+#include "base/config/config.h"
+#include "node/member/member.h"
 #include "server/assembly/platform.h"
 
 namespace kvorum::server {

@@ -11,7 +11,7 @@
 #include "base/env.h"
 #include "base/free_with.h"
 #include "base/status.h"
-#include "http/tls/issuer.h"
+#include "net/http/tls/issuer.h"
 
 namespace kvorum::server {
 

@@ -9,7 +9,7 @@
 #include "base/env.h"
 #include "base/testing/temp_directory.h"
 #include "gtest/gtest.h"
-#include "http/tls/tls.h"
+#include "net/http/tls/tls.h"
 
 namespace kvorum::server {
 namespace {

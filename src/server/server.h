@@ -8,9 +8,9 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "base/config/config.h"
 #include "base/json_logger.h"
-#include "config/config.h"
-#include "http/io/system_loop.h"
+#include "net/http/io/system_loop.h"
 #include "server/apis.h"
 #include "server/assembly/assembly.h"
 #include "server/listeners.h"

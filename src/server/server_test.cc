@@ -6,7 +6,7 @@
 #include "absl/synchronization/notification.h"
 #include "base/testing/temp_directory.h"
 #include "gtest/gtest.h"
-#include "member/testing/read_now.h"
+#include "node/member/testing/read_now.h"
 
 namespace kvorum::server {
 namespace {

@@ -4,13 +4,13 @@
 #include <algorithm>
 #include <filesystem>
 
-#include "archive/target/target.h"
-#include "backend/lmdb_backend.h"
 #include "base/memory_limit.h"
 #include "base/random.h"
 #include "base/status.h"
 #include "fmt/ranges.h"
+#include "operations/archive/target/target.h"
 #include "server/member_tls.h"
+#include "store/backend/lmdb_backend.h"
 
 namespace kvorum::server {
 namespace {

@@ -4,10 +4,10 @@
 #include <memory>
 
 #include "absl/status/statusor.h"
-#include "admission/admission.h"
+#include "base/config/config.h"
 #include "base/memory_budget.h"
-#include "bootstrap/bootstrap.h"
-#include "config/config.h"
+#include "net/admission/admission.h"
+#include "operations/bootstrap/bootstrap.h"
 #include "server/assembly/assembly.h"
 
 namespace kvorum::server {

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "bootstrap/received_database.h"
 #include "fmt/format.h"
+#include "operations/bootstrap/received_database.h"
 
 namespace kvorum::server {
 

@@ -3,8 +3,8 @@
 #include <string>
 
 #include "base/thread_executor.h"
-#include "member/ports.h"
-#include "snap/snapshotter.h"
+#include "consensus/snap/snapshotter.h"
+#include "node/member/ports.h"
 
 namespace kvorum::server {
 

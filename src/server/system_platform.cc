@@ -3,12 +3,12 @@
 #include <limits>
 #include <utility>
 
-#include "backend/lmdb_backend.h"
 #include "base/await_status.h"
 #include "base/status.h"
-#include "cluster/stored_settings.h"
-#include "peer/calls.h"
+#include "node/peer/calls.h"
 #include "server/settings.h"
+#include "store/backend/lmdb_backend.h"
+#include "store/cluster/stored_settings.h"
 
 namespace kvorum::server {
 namespace {

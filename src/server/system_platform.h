@@ -3,14 +3,14 @@
 #include <functional>
 #include <memory>
 
+#include "base/config/config.h"
 #include "base/thread_executor.h"
-#include "config/config.h"
-#include "http/client/client.h"
-#include "peer/greetings.h"
-#include "peer/transport.h"
+#include "consensus/wal/log_writer.h"
+#include "net/http/client/client.h"
+#include "node/peer/greetings.h"
+#include "node/peer/transport.h"
 #include "server/assembly/platform.h"
 #include "server/snapshot_files.h"
-#include "wal/log_writer.h"
 
 namespace kvorum::server {
 

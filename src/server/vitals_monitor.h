@@ -3,8 +3,8 @@
 #include "base/executor.h"
 #include "base/metrics.h"
 #include "base/periodic.h"
-#include "health/health_poller.h"
-#include "health/samples.h"
+#include "node/health/health_poller.h"
+#include "node/health/samples.h"
 
 namespace kvorum::server {
 

@@ -1,12 +1,12 @@
 #include <utility>
 
-#include "apply/kv.h"
-#include "apply/request_view.h"
 #include "base/status.h"
 #include "base/wire.h"
 #include "sim/client.h"
 #include "sim/clients/users.h"
 #include "sim/clients/wire.h"
+#include "store/apply/kv.h"
+#include "store/apply/request_view.h"
 
 namespace kvorum::sim {
 

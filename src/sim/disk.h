@@ -5,16 +5,16 @@
 #include <string>
 #include <vector>
 
-#include "backend/memory_backend.h"
 #include "base/alive.h"
 #include "base/testing/fault_env.h"
-#include "bootstrap/bootstrap.h"
-#include "member/ports.h"
+#include "consensus/snap/snapshotter.h"
+#include "consensus/wal/wal.h"
+#include "node/member/ports.h"
+#include "operations/bootstrap/bootstrap.h"
 #include "sim/executor.h"
 #include "sim/recorder.h"
 #include "sim/scheduler.h"
-#include "snap/snapshotter.h"
-#include "wal/wal.h"
+#include "store/backend/memory_backend.h"
 
 namespace kvorum::sim {
 

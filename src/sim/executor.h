@@ -6,7 +6,7 @@
 #include <map>
 
 #include "base/thread_executor.h"
-#include "http/io/loop.h"
+#include "net/http/io/loop.h"
 #include "sim/network.h"
 #include "sim/node_clock.h"
 #include "sim/scheduler.h"

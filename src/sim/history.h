@@ -11,7 +11,7 @@
 
 #include "base/ids.h"
 #include "proto/rpc.pb.h"
-#include "v2store/request.h"
+#include "store/v2store/request.h"
 
 namespace kvorum::sim {
 

@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include "http/io/byte_stream.h"
+#include "net/http/io/byte_stream.h"
 #include "sim/scheduler.h"
 
 namespace kvorum::sim {

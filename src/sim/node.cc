@@ -2,12 +2,12 @@
 
 #include <utility>
 
-#include "archive/format/catalog.h"
 #include "base/check.h"
 #include "base/status.h"
-#include "bootstrap/repair.h"
-#include "member/inspect.h"
-#include "restore/at_start.h"
+#include "node/member/inspect.h"
+#include "operations/archive/format/catalog.h"
+#include "operations/bootstrap/repair.h"
+#include "operations/restore/at_start.h"
 #include "sim/storage/memory_databases.h"
 
 namespace kvorum::sim {

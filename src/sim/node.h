@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "base/metrics.h"
-#include "bootstrap/greetings.h"
+#include "operations/bootstrap/greetings.h"
 #include "server/assembly/assembly.h"
 #include "sim/disk.h"
 #include "sim/executor.h"

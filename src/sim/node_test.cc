@@ -4,10 +4,10 @@
 #include <set>
 
 #include "absl/strings/match.h"
-#include "apply/errors.h"
 #include "gtest/gtest.h"
 #include "sim/client.h"
 #include "sim/v2_client.h"
+#include "store/apply/errors.h"
 
 namespace kvorum::sim {
 namespace {

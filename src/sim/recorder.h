@@ -5,10 +5,10 @@
 #include <map>
 #include <utility>
 
-#include "raft/storage.h"
+#include "consensus/raft/storage.h"
+#include "consensus/wal/log_storage.h"
 #include "sim/check/log_model.h"
 #include "sim/history.h"
-#include "wal/log_storage.h"
 
 namespace kvorum::sim {
 

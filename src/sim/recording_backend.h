@@ -6,9 +6,9 @@
 #include <string>
 #include <string_view>
 
-#include "backend/backend.h"
 #include "base/alive.h"
 #include "sim/recorder.h"
+#include "store/backend/backend.h"
 
 namespace kvorum::sim {
 

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "apply/errors.h"
-#include "bootstrap/repair.h"
+#include "operations/bootstrap/repair.h"
+#include "store/apply/errors.h"
 
 namespace kvorum::sim {
 

@@ -5,8 +5,8 @@
 
 #include "base/check.h"
 #include "base/wire.h"
-#include "member/inspect.h"
-#include "mvcc/testing/whole_batches.h"
+#include "node/member/inspect.h"
+#include "store/mvcc/testing/whole_batches.h"
 
 namespace kvorum::sim {
 

@@ -6,10 +6,10 @@
 #include <string>
 #include <vector>
 
-#include "mvcc/watch.h"
 #include "sim/history.h"
 #include "sim/ledger.h"
 #include "sim/node.h"
+#include "store/mvcc/watch.h"
 
 namespace kvorum::sim {
 

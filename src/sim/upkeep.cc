@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "base/check.h"
-#include "mvcc/store.h"
+#include "store/mvcc/store.h"
 
 namespace kvorum::sim {
 

@@ -7,7 +7,7 @@
 
 #include "sim/history.h"
 #include "sim/node.h"
-#include "v2store/store.h"
+#include "store/v2store/store.h"
 
 namespace kvorum::sim {
 

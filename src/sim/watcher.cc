@@ -2,9 +2,9 @@
 
 #include <utility>
 
-#include "member/inspect.h"
-#include "mvcc/testing/whole_batches.h"
+#include "node/member/inspect.h"
 #include "sim/clients/wire.h"
+#include "store/mvcc/testing/whole_batches.h"
 
 namespace kvorum::sim {
 

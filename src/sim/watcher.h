@@ -3,10 +3,10 @@
 #include <memory>
 #include <string>
 
-#include "mvcc/watch.h"
 #include "sim/client.h"
 #include "sim/history.h"
 #include "sim/node.h"
+#include "store/mvcc/watch.h"
 
 namespace kvorum::sim {
 

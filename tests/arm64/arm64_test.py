@@ -46,7 +46,7 @@ def test_unit_tests_pass(qemu):
         print(program.name, *re.findall(r"\[  PASSED  \].*", done.stdout), flush=True)
         return "" if done.returncode == 0 else f"{program.name}:\n{done.stdout[-4000:]}{done.stderr[-1000:]}\n"
 
-    names = {"_".join(path.parent.relative_to(ROOT / "src").parts) + "_test" for path in ROOT.glob("src/**/*_test.cc")}
+    names = {name + "_test" for path in ROOT.glob("src/**/CMakeLists.txt") for name in re.findall(r"kvorum_library\((\w+)", path.read_text())}
     programs = [path for path in sorted(BUILD.glob("bin/*_test")) if path.name in names]
     failed = "".join(in_parallel(failures, programs))
     assert programs and not failed, failed

@@ -4,9 +4,9 @@
 
 #include <fstream>
 
-#include "bbolt/bbolt.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "store/bbolt/bbolt.h"
 #include "support/interop.h"
 #include "support/server.h"
 

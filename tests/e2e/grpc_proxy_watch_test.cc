@@ -13,8 +13,8 @@
 #include "absl/synchronization/mutex.h"
 #include "absl/synchronization/notification.h"
 #include "base/random.h"
-#include "grpc/client.h"
-#include "http/io/system_loop.h"
+#include "net/grpc/client.h"
+#include "net/http/io/system_loop.h"
 #include "proto/rpc.pb.h"
 #include "support/server.h"
 

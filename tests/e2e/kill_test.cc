@@ -5,8 +5,8 @@
 
 #include "absl/synchronization/mutex.h"
 #include "base/random.h"
-#include "grpc/client.h"
-#include "http/io/system_loop.h"
+#include "net/grpc/client.h"
+#include "net/http/io/system_loop.h"
 #include "proto/rpc.pb.h"
 #include "support/server.h"
 

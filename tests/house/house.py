@@ -19,11 +19,12 @@ MAX_README_LINES = 40
 MAX_COLUMNS = 110
 
 # Know no thread, clock, file or socket: everything of that kind is given to them.
-PURE_FOLDERS = ("raft", "mvcc", "lease", "auth", "cluster", "apply", "lock", "replication", "reads", "health", "member",
-                "maintenance", "recovery", "repair", "server/assembly", "v2store")
+PURE_FOLDERS = ("consensus/raft", "consensus/replication", "store/mvcc", "store/lease", "store/auth", "store/cluster", "store/apply",
+                "store/reads", "store/v2store", "node/health", "node/member", "node/recovery", "operations/maintenance",
+                "operations/repair", "api/lock", "server/assembly")
 
 # The edges to libraries that throw.
-MAY_CATCH = ("src/config/config_file.cc", "src/http/")
+MAY_CATCH = ("src/base/config/config_file.cc", "src/net/http/")
 
 # Programs speak on standard output; everything else logs.
 MAY_PRINT = ("src/cmd/", "src/sim/explorer/main.cc", "src/base/check.cc")
@@ -115,7 +116,7 @@ STYLE_RULES = [
     banned(r'"/tmp/', "a fixed path under /tmp is banned, use a temporary directory", is_test, keep_literals=True),
     banned(r'#include\s+"[^"]*(_test\.|/testing/)', "test code in production is banned, use a seam",
            lambda path: production(path) and not path.startswith("src/sim/"), keep_literals=True),
-    banned(r'#include\s+"member/inspect\.h"', "the store past its gate is banned, use Reads::Open",
+    banned(r'#include\s+"node/member/inspect\.h"', "the store past its gate is banned, use Reads::Open",
            lambda path: production(path) and not path.startswith("src/sim/"), keep_literals=True),
     banned(r"\bstrcpy\s*\(|\bstrcat\s*\(|\bsprintf\s*\(|\bgets\s*\(", "an unbounded copy is banned, use std::string",
            production),

@@ -1,4 +1,4 @@
-"""Checks the configuration files and expected results of the tests in src/config against etcd itself.
+"""Checks the configuration files and expected results of the tests in src/base/config against etcd itself.
 
 A row has a file, maybe in another encoding, and the result: the settings that are not the defaults, or a refusal.
 Where Kvorum differs on purpose, "etcd" says what etcd does, and "why" the reason.
@@ -18,7 +18,7 @@ import pytest
 
 pytestmark = [pytest.mark.time_limit(300), pytest.mark.needs("etcd_3.7")]
 
-ROWS = pathlib.Path(__file__).resolve().parents[2] / "src/config/testdata/rows.json"
+ROWS = pathlib.Path(__file__).resolve().parents[2] / "src/base/config/testdata/rows.json"
 SOURCE = pathlib.Path(__file__).parent / "etcd_config" / "main.go"
 
 

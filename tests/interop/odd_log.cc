@@ -7,13 +7,13 @@
 #include <string>
 #include <vector>
 
-#include "apply/request.h"
 #include "base/check.h"
 #include "base/env.h"
 #include "base/random.h"
 #include "base/wire.h"
+#include "consensus/wal/wal.h"
 #include "sim/storage/odd_entries.h"
-#include "wal/wal.h"
+#include "store/apply/request.h"
 
 namespace kvorum {
 namespace {

@@ -1,17 +1,17 @@
-#include "http/tls/tls.h"
+#include "net/http/tls/tls.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include "absl/synchronization/notification.h"
-#include "grpc/client.h"
-#include "grpc/metadata.h"
-#include "grpc/server.h"
-#include "http/client/client.h"
-#include "http/io/system_loop.h"
-#include "http/server.h"
-#include "http/testing/session_driver.h"
-#include "http/testing/test_certificates.h"
+#include "net/grpc/client.h"
+#include "net/grpc/metadata.h"
+#include "net/grpc/server.h"
+#include "net/http/client/client.h"
+#include "net/http/io/system_loop.h"
+#include "net/http/server.h"
+#include "net/http/testing/session_driver.h"
+#include "net/http/testing/test_certificates.h"
 #include "proto/rpc.pb.h"
 #include "support/process.h"
 

@@ -53,7 +53,7 @@ def run_and_put(system):
 
 
 def run_the_tests(system):
-    objects = list((system / "home" / USER / "kvorum/build/release/src").glob("*/CMakeFiles/kvorum_*/**/*.o"))
+    objects = list((system / "home" / USER / "kvorum/build/release/src").glob("**/CMakeFiles/kvorum_*/**/*.o"))
     built = [path.stat().st_mtime_ns for path in objects]
     output = as_user(system, "scripts/test")
     print(output[output.rindex("The slowest tests"):])

@@ -6,7 +6,7 @@
 #include "base/arguments.h"
 #include "fmt/format.h"
 #include "git_revision.h"
-#include "http/io/system_loop.h"
+#include "net/http/io/system_loop.h"
 #include "robustness/report.h"
 #include "robustness/run.h"
 

@@ -9,8 +9,8 @@
 
 #include "absl/status/statusor.h"
 #include "base/random.h"
-#include "grpc/client.h"
-#include "http/io/loop.h"
+#include "net/grpc/client.h"
+#include "net/http/io/loop.h"
 #include "sim/history.h"
 #include "sim/ledger.h"
 #include "sim/workload.h"

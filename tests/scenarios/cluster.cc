@@ -4,9 +4,9 @@
 
 #include "base/check.h"
 #include "base/status.h"
+#include "consensus/raft/codec.h"
 #include "datadriven.h"
 #include "describe.h"
-#include "raft/codec.h"
 
 namespace kvorum::scenarios {
 

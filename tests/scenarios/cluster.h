@@ -10,7 +10,7 @@
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "base/random.h"
-#include "raft/raw_node.h"
+#include "consensus/raft/raw_node.h"
 
 namespace kvorum::scenarios {
 

@@ -1,7 +1,7 @@
 #include "base/status.h"
+#include "consensus/raft/membership.h"
 #include "describe.h"
 #include "fmt/format.h"
-#include "raft/membership.h"
 #include "scenario.h"
 
 // Changes of the membership: commands `simple`, `enter-joint` and `leave-joint`. Source:

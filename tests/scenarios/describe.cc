@@ -2,10 +2,10 @@
 
 #include <charconv>
 
+#include "consensus/raft/codec.h"
+#include "consensus/raft/membership.h"
 #include "fmt/format.h"
 #include "fmt/ranges.h"
-#include "raft/codec.h"
-#include "raft/membership.h"
 
 namespace kvorum::scenarios {
 

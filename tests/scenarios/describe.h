@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "raft/raw_node.h"
+#include "consensus/raft/raw_node.h"
 
 namespace kvorum::scenarios {
 

@@ -5,10 +5,10 @@
 #include "absl/strings/match.h"
 #include "base/status.h"
 #include "cluster.h"
+#include "consensus/raft/errors.h"
+#include "consensus/raft/raft.h"
 #include "describe.h"
 #include "fmt/format.h"
-#include "raft/errors.h"
-#include "raft/raft.h"
 #include "scenario.h"
 
 // Nodes that exchange messages. Source: docs/reference/raft.md, "Interaction scenarios".

@@ -2,9 +2,9 @@
 #include <map>
 
 #include "base/status.h"
+#include "consensus/raft/quorum.h"
 #include "fmt/format.h"
 #include "fmt/ranges.h"
-#include "raft/quorum.h"
 #include "scenario.h"
 
 // Majorities: commands `committed` and `vote`. Source: docs/reference/raft.md, "Quorum scenarios".

@@ -152,8 +152,8 @@ def not_run(names: list[str]) -> str:
 
 
 def folder_named(name: str) -> pathlib.Path:
-    """Relative to the root. A folder without tests, such as src/http/tls, stands for the parent folder that defines the tests."""
-    for path in (pathlib.Path(name), ROOT / name, ROOT / "src" / name):
+    """Relative to the root. A folder without tests, such as src/net/http/tls, stands for the parent folder that defines the tests."""
+    for path in (pathlib.Path(name), ROOT / name, ROOT / "src" / name, *(group / name for group in sorted((ROOT / "src").glob("*/")))):
         for folder in (path.resolve(), path.resolve().parent) if path.is_dir() else ():
             if ROOT in folder.parents and (folder / "CMakeLists.txt").exists():
                 return folder.relative_to(ROOT)

@@ -5,7 +5,7 @@
 #include <string_view>
 #include <vector>
 
-#include "http/handler.h"
+#include "net/http/handler.h"
 
 namespace kvorum::api_admin {
 

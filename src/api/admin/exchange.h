@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "base/alive.h"
-#include "http/handler.h"
-#include "http/route_table.h"
+#include "net/http/handler.h"
+#include "net/http/route_table.h"
 
 namespace kvorum::api_admin {
 

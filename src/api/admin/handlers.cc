@@ -6,10 +6,10 @@
 #include "api/admin/pages.h"
 #include "base/check.h"
 #include "base/version.h"
-#include "cluster/members_json.h"
 #include "fmt/format.h"
-#include "http/path.h"
-#include "http/redirect.h"
+#include "net/http/path.h"
+#include "net/http/redirect.h"
+#include "store/cluster/members_json.h"
 
 namespace kvorum::api_admin {
 namespace {

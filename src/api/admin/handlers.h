@@ -7,9 +7,9 @@
 
 #include "base/log.h"
 #include "base/metrics.h"
-#include "http/handler.h"
-#include "http/root_check.h"
-#include "member/member.h"
+#include "net/http/handler.h"
+#include "net/http/root_check.h"
+#include "node/member/member.h"
 
 namespace kvorum::api_admin {
 

@@ -8,8 +8,8 @@
 #include "base/version.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "http/server.h"
-#include "member/testing/fake_member.h"
+#include "net/http/server.h"
+#include "node/member/testing/fake_member.h"
 
 namespace kvorum::api_admin {
 namespace {

@@ -6,7 +6,7 @@
 
 #include "api/admin/exchange.h"
 #include "fmt/format.h"
-#include "health/verdicts.h"
+#include "node/health/verdicts.h"
 
 namespace kvorum::api_admin {
 namespace {

@@ -10,9 +10,9 @@
 #include "api/admin/gzip.h"
 #include "base/version.h"
 #include "boost/json/parse.hpp"
-#include "cluster/version.h"
 #include "fmt/format.h"
 #include "fmt/ranges.h"
+#include "store/cluster/version.h"
 
 namespace kvorum::api_admin {
 namespace {

@@ -7,15 +7,15 @@
 #include <string>
 #include <utility>
 
-#include "admission/client.h"
 #include "api/gateway/json_response.h"
 #include "api/gateway/routes.h"
 #include "api/gateway/transcoder.h"
 #include "api/gateway/websocket.h"
 #include "base/check.h"
 #include "fmt/format.h"
-#include "grpc/framing.h"
-#include "grpc/metadata.h"
+#include "net/admission/client.h"
+#include "net/grpc/framing.h"
+#include "net/grpc/metadata.h"
 
 namespace kvorum::api_gateway {
 namespace {

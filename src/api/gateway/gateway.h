@@ -2,7 +2,7 @@
 
 #include <memory>
 
-#include "http/handler.h"
+#include "net/http/handler.h"
 
 namespace kvorum::api_gateway {
 

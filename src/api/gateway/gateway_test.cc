@@ -8,9 +8,9 @@
 #include "base/check.h"
 #include "fmt/format.h"
 #include "gmock/gmock.h"
-#include "grpc/server.h"
 #include "gtest/gtest.h"
-#include "http/server.h"
+#include "net/grpc/server.h"
+#include "net/http/server.h"
 #include "proto/rpc.pb.h"
 
 namespace kvorum::api_gateway {

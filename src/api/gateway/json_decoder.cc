@@ -15,7 +15,7 @@
 #include "base/utf8.h"
 #include "fmt/format.h"
 #include "google/protobuf/descriptor.h"
-#include "grpc/metadata.h"
+#include "net/grpc/metadata.h"
 
 namespace kvorum::api_gateway {
 namespace {

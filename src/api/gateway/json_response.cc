@@ -6,7 +6,7 @@
 #include "api/gateway/transcoder.h"
 #include "base/status.h"
 #include "fmt/format.h"
-#include "grpc/framing.h"
+#include "net/grpc/framing.h"
 
 namespace kvorum::api_gateway {
 namespace {

@@ -5,10 +5,10 @@
 #include <string>
 
 #include "absl/status/status.h"
-#include "admission/client.h"
 #include "api/gateway/json_printer.h"
 #include "api/gateway/routes.h"
-#include "http/handler.h"
+#include "net/admission/client.h"
+#include "net/http/handler.h"
 
 namespace kvorum::api_gateway {
 

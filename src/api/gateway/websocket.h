@@ -3,7 +3,7 @@
 #include <cstddef>
 #include <memory>
 
-#include "http/handler.h"
+#include "net/http/handler.h"
 
 namespace kvorum::api_gateway {
 

@@ -1,8 +1,8 @@
 #include "api/v2/access.h"
 
 #include "api/v2/auth_table.h"
-#include "auth/basic_credentials.h"
 #include "base/check.h"
+#include "store/auth/basic_credentials.h"
 
 namespace kvorum::api_v2 {
 namespace {

@@ -6,8 +6,8 @@
 #include "absl/functional/any_invocable.h"
 #include "api/v2/endpoint.h"
 #include "api/v2/handler.h"
-#include "auth/passwords.h"
-#include "http/handler.h"
+#include "net/http/handler.h"
+#include "store/auth/passwords.h"
 
 namespace kvorum::api_v2 {
 

@@ -8,8 +8,8 @@
 #include "absl/functional/any_invocable.h"
 #include "api/v2/auth_records.h"
 #include "base/log.h"
-#include "http/io/loop.h"
-#include "member/member.h"
+#include "net/http/io/loop.h"
+#include "node/member/member.h"
 
 namespace kvorum::api_v2 {
 

@@ -9,7 +9,7 @@
 
 #include "absl/synchronization/mutex.h"
 #include "api/v2/auth_records.h"
-#include "v2store/store.h"
+#include "store/v2store/store.h"
 
 namespace kvorum::api_v2 {
 

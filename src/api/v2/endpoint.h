@@ -4,7 +4,7 @@
 #include <string>
 #include <string_view>
 
-#include "http/handler.h"
+#include "net/http/handler.h"
 
 namespace kvorum::api_v2 {
 

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "absl/synchronization/mutex.h"
-#include "http/io/loop.h"
+#include "net/http/io/loop.h"
 
 namespace kvorum::api_v2 {
 

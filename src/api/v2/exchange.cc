@@ -2,7 +2,7 @@
 
 #include "api/v2/http_status.h"
 #include "base/alive.h"
-#include "cluster/cluster.h"
+#include "store/cluster/cluster.h"
 
 namespace kvorum::api_v2 {
 namespace {

@@ -9,8 +9,8 @@
 
 #include "base/hex.h"
 #include "fmt/format.h"
-#include "http/path.h"
-#include "http/text.h"
+#include "net/http/path.h"
+#include "net/http/text.h"
 
 namespace kvorum::api_v2 {
 namespace {

@@ -6,7 +6,7 @@
 #include "api/v2/form.h"
 #include "api/v2/key_request.h"
 #include "base/check.h"
-#include "http/path.h"
+#include "net/http/path.h"
 
 // Input: a line each of method, path, query, content type; the rest is the form.
 

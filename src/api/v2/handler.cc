@@ -9,9 +9,9 @@
 #include "api/v2/keys.h"
 #include "api/v2/token_endpoint.h"
 #include "base/check.h"
-#include "http/path.h"
-#include "http/redirect.h"
-#include "http/route_table.h"
+#include "net/http/path.h"
+#include "net/http/redirect.h"
+#include "net/http/route_table.h"
 
 namespace kvorum::api_v2 {
 namespace {

@@ -6,10 +6,10 @@
 #include "base/executor.h"
 #include "base/log.h"
 #include "base/metrics.h"
-#include "http/handler.h"
-#include "http/root_check.h"
-#include "member/member.h"
-#include "member/traffic_stats.h"
+#include "net/http/handler.h"
+#include "net/http/root_check.h"
+#include "node/member/member.h"
+#include "node/member/traffic_stats.h"
 
 namespace kvorum::api_v2 {
 

@@ -3,8 +3,8 @@
 #include <string>
 
 #include "api/v2/key_usage.h"
-#include "http/handler.h"
-#include "v2store/listing.h"
+#include "net/http/handler.h"
+#include "store/v2store/listing.h"
 
 namespace kvorum::api_v2 {
 

@@ -3,9 +3,9 @@
 #include <string>
 #include <string_view>
 
-#include "http/handler.h"
-#include "member/member.h"
-#include "v2store/error.h"
+#include "net/http/handler.h"
+#include "node/member/member.h"
+#include "store/v2store/error.h"
 
 namespace kvorum::api_v2 {
 

@@ -6,8 +6,8 @@
 #include <variant>
 
 #include "base/clock.h"
-#include "v2store/error.h"
-#include "v2store/request.h"
+#include "store/v2store/error.h"
+#include "store/v2store/request.h"
 
 namespace kvorum::api_v2 {
 

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <string_view>
 
-#include "admission/client.h"
 #include "api/v2/key_reply.h"
+#include "net/admission/client.h"
 
 namespace kvorum::api_v2 {
 

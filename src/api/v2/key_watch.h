@@ -9,8 +9,8 @@
 #include "absl/synchronization/mutex.h"
 #include "api/v2/event_dispatcher.h"
 #include "api/v2/key_reply.h"
-#include "http/handler.h"
-#include "v2store/store.h"
+#include "net/http/handler.h"
+#include "store/v2store/store.h"
 
 namespace kvorum::api_v2 {
 

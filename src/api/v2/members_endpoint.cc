@@ -8,12 +8,12 @@
 #include "api/v2/exchange.h"
 #include "api/v2/http_status.h"
 #include "base/check.h"
+#include "base/config/url.h"
 #include "base/go_json.h"
 #include "base/go_json_reader.h"
 #include "base/status.h"
-#include "cluster/cluster.h"
-#include "config/url.h"
 #include "fmt/format.h"
+#include "store/cluster/cluster.h"
 
 namespace kvorum::api_v2 {
 namespace {

@@ -4,7 +4,7 @@
 #include "base/executor.h"
 #include "base/log.h"
 #include "base/metrics.h"
-#include "member/member.h"
+#include "node/member/member.h"
 
 namespace kvorum::api_v2 {
 

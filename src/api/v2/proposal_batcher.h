@@ -6,8 +6,8 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/container/flat_hash_map.h"
 #include "absl/synchronization/mutex.h"
-#include "http/io/loop.h"
-#include "member/member.h"
+#include "net/http/io/loop.h"
+#include "node/member/member.h"
 
 namespace kvorum::api_v2 {
 

@@ -9,8 +9,8 @@
 #include "api/v2/http_status.h"
 #include "base/check.h"
 #include "base/go_json.h"
-#include "cluster/cluster.h"
 #include "fmt/format.h"
+#include "store/cluster/cluster.h"
 
 namespace kvorum::api_v2 {
 namespace {

@@ -10,9 +10,9 @@
 #include "api/v2/form.h"
 #include "api/v2/http_status.h"
 #include "base/check.h"
+#include "base/config/go_text.h"
 #include "base/random.h"
 #include "base/status.h"
-#include "config/go_text.h"
 #include "fmt/format.h"
 
 namespace kvorum::api_v2 {

@@ -6,7 +6,7 @@
 #include "absl/status/status.h"
 #include "api/v3/gate.h"
 #include "base/log.h"
-#include "grpc/server.h"
+#include "net/grpc/server.h"
 
 namespace kvorum::api_v3 {
 

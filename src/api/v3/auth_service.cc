@@ -10,13 +10,13 @@
 #include "api/v3/call.h"
 #include "api/v3/core.h"
 #include "api/v3/errors.h"
-#include "auth/bcrypt.h"
-#include "auth/errors.h"
 #include "base/check.h"
 #include "base/random.h"
 #include "base/wire.h"
-#include "member/old_password.h"
+#include "node/member/old_password.h"
 #include "proto/rpc.pb.h"
+#include "store/auth/bcrypt.h"
+#include "store/auth/errors.h"
 
 namespace kvorum::api_v3 {
 namespace {

@@ -4,9 +4,9 @@
 #include "api/v3/first_key.h"
 #include "api/v3/request_stats.h"
 #include "api/v3/reserved_source.h"
-#include "apply/errors.h"
 #include "base/status.h"
 #include "base/wire.h"
+#include "store/apply/errors.h"
 
 namespace kvorum::api_v3 {
 namespace {

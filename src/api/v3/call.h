@@ -9,8 +9,8 @@
 
 #include "absl/functional/function_ref.h"
 #include "api/v3/core.h"
-#include "apply/read_cost.h"
 #include "google/protobuf/message_lite.h"
+#include "store/apply/read_cost.h"
 
 namespace kvorum::api_v3 {
 

@@ -5,7 +5,7 @@
 #include "base/status.h"
 #include "base/utf8.h"
 #include "base/version.h"
-#include "cluster/version.h"
+#include "store/cluster/version.h"
 
 namespace kvorum::api_v3 {
 namespace {

@@ -2,10 +2,10 @@
 
 #include <atomic>
 
-#include "admission/client.h"
 #include "api/v3/call_metrics.h"
 #include "api/v3/gate.h"
 #include "api/v3/user_limits.h"
+#include "net/admission/client.h"
 
 namespace kvorum::api_v3 {
 

@@ -10,7 +10,7 @@
 #include "absl/synchronization/mutex.h"
 #include "api/v3/services.h"
 #include "base/metrics.h"
-#include "grpc/server.h"
+#include "net/grpc/server.h"
 
 namespace kvorum::api_v3 {
 

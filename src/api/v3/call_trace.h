@@ -3,9 +3,9 @@
 #include <cstdint>
 #include <memory>
 
-#include "grpc/server.h"
-#include "replication/stage_times.h"
-#include "tracing/exporter.h"
+#include "consensus/replication/stage_times.h"
+#include "net/grpc/server.h"
+#include "net/tracing/exporter.h"
 
 namespace kvorum::api_v3 {
 

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "admission/admission.h"
+#include "net/admission/admission.h"
 #include "proto/console.pb.h"
 
 namespace kvorum::api_v3 {

@@ -4,8 +4,8 @@
 #include "api/v3/call.h"
 #include "api/v3/core.h"
 #include "api/v3/errors.h"
+#include "base/config/url.h"
 #include "base/status.h"
-#include "config/url.h"
 #include "proto/rpc.pb.h"
 
 namespace kvorum::api_v3 {

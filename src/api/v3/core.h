@@ -7,7 +7,7 @@
 #include "api/v3/response_header.h"
 #include "api/v3/services.h"
 #include "api/v3/workers.h"
-#include "auth/passwords.h"
+#include "store/auth/passwords.h"
 
 namespace kvorum::api_v3 {
 

@@ -4,7 +4,7 @@
 #include "api/v3/testing/test_server.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "member/testing/fake_member.h"
+#include "node/member/testing/fake_member.h"
 #include "proto/rpc.pb.h"
 
 namespace kvorum::api_v3 {

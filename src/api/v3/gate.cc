@@ -4,10 +4,10 @@
 #include <optional>
 #include <vector>
 
-#include "auth/errors.h"
 #include "base/status.h"
 #include "proto/console.pb.h"
 #include "proto/history.pb.h"
+#include "store/auth/errors.h"
 
 namespace kvorum::api_v3 {
 namespace {

@@ -7,10 +7,10 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "auth/jwt.h"
-#include "auth/store.h"
-#include "grpc/server.h"
-#include "member/member.h"
+#include "net/grpc/server.h"
+#include "node/member/member.h"
+#include "store/auth/jwt.h"
+#include "store/auth/store.h"
 
 namespace kvorum::api_v3 {
 

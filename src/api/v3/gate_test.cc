@@ -1,15 +1,15 @@
 #include "api/v3/gate.h"
 
 #include "api/v3/testing/test_server.h"
-#include "apply/auth_requests.h"
-#include "auth/bcrypt.h"
-#include "auth/errors.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "member/testing/fake_member.h"
+#include "node/member/testing/fake_member.h"
 #include "proto/rpc.pb.h"
 #include "proto/v3election.pb.h"
 #include "proto/v3lock.pb.h"
+#include "store/apply/auth_requests.h"
+#include "store/auth/bcrypt.h"
+#include "store/auth/errors.h"
 
 namespace kvorum::api_v3 {
 namespace {

@@ -3,9 +3,9 @@
 #include "api/v3/call.h"
 #include "api/v3/core.h"
 #include "api/v3/errors.h"
-#include "apply/control_entry.h"
 #include "fmt/format.h"
 #include "proto/history.pb.h"
+#include "store/apply/control_entry.h"
 
 namespace kvorum::api_v3 {
 namespace {

@@ -2,8 +2,8 @@
 
 #include "base/alive.h"
 #include "base/check.h"
-#include "grpc/framing.h"
-#include "grpc/metadata.h"
+#include "net/grpc/framing.h"
+#include "net/grpc/metadata.h"
 
 namespace kvorum::api_v3 {
 namespace {

@@ -10,8 +10,8 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "apply/request.h"
-#include "grpc/server.h"
+#include "net/grpc/server.h"
+#include "store/apply/request.h"
 
 namespace kvorum::api_v3 {
 

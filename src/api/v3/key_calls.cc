@@ -2,7 +2,7 @@
 
 #include <string>
 
-#include "member/errors.h"
+#include "node/member/errors.h"
 
 namespace kvorum::api_v3 {
 namespace {

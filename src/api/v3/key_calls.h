@@ -4,10 +4,10 @@
 #include <string_view>
 #include <utility>
 
+#include "api/lock/key_calls.h"
+#include "api/lock/queue_place.h"
 #include "api/v3/call.h"
 #include "api/v3/inner_calls.h"
-#include "lock/key_calls.h"
-#include "lock/queue_place.h"
 
 namespace kvorum::api_v3 {
 

@@ -8,10 +8,10 @@
 #include "api/v3/long_read.h"
 #include "api/v3/range.h"
 #include "api/v3/requests.h"
-#include "apply/kv.h"
-#include "apply/read_cost.h"
-#include "auth/errors.h"
 #include "base/status.h"
+#include "store/apply/kv.h"
+#include "store/apply/read_cost.h"
+#include "store/auth/errors.h"
 
 namespace kvorum::api_v3 {
 namespace {

@@ -3,7 +3,7 @@
 #include "gmock/gmock.h"
 #include "google/protobuf/text_format.h"
 #include "gtest/gtest.h"
-#include "member/testing/fake_member.h"
+#include "node/member/testing/fake_member.h"
 #include "proto/rpc.pb.h"
 
 namespace kvorum::api_v3 {

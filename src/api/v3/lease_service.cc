@@ -9,10 +9,10 @@
 #include "api/v3/flat_message.h"
 #include "api/v3/stream.h"
 #include "api/v3/turns.h"
-#include "apply/request_view.h"
 #include "base/alive.h"
 #include "base/wire.h"
 #include "proto/rpc.pb.h"
+#include "store/apply/request_view.h"
 
 namespace kvorum::api_v3 {
 namespace {

@@ -4,9 +4,9 @@
 #include "api/v3/core.h"
 #include "api/v3/errors.h"
 #include "base/version.h"
-#include "cluster/version.h"
-#include "health/verdicts.h"
+#include "node/health/verdicts.h"
 #include "proto/rpc.pb.h"
+#include "store/cluster/version.h"
 
 namespace kvorum::api_v3 {
 namespace {

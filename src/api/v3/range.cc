@@ -7,7 +7,7 @@
 #include "api/v3/requests.h"
 #include "api/v3/turns.h"
 #include "base/wire.h"
-#include "reads/range_body.h"
+#include "store/reads/range_body.h"
 
 namespace kvorum::api_v3 {
 namespace {

@@ -3,7 +3,7 @@
 #include <string>
 
 #include "api/v3/call.h"
-#include "reads/records.h"
+#include "store/reads/records.h"
 
 namespace kvorum::api_v3 {
 

@@ -8,10 +8,10 @@
 #include "api/v3/flat_message.h"
 #include "api/v3/requests.h"
 #include "api/v3/setting_text.h"
-#include "apply/request_view.h"
 #include "base/check.h"
 #include "proto/rpc.pb.h"
-#include "settings/settings.h"
+#include "store/apply/request_view.h"
+#include "store/settings/settings.h"
 
 namespace {
 

@@ -6,8 +6,8 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "apply/request_view.h"
 #include "proto/rpc.pb.h"
+#include "store/apply/request_view.h"
 
 namespace kvorum::api_v3 {
 

@@ -3,8 +3,8 @@
 #include <memory>
 #include <string>
 
-#include "admission/client.h"
-#include "grpc/server.h"
+#include "net/admission/client.h"
+#include "net/grpc/server.h"
 
 namespace kvorum::api_v3 {
 

@@ -4,7 +4,7 @@
 
 #include "api/v3/core.h"
 #include "api/v3/services.h"
-#include "auth/basic_credentials.h"
+#include "store/auth/basic_credentials.h"
 
 namespace kvorum::api_v3 {
 namespace {

@@ -11,9 +11,9 @@
 #include "base/log.h"
 #include "base/metrics.h"
 #include "base/thread_executor.h"
-#include "grpc/server.h"
-#include "http/root_check.h"
-#include "member/member.h"
+#include "net/grpc/server.h"
+#include "net/http/root_check.h"
+#include "node/member/member.h"
 
 namespace kvorum::api_v3 {
 

@@ -4,11 +4,11 @@
 #include <optional>
 #include <string>
 
-#include "config/go_text.h"
-#include "config/quantities.h"
+#include "base/config/go_text.h"
+#include "base/config/quantities.h"
 #include "fmt/format.h"
 #include "fmt/ranges.h"
-#include "settings/settings.h"
+#include "store/settings/settings.h"
 
 namespace kvorum::api_v3 {
 namespace {

@@ -2,7 +2,7 @@
 
 #include "base/random.h"
 #include "gtest/gtest.h"
-#include "settings/settings.h"
+#include "store/settings/settings.h"
 
 namespace kvorum::api_v3 {
 namespace {

@@ -7,8 +7,8 @@
 #include "base/status.h"
 #include "base/utf8.h"
 #include "fmt/format.h"
-#include "health/cluster_settings.h"
-#include "health/verdicts.h"
+#include "node/health/cluster_settings.h"
+#include "node/health/verdicts.h"
 #include "proto/console.pb.h"
 
 namespace kvorum::api_v3 {

@@ -10,7 +10,7 @@
 #include "base/alive.h"
 #include "base/status.h"
 #include "base/wire.h"
-#include "bbolt/bbolt.h"
+#include "store/bbolt/bbolt.h"
 
 namespace kvorum::api_v3 {
 namespace {

@@ -1,12 +1,12 @@
 #include <openssl/sha.h>
 
 #include "api/v3/testing/test_server.h"
-#include "backend/backend_format.h"
-#include "bbolt/database.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "member/testing/fake_member.h"
+#include "node/member/testing/fake_member.h"
 #include "proto/rpc.pb.h"
+#include "store/backend/backend_format.h"
+#include "store/bbolt/database.h"
 
 namespace kvorum::api_v3 {
 namespace {

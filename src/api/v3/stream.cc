@@ -1,7 +1,7 @@
 #include "api/v3/stream.h"
 
-#include "admission/client.h"
 #include "api/v3/errors.h"
+#include "net/admission/client.h"
 
 namespace kvorum::api_v3 {
 

@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "absl/functional/any_invocable.h"
-#include "admission/client.h"
 #include "api/v3/call.h"
+#include "net/admission/client.h"
 
 namespace kvorum::api_v3 {
 

@@ -4,8 +4,8 @@
 #include <charconv>
 #include <chrono>
 
-#include "auth/store.h"
 #include "fmt/format.h"
+#include "store/auth/store.h"
 
 namespace kvorum::api_v3 {
 namespace {

@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "api/v3/response_header.h"
-#include "grpc/server.h"
-#include "mvcc/watch.h"
+#include "net/grpc/server.h"
+#include "store/mvcc/watch.h"
 
 namespace kvorum::api_v3 {
 

@@ -7,8 +7,8 @@
 
 #include "absl/status/status.h"
 #include "api/v3/stream.h"
-#include "grpc/server.h"
-#include "mvcc/watch.h"
+#include "net/grpc/server.h"
+#include "store/mvcc/watch.h"
 
 namespace kvorum::api_v3 {
 

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "http/tls/issuer.h"
+#include "net/http/tls/issuer.h"
 
 namespace kvorum::chart {
 

@@ -8,7 +8,7 @@
 
 #include "absl/status/statusor.h"
 #include "cmd/cli/settings.h"
-#include "http/tls/issuer.h"
+#include "net/http/tls/issuer.h"
 
 namespace kvorum::chart {
 

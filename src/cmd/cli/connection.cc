@@ -7,7 +7,7 @@
 #include "cmd/cli/exit.h"
 #include "cmd/cli/terminal.h"
 #include "fmt/format.h"
-#include "grpc/channel.h"
+#include "net/grpc/channel.h"
 
 namespace kvorum::cli {
 namespace {

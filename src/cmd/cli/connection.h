@@ -8,8 +8,8 @@
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
-#include "client/cluster.h"
-#include "client/pages.h"
+#include "api/client/cluster.h"
+#include "api/client/pages.h"
 #include "cmd/cli/settings.h"
 #include "google/protobuf/message_lite.h"
 

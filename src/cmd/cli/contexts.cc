@@ -5,13 +5,13 @@
 #include <algorithm>
 
 #include "absl/strings/ascii.h"
+#include "base/config/go_text.h"
+#include "base/config/yaml.h"
 #include "base/env.h"
 #include "base/go_json.h"
 #include "base/status.h"
 #include "base/utf8.h"
 #include "cmd/cli/exit.h"
-#include "config/go_text.h"
-#include "config/yaml.h"
 #include "fmt/format.h"
 
 namespace kvorum::cli {

@@ -4,7 +4,7 @@
 
 #include "absl/synchronization/notification.h"
 #include "fmt/format.h"
-#include "http/io/system_loop.h"
+#include "net/http/io/system_loop.h"
 
 namespace kvorum::cli {
 namespace {

@@ -4,7 +4,7 @@
 
 #include "absl/status/statusor.h"
 #include "cmd/cli/settings.h"
-#include "http/client/client.h"
+#include "net/http/client/client.h"
 
 namespace kvorum::cli {
 

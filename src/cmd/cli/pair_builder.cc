@@ -7,9 +7,9 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
+#include "base/config/go_text.h"
 #include "base/status.h"
 #include "cmd/cli/exit.h"
-#include "config/go_text.h"
 #include "fmt/format.h"
 
 namespace kvorum::cli {

@@ -7,14 +7,14 @@
 #include <utility>
 
 #include "absl/strings/ascii.h"
+#include "base/config/go_text.h"
 #include "base/standard_streams.h"
 #include "base/status.h"
 #include "cmd/cli/contexts.h"
 #include "cmd/cli/exit.h"
 #include "cmd/cli/terminal.h"
-#include "config/go_text.h"
-#include "discovery/srv.h"
 #include "fmt/format.h"
+#include "net/discovery/srv.h"
 
 namespace kvorum::cli {
 namespace {

@@ -7,9 +7,9 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "api/client/cluster.h"
 #include "base/arguments.h"
 #include "base/log.h"
-#include "client/cluster.h"
 
 namespace kvorum::cli {
 

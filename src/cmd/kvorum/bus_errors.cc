@@ -9,13 +9,13 @@
 #include <string>
 #include <thread>
 
-#include "backend/backend_format.h"
-#include "backend/inside_lmdb.h"
 #include "base/check.h"
 #include "base/env.h"
 #include "base/status_tag.h"
 #include "cmd/kvorum/process.h"
 #include "fmt/format.h"
+#include "store/backend/backend_format.h"
+#include "store/backend/inside_lmdb.h"
 
 namespace kvorum::cmd {
 namespace {

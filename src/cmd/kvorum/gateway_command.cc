@@ -7,7 +7,10 @@
 #include <optional>
 #include <utility>
 
+#include "api/proxy/tcp/gateway.h"
 #include "base/arguments.h"
+#include "base/config/go_text.h"
+#include "base/config/url.h"
 #include "base/cpu_limit.h"
 #include "base/json_logger.h"
 #include "base/random.h"
@@ -15,11 +18,8 @@
 #include "cmd/kvorum/command_errors.h"
 #include "cmd/kvorum/name_service.h"
 #include "cmd/kvorum/process.h"
-#include "config/go_text.h"
-#include "config/url.h"
 #include "fmt/format.h"
-#include "http/io/host_lookup.h"
-#include "proxy/tcp/gateway.h"
+#include "net/http/io/host_lookup.h"
 
 namespace kvorum::cmd {
 namespace {

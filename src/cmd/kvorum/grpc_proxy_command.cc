@@ -6,6 +6,10 @@
 #include <climits>
 #include <iostream>
 
+#include "api/proxy/grpc/proxy.h"
+#include "base/config/flag_table.h"
+#include "base/config/go_text.h"
+#include "base/config/url.h"
 #include "base/cpu_limit.h"
 #include "base/json_logger.h"
 #include "base/status.h"
@@ -14,11 +18,7 @@
 #include "cmd/kvorum/grpc_proxy_tls.h"
 #include "cmd/kvorum/name_service.h"
 #include "cmd/kvorum/process.h"
-#include "config/flag_table.h"
-#include "config/go_text.h"
-#include "config/url.h"
 #include "fmt/format.h"
-#include "proxy/grpc/proxy.h"
 #include "server/self_signed_certificate.h"
 
 namespace kvorum::cmd {

@@ -2,8 +2,8 @@
 
 #include "base/status.h"
 #include "fmt/format.h"
-#include "http/tls/certificate.h"
-#include "http/tls/files.h"
+#include "net/http/tls/certificate.h"
+#include "net/http/tls/files.h"
 
 namespace kvorum::cmd {
 

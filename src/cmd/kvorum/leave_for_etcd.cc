@@ -1,13 +1,13 @@
 #include "cmd/kvorum/leave_for_etcd.h"
 
-#include "backend/database_file.h"
 #include "base/status.h"
-#include "bbolt/bbolt.h"
-#include "bootstrap/bootstrap.h"
-#include "bootstrap/migrate.h"
 #include "cmd/kvorum/process.h"
+#include "consensus/snap/snapshotter.h"
 #include "fmt/format.h"
-#include "snap/snapshotter.h"
+#include "operations/bootstrap/bootstrap.h"
+#include "operations/bootstrap/migrate.h"
+#include "store/backend/database_file.h"
+#include "store/bbolt/bbolt.h"
 
 namespace kvorum::cmd {
 namespace {

@@ -2,9 +2,9 @@
 
 #include <string>
 
+#include "base/config/config.h"
 #include "base/log.h"
-#include "cluster/cluster.h"
-#include "config/config.h"
+#include "store/cluster/cluster.h"
 
 namespace kvorum::cmd {
 

@@ -1,5 +1,6 @@
 #include <iostream>
 
+#include "base/config/config.h"
 #include "base/env.h"
 #include "base/json_logger.h"
 #include "base/piped_input.h"
@@ -14,7 +15,6 @@
 #include "cmd/kvorum/proxy_mode.h"
 #include "cmd/kvorum/run_member.h"
 #include "cmd/kvorum/startup_log.h"
-#include "config/config.h"
 #include "server/routes.h"
 
 namespace kvorum::cmd {

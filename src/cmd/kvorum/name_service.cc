@@ -6,13 +6,13 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/strings/str_join.h"
 #include "absl/synchronization/blocking_counter.h"
+#include "base/config/url.h"
 #include "base/status.h"
-#include "config/url.h"
 #include "fmt/format.h"
-#include "http/io/dialer.h"
-#include "http/io/host_lookup.h"
-#include "http/io/system_loop.h"
-#include "http/tls/tls.h"
+#include "net/http/io/dialer.h"
+#include "net/http/io/host_lookup.h"
+#include "net/http/io/system_loop.h"
+#include "net/http/tls/tls.h"
 
 namespace kvorum::cmd {
 namespace {

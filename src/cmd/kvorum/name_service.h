@@ -5,8 +5,8 @@
 
 #include "absl/status/statusor.h"
 #include "base/log.h"
-#include "discovery/srv.h"
-#include "dns/resolver.h"
+#include "net/discovery/srv.h"
+#include "net/dns/resolver.h"
 
 namespace kvorum::cmd {
 

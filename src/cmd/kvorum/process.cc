@@ -22,7 +22,7 @@
 #include "base/cpu_limit.h"
 #include "base/status.h"
 #include "fmt/format.h"
-#include "http/io/host_lookup.h"
+#include "net/http/io/host_lookup.h"
 
 extern char** environ;
 

@@ -3,9 +3,9 @@
 #include <string>
 
 #include "absl/status/statusor.h"
+#include "base/config/config.h"
 #include "base/env.h"
 #include "base/json_logger.h"
-#include "config/config.h"
 
 namespace kvorum::cmd {
 

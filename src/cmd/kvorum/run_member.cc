@@ -8,24 +8,24 @@
 #include <optional>
 #include <utility>
 
-#include "apply/errors.h"
+#include "base/config/join.h"
 #include "base/status_tag.h"
 #include "base/thread_executor.h"
-#include "bootstrap/repair.h"
 #include "cmd/kvorum/command_errors.h"
 #include "cmd/kvorum/leave_for_etcd.h"
 #include "cmd/kvorum/process.h"
 #include "cmd/kvorum/proxy_mode.h"
 #include "cmd/kvorum/startup_log.h"
 #include "cmd/kvorum/watchdog.h"
-#include "config/join.h"
-#include "health/verdicts.h"
-#include "restore/at_start.h"
+#include "consensus/wal/wal.h"
+#include "node/health/verdicts.h"
+#include "operations/bootstrap/repair.h"
+#include "operations/restore/at_start.h"
 #include "server/initial_cluster.h"
 #include "server/routes.h"
 #include "server/server.h"
 #include "server/settings.h"
-#include "wal/wal.h"
+#include "store/apply/errors.h"
 
 namespace kvorum::cmd {
 namespace {

@@ -3,9 +3,9 @@
 #include <string>
 #include <vector>
 
+#include "base/config/config.h"
 #include "base/json_logger.h"
 #include "cmd/kvorum/restart.h"
-#include "config/config.h"
 
 namespace kvorum::cmd {
 

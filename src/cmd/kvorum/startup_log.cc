@@ -5,9 +5,9 @@
 #include <algorithm>
 
 #include "absl/strings/str_join.h"
+#include "base/config/join.h"
 #include "base/cpu_limit.h"
 #include "base/version.h"
-#include "config/join.h"
 #include "git_revision.h"
 #include "server/listeners.h"
 

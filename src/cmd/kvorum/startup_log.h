@@ -3,8 +3,8 @@
 #include <string>
 #include <vector>
 
+#include "base/config/config.h"
 #include "base/log.h"
-#include "config/config.h"
 
 namespace kvorum::cmd {
 

@@ -1,6 +1,7 @@
 #include <algorithm>
 
 #include "absl/strings/ascii.h"
+#include "base/config/time_text.h"
 #include "base/go_json.h"
 #include "base/status.h"
 #include "cmd/cli/ending.h"
@@ -11,10 +12,9 @@
 #include "cmd/kvorumctl/command.h"
 #include "cmd/kvorumctl/findings.h"
 #include "cmd/kvorumctl/member_table.h"
-#include "config/time_text.h"
 #include "fmt/format.h"
 #include "fmt/ranges.h"
-#include "health/summary.h"
+#include "node/health/summary.h"
 #include "proto/console.pb.h"
 
 namespace kvorum::ctl {

@@ -3,7 +3,7 @@
 #include <chrono>
 #include <string>
 
-#include "http/tls/expiry.h"
+#include "net/http/tls/expiry.h"
 
 namespace kvorum::ctl {
 

@@ -12,8 +12,8 @@
 #include "cmd/kvorumctl/endpoints.h"
 #include "cmd/kvorumctl/member_probes.h"
 #include "fmt/format.h"
-#include "health/report_format.h"
-#include "health/summary.h"
+#include "node/health/report_format.h"
+#include "node/health/summary.h"
 
 namespace kvorum::ctl {
 namespace {

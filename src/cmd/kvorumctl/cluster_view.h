@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "cmd/kvorumctl/session.h"
-#include "health/problems.h"
+#include "node/health/problems.h"
 
 namespace kvorum::ctl {
 

@@ -14,7 +14,7 @@
 #include "cmd/kvorumctl/open_accounts.h"
 #include "fmt/format.h"
 #include "fmt/ostream.h"
-#include "health/summary.h"
+#include "node/health/summary.h"
 
 namespace kvorum::ctl {
 namespace {

@@ -13,7 +13,7 @@
 #include "cmd/kvorumctl/go_json.h"
 #include "fmt/format.h"
 #include "fmt/ostream.h"
-#include "health/summary.h"
+#include "node/health/summary.h"
 
 namespace kvorum::ctl {
 namespace {

@@ -3,12 +3,12 @@
 #include <algorithm>
 
 #include "absl/strings/str_join.h"
+#include "base/config/time_text.h"
 #include "cmd/cli/output.h"
 #include "cmd/cli/readable.h"
 #include "cmd/kvorumctl/session.h"
-#include "config/time_text.h"
 #include "fmt/format.h"
-#include "health/member_problems.h"
+#include "node/health/member_problems.h"
 
 namespace kvorum::ctl {
 namespace {

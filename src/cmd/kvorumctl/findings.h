@@ -8,7 +8,7 @@
 
 #include "absl/status/statusor.h"
 #include "cmd/kvorumctl/metrics.h"
-#include "health/problems.h"
+#include "node/health/problems.h"
 #include "proto/console.pb.h"
 #include "proto/rpc.pb.h"
 

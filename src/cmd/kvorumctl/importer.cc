@@ -3,9 +3,9 @@
 #include <utility>
 
 #include "absl/strings/match.h"
+#include "api/client/too_large.h"
 #include "base/random.h"
 #include "base/status.h"
-#include "client/too_large.h"
 #include "cmd/cli/readable.h"
 #include "cmd/kvorumctl/batch.h"
 #include "fmt/format.h"

@@ -1,11 +1,11 @@
 #include <ostream>
 
+#include "base/config/go_text.h"
 #include "base/status.h"
 #include "cmd/kvorumctl/command.h"
 #include "cmd/kvorumctl/key_output.h"
 #include "cmd/kvorumctl/key_requests.h"
 #include "cmd/kvorumctl/key_tree.h"
-#include "config/go_text.h"
 #include "fmt/format.h"
 #include "fmt/ostream.h"
 

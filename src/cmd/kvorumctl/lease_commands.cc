@@ -2,8 +2,8 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_join.h"
+#include "api/client/renewer.h"
 #include "base/status.h"
-#include "client/renewer.h"
 #include "cmd/cli/ending.h"
 #include "cmd/kvorumctl/command.h"
 #include "cmd/kvorumctl/go_json.h"

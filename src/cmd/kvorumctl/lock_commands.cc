@@ -4,17 +4,17 @@
 
 #include "absl/strings/match.h"
 #include "absl/synchronization/mutex.h"
+#include "api/client/observer.h"
+#include "api/lock/queue_place.h"
+#include "base/config/go_text.h"
 #include "base/status.h"
-#include "client/observer.h"
 #include "cmd/cli/ending.h"
 #include "cmd/kvorumctl/command.h"
 #include "cmd/kvorumctl/history_commands.h"
 #include "cmd/kvorumctl/key_output.h"
 #include "cmd/kvorumctl/process.h"
-#include "config/go_text.h"
 #include "fmt/format.h"
 #include "kvorum/lock.h"
-#include "lock/queue_place.h"
 
 namespace kvorum::ctl {
 namespace {

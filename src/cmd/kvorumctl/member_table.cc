@@ -7,7 +7,7 @@
 #include "cmd/cli/output.h"
 #include "cmd/kvorumctl/session.h"
 #include "fmt/format.h"
-#include "health/summary.h"
+#include "node/health/summary.h"
 
 namespace kvorum::ctl {
 namespace {

@@ -2,7 +2,7 @@
 
 #include <string>
 
-#include "health/cluster_health.h"
+#include "node/health/cluster_health.h"
 
 namespace kvorum::ctl {
 

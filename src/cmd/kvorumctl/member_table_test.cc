@@ -2,7 +2,7 @@
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "health/testing/cluster_from_letters.h"
+#include "node/health/testing/cluster_from_letters.h"
 
 namespace kvorum::ctl {
 namespace {

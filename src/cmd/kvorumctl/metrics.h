@@ -6,7 +6,7 @@
 #include "absl/status/statusor.h"
 #include "base/clock.h"
 #include "cmd/cli/connection.h"
-#include "health/samples.h"
+#include "node/health/samples.h"
 
 namespace kvorum::ctl {
 

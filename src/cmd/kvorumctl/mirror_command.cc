@@ -4,9 +4,9 @@
 #include <map>
 
 #include "absl/cleanup/cleanup.h"
+#include "api/client/watcher.h"
 #include "base/random.h"
 #include "base/status.h"
-#include "client/watcher.h"
 #include "cmd/cli/ending.h"
 #include "cmd/cli/terminal.h"
 #include "cmd/kvorumctl/batch.h"

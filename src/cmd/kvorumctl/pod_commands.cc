@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/config/go_text.h"
 #include "base/random.h"
 #include "base/status.h"
 #include "cmd/chart/kubernetes.h"
@@ -13,9 +14,8 @@
 #include "cmd/cli/http_call.h"
 #include "cmd/kvorumctl/command.h"
 #include "cmd/kvorumctl/metrics.h"
-#include "config/go_text.h"
 #include "fmt/format.h"
-#include "http/io/host_lookup.h"
+#include "net/http/io/host_lookup.h"
 
 // The hooks and jobs of the Helm chart, whose image has no shell. The charts of earlier releases call these
 // commands too, so their arguments must stay valid.

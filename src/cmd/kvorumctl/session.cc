@@ -6,12 +6,12 @@
 #include <cstring>
 
 #include "absl/strings/str_join.h"
+#include "base/config/go_text.h"
 #include "base/hex.h"
 #include "base/status.h"
 #include "cmd/cli/readable.h"
 #include "cmd/cli/terminal.h"
 #include "cmd/kvorumctl/go_json.h"
-#include "config/go_text.h"
 #include "fmt/format.h"
 #include "fmt/ostream.h"
 

@@ -3,8 +3,8 @@
 
 #include "absl/strings/str_join.h"
 #include "absl/synchronization/mutex.h"
+#include "api/client/watcher.h"
 #include "base/status.h"
-#include "client/watcher.h"
 #include "cmd/cli/ending.h"
 #include "cmd/cli/readable.h"
 #include "cmd/kvorumctl/batch.h"

@@ -5,9 +5,9 @@
 #include <iostream>
 
 #include "absl/strings/str_join.h"
+#include "api/client/watcher.h"
 #include "base/prefix.h"
 #include "base/status.h"
-#include "client/watcher.h"
 #include "cmd/cli/ending.h"
 #include "cmd/kvorumctl/command.h"
 #include "cmd/kvorumctl/go_json.h"

@@ -6,13 +6,13 @@
 #include <utility>
 #include <vector>
 
-#include "archive/reader/verify.h"
+#include "base/config/time_text.h"
 #include "base/status.h"
 #include "cmd/cli/output.h"
 #include "cmd/cli/readable.h"
-#include "config/time_text.h"
 #include "fmt/format.h"
 #include "fmt/ostream.h"
+#include "operations/archive/reader/verify.h"
 
 namespace kvorum::utl {
 namespace {

@@ -4,7 +4,7 @@
 
 #include "absl/status/status.h"
 #include "base/env.h"
-#include "restore/point.h"
+#include "operations/restore/point.h"
 
 namespace kvorum::utl {
 

@@ -8,10 +8,11 @@
 #include "absl/strings/match.h"
 #include "base/arguments.h"
 #include "base/clock.h"
+#include "base/config/go_text.h"
+#include "base/config/time_text.h"
 #include "base/status.h"
 #include "base/utf8.h"
 #include "base/version.h"
-#include "bootstrap/migrate.h"
 #include "cmd/cli/completion.h"
 #include "cmd/cli/ending.h"
 #include "cmd/cli/exit.h"
@@ -25,11 +26,10 @@
 #include "cmd/kvorumutl/file_owner.h"
 #include "cmd/kvorumutl/loss_report.h"
 #include "cmd/kvorumutl/reading.h"
-#include "config/go_text.h"
-#include "config/time_text.h"
 #include "fmt/format.h"
-#include "restore/restore.h"
-#include "restore/snapshot_file.h"
+#include "operations/bootstrap/migrate.h"
+#include "operations/restore/restore.h"
+#include "operations/restore/snapshot_file.h"
 
 namespace kvorum::utl {
 namespace {

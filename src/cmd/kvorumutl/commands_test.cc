@@ -6,12 +6,12 @@
 
 #include "base/arguments.h"
 #include "base/testing/temp_directory.h"
-#include "bootstrap/migrate.h"
 #include "cmd/cli/exit.h"
 #include "fmt/format.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "restore/restore.h"
+#include "operations/bootstrap/migrate.h"
+#include "operations/restore/restore.h"
 
 namespace kvorum::utl {
 namespace {

@@ -8,18 +8,18 @@
 #include <utility>
 
 #include "absl/cleanup/cleanup.h"
-#include "backend/backend_format.h"
-#include "backend/compressed_record.h"
-#include "backend/lmdb_backend.h"
 #include "base/await_status.h"
 #include "base/status.h"
-#include "bbolt/bbolt.h"
-#include "bootstrap/bootstrap.h"
-#include "bootstrap/etcd_database.h"
-#include "cluster/stored_settings.h"
 #include "cmd/kvorumutl/file_owner.h"
+#include "consensus/snap/snapshotter.h"
 #include "fmt/format.h"
-#include "snap/snapshotter.h"
+#include "operations/bootstrap/bootstrap.h"
+#include "operations/bootstrap/etcd_database.h"
+#include "store/backend/backend_format.h"
+#include "store/backend/compressed_record.h"
+#include "store/backend/lmdb_backend.h"
+#include "store/bbolt/bbolt.h"
+#include "store/cluster/stored_settings.h"
 
 namespace kvorum::utl {
 namespace {

@@ -8,7 +8,7 @@
 
 #include <array>
 
-#include "bootstrap/bootstrap.h"
+#include "operations/bootstrap/bootstrap.h"
 
 namespace kvorum::utl {
 namespace {

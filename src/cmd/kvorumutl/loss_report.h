@@ -2,7 +2,7 @@
 
 #include <iosfwd>
 
-#include "restore/salvage.h"
+#include "operations/restore/salvage.h"
 
 namespace kvorum::utl {
 

@@ -10,14 +10,14 @@
 #include <utility>
 
 #include "absl/time/clock.h"
+#include "base/config/time_text.h"
 #include "base/status.h"
 #include "cmd/cli/pair_text.h"
 #include "cmd/cli/readable.h"
 #include "cmd/cli/terminal.h"
 #include "cmd/kvorumutl/scratch_directory.h"
-#include "config/time_text.h"
 #include "fmt/format.h"
-#include "mvcc/record_format.h"
+#include "store/mvcc/record_format.h"
 
 namespace kvorum::utl {
 

@@ -6,8 +6,8 @@
 
 #include "absl/status/status.h"
 #include "cmd/kvorumutl/commands.h"
-#include "mvcc/store.h"
-#include "restore/point.h"
+#include "operations/restore/point.h"
+#include "store/mvcc/store.h"
 
 namespace kvorum::utl {
 

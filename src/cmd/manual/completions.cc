@@ -5,8 +5,8 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
+#include "base/config/flag_table.h"
 #include "cmd/kvorumutl/commands.h"
-#include "config/flag_table.h"
 #include "fmt/format.h"
 
 namespace kvorum::manual {

@@ -3,11 +3,11 @@
 #include <string_view>
 #include <vector>
 
+#include "base/config/flag_table.h"
 #include "cmd/cli/settings.h"
 #include "cmd/kvorumctl/commands.h"
 #include "cmd/kvorumutl/commands.h"
 #include "cmd/manual/man_page.h"
-#include "config/flag_table.h"
 #include "fmt/format.h"
 
 namespace kvorum::manual {

@@ -2,19 +2,19 @@
 
 #include <algorithm>
 
-#include "apply/errors.h"
 #include "base/crc32c.h"
 #include "base/file_state.h"
 #include "base/planted_bug.h"
 #include "base/status.h"
-#include "health/summary.h"
-#include "member/observation.h"
-#include "member/writes.h"
-#include "recovery/claims.h"
-#include "replication/errors.h"
-#include "replication/limits.h"
-#include "settings/settings.h"
-#include "wal/disk_space.h"
+#include "consensus/replication/errors.h"
+#include "consensus/replication/limits.h"
+#include "consensus/wal/disk_space.h"
+#include "node/health/summary.h"
+#include "node/member/observation.h"
+#include "node/member/writes.h"
+#include "node/recovery/claims.h"
+#include "store/apply/errors.h"
+#include "store/settings/settings.h"
 
 namespace kvorum::server {
 

@@ -7,11 +7,11 @@
 #include <utility>
 
 #include "absl/functional/any_invocable.h"
-#include "archive/recorder.h"
-#include "bootstrap/repair.h"
-#include "maintenance/maintenance.h"
-#include "member/member.h"
-#include "repair/self_repair.h"
+#include "node/member/member.h"
+#include "operations/archive/recorder.h"
+#include "operations/bootstrap/repair.h"
+#include "operations/maintenance/maintenance.h"
+#include "operations/repair/self_repair.h"
 #include "server/assembly/platform.h"
 
 namespace kvorum::server {

@@ -5,12 +5,12 @@
 #include <memory>
 
 #include "absl/status/statusor.h"
-#include "archive/target/target.h"
 #include "base/env.h"
 #include "base/executor.h"
 #include "base/random.h"
-#include "bootstrap/bootstrap.h"
-#include "member/ports.h"
+#include "node/member/ports.h"
+#include "operations/archive/target/target.h"
+#include "operations/bootstrap/bootstrap.h"
 
 namespace kvorum::server {
 

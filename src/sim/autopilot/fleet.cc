@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "maintenance/membership_policy.h"
+#include "operations/maintenance/membership_policy.h"
 
 namespace kvorum::sim {
 namespace {

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "health/summary.h"
+#include "node/health/summary.h"
 
 namespace kvorum::sim {
 namespace {

@@ -4,7 +4,7 @@
 #include <memory>
 #include <vector>
 
-#include "health/summary.h"
+#include "node/health/summary.h"
 
 namespace kvorum::sim {
 namespace {

@@ -8,12 +8,12 @@
 #include <functional>
 #include <set>
 
-#include "apply/kv.h"
-#include "backend/memory_backend.h"
 #include "base/random.h"
 #include "sim/check/kv_checker.h"
 #include "sim/check/kv_execute.h"
 #include "sim/check/watch_checker.h"
+#include "store/apply/kv.h"
+#include "store/backend/memory_backend.h"
 
 namespace kvorum::sim {
 namespace {

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "sim/history.h"
-#include "v2store/request.h"
+#include "store/v2store/request.h"
 
 namespace kvorum::sim {
 

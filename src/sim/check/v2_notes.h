@@ -1,8 +1,8 @@
 #pragma once
 
 #include "sim/history.h"
-#include "v2store/event.h"
-#include "v2store/store.h"
+#include "store/v2store/event.h"
+#include "store/v2store/store.h"
 
 namespace kvorum::sim {
 

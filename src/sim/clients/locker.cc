@@ -4,8 +4,8 @@
 
 #include "base/alive.h"
 #include "fmt/format.h"
-#include "mvcc/testing/whole_batches.h"
 #include "sim/clients/users.h"
+#include "store/mvcc/testing/whole_batches.h"
 
 namespace kvorum::sim {
 namespace {

@@ -4,8 +4,8 @@
 #include <memory>
 #include <string>
 
+#include "api/lock/queue_place.h"
 #include "base/alive.h"
-#include "lock/queue_place.h"
 #include "sim/client.h"
 #include "sim/history.h"
 #include "sim/node.h"

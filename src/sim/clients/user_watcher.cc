@@ -1,8 +1,8 @@
 #include "sim/clients/user_watcher.h"
 
-#include "mvcc/testing/whole_batches.h"
 #include "sim/clients/users.h"
 #include "sim/truth.h"
+#include "store/mvcc/testing/whole_batches.h"
 
 namespace kvorum::sim {
 namespace {

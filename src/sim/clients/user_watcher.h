@@ -3,11 +3,11 @@
 #include <memory>
 #include <string>
 
-#include "reads/watch_stream.h"
 #include "sim/client.h"
 #include "sim/history.h"
 #include "sim/node.h"
 #include "sim/scheduler.h"
+#include "store/reads/watch_stream.h"
 
 namespace kvorum::sim {
 

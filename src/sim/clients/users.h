@@ -3,12 +3,12 @@
 #include <map>
 #include <string>
 
-#include "auth/store.h"
-#include "member/member.h"
+#include "node/member/member.h"
 #include "sim/client.h"
 #include "sim/history.h"
 #include "sim/node.h"
 #include "sim/scheduler.h"
+#include "store/auth/store.h"
 
 namespace kvorum::sim {
 

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "http/client/client.h"
+#include "net/http/client/client.h"
 #include "sim/history.h"
 
 namespace kvorum::sim {

@@ -6,8 +6,8 @@
 #include <string>
 #include <vector>
 
-#include "grpc/client.h"
-#include "http/client/client.h"
+#include "net/grpc/client.h"
+#include "net/http/client/client.h"
 #include "sim/node.h"
 
 namespace kvorum::sim {

@@ -4,8 +4,8 @@
 #include <set>
 
 #include "fmt/format.h"
-#include "recovery/claims.h"
-#include "recovery/forced_start.h"
+#include "node/recovery/claims.h"
+#include "node/recovery/forced_start.h"
 
 namespace kvorum::explorer {
 namespace {

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "bootstrap/identity_file.h"
 #include "fmt/format.h"
+#include "operations/bootstrap/identity_file.h"
 
 namespace kvorum::explorer {
 

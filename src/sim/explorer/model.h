@@ -12,7 +12,7 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "absl/functional/function_ref.h"
-#include "bootstrap/plan.h"
+#include "operations/bootstrap/plan.h"
 #include "sim/explorer/scenarios.h"
 
 namespace kvorum::explorer {

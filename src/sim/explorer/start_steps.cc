@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
-#include "bootstrap/rivals.h"
 #include "fmt/format.h"
-#include "recovery/bounds.h"
+#include "node/recovery/bounds.h"
+#include "operations/bootstrap/rivals.h"
 
 namespace kvorum::explorer {
 namespace {

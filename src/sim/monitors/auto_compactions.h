@@ -3,7 +3,7 @@
 #include <cstdint>
 #include <map>
 
-#include "maintenance/options.h"
+#include "operations/maintenance/options.h"
 #include "sim/history.h"
 
 namespace kvorum::sim {

@@ -2,12 +2,12 @@
 
 #include <utility>
 
-#include "admission/admission.h"
 #include "api/admin/handlers.h"
 #include "api/v2/handler.h"
-#include "health/report_format.h"
-#include "peer/calls.h"
-#include "peer/peer_handler.h"
+#include "net/admission/admission.h"
+#include "node/health/report_format.h"
+#include "node/peer/calls.h"
+#include "node/peer/peer_handler.h"
 
 namespace kvorum::sim {
 namespace {

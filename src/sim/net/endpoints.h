@@ -7,10 +7,10 @@
 #include <vector>
 
 #include "api/v3/services.h"
-#include "http/client/client.h"
-#include "http/late_handler.h"
-#include "http/server.h"
-#include "peer/transport.h"
+#include "net/http/client/client.h"
+#include "net/http/late_handler.h"
+#include "net/http/server.h"
+#include "node/peer/transport.h"
 #include "server/assembly/platform.h"
 #include "sim/disk.h"
 #include "sim/executor.h"

@@ -1,7 +1,7 @@
 #include "sim/net/stranger.h"
 
-#include "peer/refusal.h"
-#include "peer/transport_core.h"
+#include "node/peer/refusal.h"
+#include "node/peer/transport_core.h"
 #include "sim/net/endpoints.h"
 
 namespace kvorum::sim {

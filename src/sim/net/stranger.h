@@ -1,6 +1,6 @@
 #pragma once
 
-#include "http/server.h"
+#include "net/http/server.h"
 #include "sim/executor.h"
 
 namespace kvorum::sim {

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "absl/functional/any_invocable.h"
-#include "member/ports.h"
+#include "node/member/ports.h"
 #include "sim/recorder.h"
 #include "sim/scheduler.h"
 

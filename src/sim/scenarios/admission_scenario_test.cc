@@ -1,8 +1,8 @@
 #include <set>
 
-#include "admission/admission.h"
 #include "fmt/format.h"
 #include "gtest/gtest.h"
+#include "net/admission/admission.h"
 #include "sim/clients/wire.h"
 #include "sim/scenarios/scene.h"
 

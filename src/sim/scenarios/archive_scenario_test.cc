@@ -2,8 +2,8 @@
 #include <array>
 #include <string>
 
-#include "archive/format/timeline.h"
 #include "gtest/gtest.h"
+#include "operations/archive/format/timeline.h"
 #include "sim/scenarios/scene.h"
 #include "sim/storage/vault.h"
 

@@ -12,11 +12,11 @@
 #include "base/testing/fault_env.h"
 #include "fmt/format.h"
 #include "gtest/gtest.h"
-#include "mvcc/record_format.h"
-#include "restore/restore.h"
-#include "settings/settings.h"
+#include "operations/restore/restore.h"
 #include "sim/scenarios/scene.h"
 #include "sim/storage/memory_databases.h"
+#include "store/mvcc/record_format.h"
+#include "store/settings/settings.h"
 
 namespace kvorum::sim {
 namespace {

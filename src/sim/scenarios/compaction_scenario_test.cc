@@ -1,6 +1,6 @@
 #include "fmt/format.h"
 #include "gtest/gtest.h"
-#include "member/inspect.h"
+#include "node/member/inspect.h"
 #include "sim/scenarios/scene.h"
 
 namespace kvorum::sim {

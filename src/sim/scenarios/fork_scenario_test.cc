@@ -6,7 +6,7 @@
 
 #include "base/random.h"
 #include "gtest/gtest.h"
-#include "restore/restore.h"
+#include "operations/restore/restore.h"
 #include "sim/scenarios/scene.h"
 #include "sim/storage/memory_databases.h"
 

@@ -1,8 +1,8 @@
 #include <algorithm>
 
 #include "gtest/gtest.h"
-#include "lease/lease_format.h"
 #include "sim/scenarios/scene.h"
+#include "store/lease/lease_format.h"
 
 namespace kvorum::sim {
 namespace {

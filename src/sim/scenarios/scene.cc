@@ -5,13 +5,13 @@
 
 #include "base/check.h"
 #include "fmt/format.h"
-#include "health/risks.h"
-#include "member/inspect.h"
-#include "mvcc/testing/whole_batches.h"
+#include "node/health/risks.h"
+#include "node/member/inspect.h"
 #include "sim/check/member_checker.h"
 #include "sim/check/raft_checker.h"
 #include "sim/clients/wire.h"
 #include "sim/truth.h"
+#include "store/mvcc/testing/whole_batches.h"
 
 namespace kvorum::sim {
 

@@ -6,13 +6,13 @@
 #include <vector>
 
 #include "absl/functional/function_ref.h"
-#include "apply/request.h"
 #include "base/alive.h"
 #include "google/protobuf/message_lite.h"
 #include "sim/client.h"
 #include "sim/network.h"
 #include "sim/node.h"
 #include "sim/scheduler.h"
+#include "store/apply/request.h"
 
 namespace kvorum::sim {
 

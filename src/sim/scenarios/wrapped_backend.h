@@ -4,7 +4,7 @@
 #include <memory>
 #include <utility>
 
-#include "backend/memory_backend.h"
+#include "store/backend/memory_backend.h"
 
 namespace kvorum::sim {
 

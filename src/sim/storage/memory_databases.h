@@ -4,9 +4,9 @@
 #include <string_view>
 #include <utility>
 
-#include "backend/memory_backend.h"
 #include "base/status.h"
-#include "restore/ports.h"
+#include "operations/restore/ports.h"
+#include "store/backend/memory_backend.h"
 
 namespace kvorum::sim {
 

@@ -2,9 +2,9 @@
 
 #include <iterator>
 
-#include "apply/entry_view.h"
 #include "base/wire.h"
-#include "raft/types.h"
+#include "consensus/raft/types.h"
+#include "store/apply/entry_view.h"
 
 namespace kvorum::sim {
 

@@ -4,11 +4,11 @@
 #include <set>
 #include <string>
 
-#include "apply/entry_view.h"
 #include "gtest/gtest.h"
-#include "member/inspect.h"
-#include "member/testing/world.h"
+#include "node/member/inspect.h"
+#include "node/member/testing/world.h"
 #include "rapidcheck/gtest.h"
+#include "store/apply/entry_view.h"
 
 namespace kvorum::sim {
 namespace {

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "archive/format/timeline.h"
 #include "fmt/format.h"
+#include "operations/archive/format/timeline.h"
 
 namespace kvorum::sim {
 

@@ -5,8 +5,8 @@
 #include <memory>
 #include <string>
 
-#include "archive/target/target.h"
-#include "restore/ports.h"
+#include "operations/archive/target/target.h"
+#include "operations/restore/ports.h"
 #include "sim/history.h"
 
 namespace kvorum::sim {

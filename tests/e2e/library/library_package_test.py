@@ -132,5 +132,5 @@ def test_it_is_fetched_from_git_without_the_server() -> None:
         build = os.path.join(folder, "build")
         run("cmake", "-S", folder, "-B", build, "-G", "Ninja")
         inputs = run("ninja", "-C", build, "-t", "inputs", "app").split()
-        assert any("src/client" in name for name in inputs) and not any("src/raft" in name for name in inputs), inputs
+        assert any("src/api/client" in name for name in inputs) and not any("src/consensus/raft" in name for name in inputs), inputs
         run("ninja", "-C", build, *(name for name in inputs if name.startswith("CMakeFiles/app.dir/")))

@@ -100,7 +100,7 @@ def test_alerts_lead_to_a_section() -> None:
 
 @pytest.mark.part("ci")
 def test_each_problem_code_has_an_entry() -> None:
-    header = (ROOT / "src" / "health" / "problem.h").read_text()
+    header = (ROOT / "src/node/health/problem.h").read_text()
     codes = re.findall(r'"([a-z0-9-]+)"', header.partition("kCodeNames =")[2].partition(";")[0])
     page = (ROOT / "docs" / "problem-codes.md").read_text()
     assert len(codes) > 30 and re.findall(r"(?m)^\| `([a-z0-9-]+)` \|", page) == codes

@@ -1,4 +1,4 @@
-"""The list of problems in `status`, `doctor`, `endpoint health` and the metrics. src/health/problems_test.cc provokes every code."""
+"""The list of problems in `status`, `doctor`, `endpoint health` and the metrics. src/node/health/problems_test.cc provokes every code."""
 
 import contextlib
 import json

@@ -495,7 +495,7 @@ def test_the_nospace_remedy_works_twice_while_a_member_is_down():
 
 @pytest.mark.part("ci")
 def test_every_code_has_a_row():
-    names = re.search(r"kCodeNames =(.*?);", (HERE.parents[2] / "src/health/problem.h").read_text(), re.DOTALL)[1]
+    names = re.search(r"kCodeNames =(.*?);", (HERE.parents[2] / "src/node/health/problem.h").read_text(), re.DOTALL)[1]
     assert set(re.findall(r'"(.*?)"', names)) == {code for code, *_ in ROWS.values()}
 
 

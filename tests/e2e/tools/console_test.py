@@ -527,7 +527,7 @@ def test_a_certificate_is_a_login_but_not_for_other_sites() -> None:
 
 
 def test_every_text_is_translated() -> None:
-    folder = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "..", "src", "console", "page")
+    folder = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "..", "src", "api", "console", "page")
     used = set()
     translated = set()
     for name in sorted(os.listdir(folder)):

@@ -16,8 +16,8 @@
 #include "api/v2/handler.h"
 #include "base/check.h"
 #include "fmt/format.h"
-#include "http/server.h"
-#include "member/testing/fake_member.h"
+#include "net/http/server.h"
+#include "node/member/testing/fake_member.h"
 
 namespace kvorum::api_v2::testing {
 

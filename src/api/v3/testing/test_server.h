@@ -9,9 +9,9 @@
 #include "absl/synchronization/notification.h"
 #include "api/v3/services.h"
 #include "base/check.h"
-#include "grpc/client.h"
-#include "http/server.h"
-#include "member/testing/fake_member.h"
+#include "net/grpc/client.h"
+#include "net/http/server.h"
+#include "node/member/testing/fake_member.h"
 
 namespace kvorum::api_v3::testing {
 

@@ -8,8 +8,8 @@
 #include "sim/check/v2_checker.h"
 #include "sim/check/v2_notes.h"
 #include "sim/history.h"
-#include "v2store/store.h"
-#include "v2store/testing.h"
+#include "store/v2store/store.h"
+#include "store/v2store/testing.h"
 
 namespace kvorum::sim::testing {
 

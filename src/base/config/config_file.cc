@@ -1,0 +1,261 @@
+#include "base/config/config_file.h"
+
+#include <charconv>
+#include <cmath>
+#include <map>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_replace.h"
+#include "base/check.h"
+#include "base/config/go_text.h"
+#include "base/config/yaml.h"
+#include "base/status.h"
+
+namespace kvorum::config {
+namespace {
+
+std::string_view JsonName(const YamlValue& value) {
+  constexpr std::string_view kNames[] = {"null",   "bool",   "number", "number",
+                                         "number", "string", "array",  "object"};
+  return kNames[value.data.index()];
+}
+
+/// A number as Go's JSON has it ("10000" for 1e4); nothing for another value.
+std::optional<std::string> NumberText(const YamlValue& value) {
+  if (const auto* integer = std::get_if<int64_t>(&value.data)) return fmt::format("{}", *integer);
+  if (const auto* natural = std::get_if<uint64_t>(&value.data)) return fmt::format("{}", *natural);
+  const auto* real = std::get_if<double>(&value.data);
+  if (real == nullptr) return std::nullopt;
+  constexpr double kLeastWithExponent = 1e21;
+  const bool whole = std::trunc(*real) == *real && std::abs(*real) < kLeastWithExponent;
+  return whole ? fmt::format("{:.0f}", *real) : fmt::format("{}", *real);
+}
+
+/// The keys of the file, and the names of its sections ("discovery-config.client"), in small letters.
+struct Keys {
+  std::map<std::string, const Flag*> flags;
+  std::map<std::string, std::string> sections;  // with the name of a key in it, for the message
+};
+
+const Keys& KnownKeys() {
+  static const auto* const keys = [] {
+    auto* made = new Keys();
+    for (const FlagSection& section : FlagSections()) {
+      for (const Flag& flag : section.flags) {
+        if (flag.file_key.empty()) continue;
+        const std::string key(flag.file_key);
+        made->flags.emplace(key, &flag);
+        for (size_t dot = key.find('.'); dot != std::string::npos; dot = key.find('.', dot + 1)) {
+          made->sections.emplace(key.substr(0, dot), key.substr(dot + 1));
+        }
+      }
+    }
+    return made;
+  }();
+  return *keys;
+}
+
+/// The name that the flag's kind is read by: its own, or that of the flag that replaces it.
+Kind KindOf(const Flag& flag) {
+  return flag.replaced_by.empty() ? flag.kind : FindFlag(flag.replaced_by)->kind;
+}
+
+absl::Status TypeError(std::string_view key, int line, std::string_view found, std::string_view wanted,
+                       std::string_view hint = "") {
+  return absl::InvalidArgumentError(fmt::format(
+      "error unmarshaling JSON: while decoding JSON: json: cannot unmarshal {} into Go struct field "
+      "configYAML.{} of type {} (line {}{})",
+      found, key, wanted, line, hint));
+}
+
+absl::Status Unfit(const Flag& flag, const YamlValue& value) {
+  const Kind kind = KindOf(flag);
+  const bool needs_quotes = GoTypeName(kind) == "string" && NumberText(value).has_value();
+  const std::string_view hint = needs_quotes ? "; write it in quotes" : "";
+  return TypeError(flag.file_key, value.line, JsonName(value), GoTypeName(kind), hint);
+}
+
+/// A list as the flag's parser would have been given it.
+absl::StatusOr<std::string> ListText(const Flag& flag, const YamlValue& value) {
+  if (const auto* text = std::get_if<std::string>(&value.data)) return *text;
+  const auto* list = std::get_if<YamlValue::List>(&value.data);
+  if (list == nullptr) return Unfit(flag, value);
+  std::vector<std::string> parts;
+  for (const YamlValue& part : *list) {
+    if (std::holds_alternative<std::monostate>(part.data)) continue;
+    const auto* text = std::get_if<std::string>(&part.data);
+    if (text == nullptr) return TypeError(flag.file_key, part.line, JsonName(part), "string");
+    if (text->empty() && flag.kind == Kind::kPaths) {
+      return absl::InvalidArgumentError(fmt::format(
+          "open sink \"\": open : no such file or directory ({}, line {})", flag.file_key, part.line));
+    }
+    parts.push_back(*text);
+  }
+  return absl::StrJoin(parts, ",");
+}
+
+/// The text that a flag's parser would have been given.
+absl::StatusOr<std::string> TextOf(const Flag& flag, const YamlValue& value) {
+  const Kind kind = KindOf(flag);
+  switch (kind) {
+    case Kind::kBool:
+      if (const bool* truth = std::get_if<bool>(&value.data)) return std::string(*truth ? "true" : "false");
+      return Unfit(flag, value);
+    case Kind::kUint:
+    case Kind::kUint32:
+    case Kind::kInt:
+    case Kind::kDuration: {
+      const auto* with_unit = std::get_if<std::string>(&value.data);
+      if (with_unit != nullptr && (kind == Kind::kDuration || flag.IsSize())) return *with_unit;
+      const std::optional<std::string> digits = NumberText(value);
+      if (!digits.has_value()) return Unfit(flag, value);
+      int64_t signed_value = 0;
+      uint64_t natural = 0;
+      const uint64_t max = kind == Kind::kUint32 ? UINT32_MAX : UINT64_MAX;
+      const bool is_signed = kind == Kind::kInt || kind == Kind::kDuration;
+      const NumberError error =
+          is_signed ? ParseInt(*digits, &signed_value) : ParseUint(*digits, max, &natural);
+      if (error != NumberError::kNone) {
+        return TypeError(flag.file_key, value.line, "number " + *digits, GoTypeName(kind));
+      }
+      return kind == Kind::kDuration ? *digits + "ns" : *digits;
+    }
+    case Kind::kList:
+    case Kind::kPaths:
+      return ListText(flag, value);
+    case Kind::kString:
+      // Without quotes YAML takes these words for truth values.
+      if (const bool* truth = std::get_if<bool>(&value.data); truth != nullptr && flag.name == "proxy") {
+        return std::string(*truth ? "on" : "off");
+      }
+      [[fallthrough]];
+    case Kind::kPath:
+    case Kind::kUrls:
+    case Kind::kOptionalUrls:
+    case Kind::kOrigins:
+    case Kind::kGates:
+    case Kind::kIgnored:
+      if (const auto* text = std::get_if<std::string>(&value.data)) return *text;
+      return Unfit(flag, value);
+  }
+  return Unfit(flag, value);
+}
+
+/// The key that was meant by one that the file does not know, as people write it: the flag's name in place of
+/// the file's sections, or the environment's; empty where nothing is like it.
+std::string MeantKey(std::string_view key) {
+  std::string name = absl::StrReplaceAll(absl::AsciiStrToLower(std::string(key)), {{"_", "-"}});
+  if (name.starts_with("etcd-")) name.erase(0, 5);
+  const Flag* const flag = FindFlag(name);
+  if (flag == nullptr || !flag->replaced_by.empty()) return "";
+  if (flag->file_key.empty()) return "--" + name + ", which cannot be set in the file";
+  return std::string(flag->file_key);
+}
+
+/// A bare number counts nanoseconds. One that was meant as days, seconds or milliseconds would delete the
+/// archive, or copy the whole state without a pause.
+bool IsMistakenUnit(const Flag& flag, const YamlValue& yaml, const Value& value) {
+  const auto* duration = std::get_if<Duration>(&value);
+  if (duration == nullptr || duration->count() <= 0 || !NumberText(yaml).has_value()) return false;
+  return (flag.name == "archive-keep" && *duration < std::chrono::hours(1)) ||
+         (flag.name == "archive-base-interval" && *duration < std::chrono::seconds(1));
+}
+
+class Reader {
+ public:
+  absl::Status ReadSection(const std::string& prefix, const YamlValue::Map& map) {
+    for (const YamlEntry& entry : map) {
+      const bool nested_in_one = entry.key.find('.') != std::string::npos;
+      const std::string key = prefix + absl::AsciiStrToLower(entry.key);
+      const Keys& known = KnownKeys();
+      if (const auto flag = known.flags.find(key); flag != known.flags.end() && !nested_in_one) {
+        KVORUM_RETURN_IF_ERROR(ReadFlag(*flag->second, entry.value));
+        continue;
+      }
+      const auto section = known.sections.find(key);
+      if (section == known.sections.end() || nested_in_one) {
+        IgnoreKey(prefix, entry);
+        continue;
+      }
+      if (std::holds_alternative<std::monostate>(entry.value.data)) continue;
+      const auto* inner = std::get_if<YamlValue::Map>(&entry.value.data);
+      if (inner == nullptr) {
+        return absl::InvalidArgumentError(
+            fmt::format("invalid {} (line {}): it must contain keys such as '{}'", key, entry.value.line,
+                        section->second));
+      }
+      KVORUM_RETURN_IF_ERROR(ReadSection(key + ".", *inner));
+    }
+    return absl::OkStatus();
+  }
+
+  void NoteEmpty() {
+    file_.notes.push_back(
+        {LogLevel::kWarn, "the configuration file is empty, so all settings have their defaults", {}});
+  }
+
+  void IgnoreRest(int line) {
+    file_.notes.push_back({LogLevel::kWarn,
+                           "only the first document in the configuration file has an effect",
+                           {{"line", fmt::format("{}", line)}}});
+  }
+
+  ConfigFile Take() { return std::move(file_); }
+
+ private:
+  void IgnoreKey(const std::string& prefix, const YamlEntry& entry) {
+    Note note{LogLevel::kWarn,
+              "unknown key in the configuration file has no effect",
+              {{"key", prefix + entry.key}, {"line", fmt::format("{}", entry.line)}}};
+    if (std::string meant = MeantKey(entry.key); !meant.empty())
+      note.fields.emplace_back("meant", std::move(meant));
+    file_.notes.push_back(std::move(note));
+  }
+
+  absl::Status ReadFlag(const Flag& flag, const YamlValue& yaml) {
+    if (std::holds_alternative<std::monostate>(yaml.data)) return absl::OkStatus();
+    KVORUM_ASSIGN_OR_RETURN(const std::string text, TextOf(flag, yaml));
+    const Kind kind = KindOf(flag);
+    const bool empty_counts = kind == Kind::kPath || (kind == Kind::kString && flag.choices.empty());
+    if (text.empty() && !empty_counts) return absl::OkStatus();
+    absl::StatusOr<Value> value = ParseValue(flag, text);
+    if (!value.ok()) {
+      return absl::InvalidArgumentError(fmt::format("unexpected error setting up {}: {} (line {})",
+                                                    flag.file_key, std::string(value.status().message()),
+                                                    yaml.line));
+    }
+    if (IsMistakenUnit(flag, yaml, *value)) {
+      file_.notes.push_back({LogLevel::kWarn,
+                             "ignoring a duration that is too short, because a number without a unit means "
+                             "nanoseconds; write it like 30d or 12h",
+                             {{"key", std::string(flag.file_key)}, {"line", fmt::format("{}", yaml.line)}}});
+      return absl::OkStatus();
+    }
+    file_.settings.emplace_back(&flag, *std::move(value));
+    return absl::OkStatus();
+  }
+
+  ConfigFile file_;
+};
+
+}  // namespace
+
+absl::StatusOr<ConfigFile> ParseConfigFile(std::string_view content) {
+  KVORUM_ASSIGN_OR_RETURN(const YamlFile yaml, ReadYaml(content));
+  Reader reader;
+  if (const auto* map = std::get_if<YamlValue::Map>(&yaml.root.data)) {
+    KVORUM_RETURN_IF_ERROR(reader.ReadSection("", *map));
+  } else if (std::holds_alternative<std::monostate>(yaml.root.data)) {
+    reader.NoteEmpty();
+  } else {
+    return absl::InvalidArgumentError(fmt::format(
+        "error unmarshaling JSON: while decoding JSON: json: cannot unmarshal {} into Go value of type "
+        "embed.configYAML (line {}: a key ends with a colon and a space)",
+        JsonName(yaml.root), yaml.root.line));
+  }
+  if (yaml.rest_line > 0) reader.IgnoreRest(yaml.rest_line);
+  return reader.Take();
+}
+
+}  // namespace kvorum::config

@@ -1,0 +1,23 @@
+#pragma once
+
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "base/config/config.h"
+#include "base/config/flag_table.h"
+
+namespace kvorum::config {
+
+/// What a config file says.
+struct ConfigFile {
+  std::vector<std::pair<const Flag*, Value>> settings;  ///< the last one of a flag counts
+  std::vector<Note> notes;                              ///< of what has no effect
+};
+
+/// Reads a config file: YAML, of which JSON is a part, as etcd does. Keys count in any letter case; keys
+/// without a value are as if they were not there. Errors: InvalidArgument, one line, with line and key.
+absl::StatusOr<ConfigFile> ParseConfigFile(std::string_view content);
+
+}  // namespace kvorum::config

@@ -1,0 +1,90 @@
+#pragma once
+
+#include <openssl/ssl.h>
+#include <sys/stat.h>
+
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "absl/container/flat_hash_set.h"
+#include "absl/synchronization/mutex.h"
+#include "net/http/tls/expiry.h"
+#include "net/http/tls/files.h"
+#include "net/http/tls/secret.h"
+#include "net/http/tls/tls.h"
+
+namespace kvorum::http {
+
+/// Serial numbers in the format of SerialOf.
+using RevokedSerials = absl::flat_hash_set<std::string>;
+
+/// The inputs and the result of verifying the peer's certificate.
+struct Verification {
+  bool of_client = false;
+  std::string host;                               ///< the certificate must cover this host; empty on servers
+  const TlsOptions* options = nullptr;            ///< further requirements
+  std::shared_ptr<const RevokedSerials> revoked;  ///< shared with the SslContext
+  std::string refused;                            ///< Go's error message; empty unless rejected
+  TlsPeer peer;                                   ///< the names in a rejected certificate
+};
+
+/// The OpenSSL implementation of TlsContext, which the streams use.
+class SslContext final : public TlsContext {
+ public:
+  enum class Side { kClient, kServer };
+
+  static absl::StatusOr<std::shared_ptr<const TlsContext>> Make(const TlsOptions& options, Side side);
+  SslContext(TlsOptions options, Side side)
+      : options_(std::move(options)), side_(side), keys_(options_.secrets.begin(), options_.secrets.end()) {}
+
+  /// `host` and `protocols` are as for NewTlsClientStream, and empty on servers. `verification` is filled in,
+  /// and must outlive the connection.
+  SSL* NewConnection(const std::string& host, const std::vector<std::string>& protocols,
+                     Verification* verification) const;
+  bool has_secret() const override { return !keys_.empty(); }
+  bool allows_plain() const override {
+    return options_.is_required == nullptr || !options_.is_required->load();
+  }
+  Side side() const { return side_; }
+  Expiry expiry() const { return Current().expiry; }
+
+  /// ALPN in its wire format, by preference.
+  std::string_view protocols() const {
+    return prefers_http1() ? std::string_view("\x08http/1.1\x02h2") : protocols_;
+  }
+
+ private:
+  /// The result of loading the files once. Shared with the connections.
+  struct Loaded {
+    std::shared_ptr<SSL_CTX> context;
+    std::shared_ptr<const RevokedSerials> revoked;
+    Expiry expiry;
+  };
+
+  /// File metadata, for detecting changes.
+  struct Stamp {
+    std::vector<struct stat> files;
+    bool operator==(const Stamp& other) const;
+  };
+  Stamp StatFiles() const;
+  /// Reloads changed files. If that fails, returns the last good state.
+  Loaded Current() const;
+
+  absl::StatusOr<Loaded> Load() const;
+  absl::Status LoadCertificate(SSL_CTX* context) const;
+  absl::Status LoadCas(SSL_CTX* context, const std::vector<CrlPtr>& lists) const;
+  absl::Status SetVersions(SSL_CTX* context) const;
+  absl::Status SetCiphers(SSL_CTX* context) const;
+
+  const TlsOptions options_;
+  const Side side_;
+  const std::vector<SharedKey> keys_;
+  std::string protocols_;  // ALPN wire format; constant after Make
+
+  mutable absl::Mutex mutex_;
+  mutable Loaded current_ ABSL_GUARDED_BY(mutex_);
+  mutable Stamp stamp_ ABSL_GUARDED_BY(mutex_);  // at the last attempt to load
+};
+
+}  // namespace kvorum::http

@@ -1,0 +1,94 @@
+#include "net/http/tls/issuer.h"
+
+#include <openssl/evp.h>
+#include <openssl/pem.h>
+#include <openssl/x509v3.h>
+
+#include <memory>
+
+#include "base/free_with.h"
+#include "fmt/format.h"
+#include "net/http/tls/certificate.h"
+#include "net/http/tls/files.h"
+
+namespace kvorum::http {
+namespace {
+
+using BioPointer = std::unique_ptr<BIO, FreeWith<BIO_free>>;
+
+constexpr size_t kRsaBits = 2048;
+constexpr int kSerialBits = 127;
+
+BioPointer PemReader(const std::string& pem) {
+  return BioPointer(BIO_new_mem_buf(pem.data(), static_cast<int>(pem.size())));
+}
+
+std::string ContentOf(BIO* buffer) {
+  const char* content = nullptr;
+  const auto size = static_cast<size_t>(BIO_get_mem_data(buffer, &content));
+  return {content, size};
+}
+
+/// Sets everything except the extensions and the signature.
+bool SetFields(X509* certificate, EVP_PKEY* key, const CertificateTemplate& wanted, X509* issuer) {
+  const std::unique_ptr<BIGNUM, FreeWith<BN_free>> serial(BN_new());
+  return serial != nullptr && BN_rand(serial.get(), kSerialBits, BN_RAND_TOP_ONE, BN_RAND_BOTTOM_ANY) == 1 &&
+         BN_to_ASN1_INTEGER(serial.get(), X509_get_serialNumber(certificate)) != nullptr &&
+         X509_set_version(certificate, X509_VERSION_3) == 1 &&
+         X509_gmtime_adj(X509_getm_notBefore(certificate), -wanted.backdate.count()) != nullptr &&
+         X509_time_adj_ex(X509_getm_notAfter(certificate), wanted.days, 0, nullptr) != nullptr &&
+         X509_set_pubkey(certificate, key) == 1 &&
+         X509_NAME_add_entry_by_txt(
+             X509_get_subject_name(certificate), wanted.subject_field.c_str(), MBSTRING_ASC,
+             reinterpret_cast<const unsigned char*>(wanted.subject.c_str()), -1, -1, 0) == 1 &&
+         X509_set_issuer_name(certificate, X509_get_subject_name(issuer)) == 1;
+}
+
+bool AddExtensions(X509* certificate, X509* issuer, const CertificateTemplate& wanted) {
+  std::string names;
+  for (const std::string& host : wanted.hosts)
+    names +=
+        fmt::format("{}{}:{}", names.empty() ? "" : ",", AddressBytes(host).empty() ? "DNS" : "IP", host);
+  auto extensions = wanted.extensions;
+  if (!names.empty()) extensions.emplace_back(NID_subject_alt_name, names);
+  X509V3_CTX context{};
+  X509V3_set_ctx(&context, issuer, certificate, nullptr, nullptr, 0);
+  for (const auto& [id, value] : extensions) {
+    const std::unique_ptr<X509_EXTENSION, FreeWith<X509_EXTENSION_free>> extension(
+        X509V3_EXT_conf_nid(nullptr, &context, id, value.c_str()));
+    if (extension == nullptr || X509_add_ext(certificate, extension.get(), -1) != 1) return false;
+  }
+  return true;
+}
+
+}  // namespace
+
+absl::StatusOr<PemPair> IssueCertificate(const CertificateTemplate& wanted, const PemPair* ca) {
+  X509Ptr ca_certificate;
+  KeyPtr ca_key;
+  if (ca != nullptr) {
+    ca_certificate.reset(PEM_read_bio_X509(PemReader(ca->certificate).get(), nullptr, nullptr, nullptr));
+    ca_key.reset(PEM_read_bio_PrivateKey(PemReader(ca->key).get(), nullptr, nullptr, nullptr));
+    if (!ca_certificate || !ca_key || X509_check_private_key(ca_certificate.get(), ca_key.get()) != 1)
+      return absl::InvalidArgumentError("the CA's key is missing, or does not match the CA's certificate");
+  }
+  const KeyPtr key(wanted.key_type == CertificateTemplate::KeyType::kRsa2048
+                       ? EVP_PKEY_Q_keygen(nullptr, nullptr, "RSA", kRsaBits)
+                       : EVP_PKEY_Q_keygen(nullptr, nullptr, "EC", "P-256"));
+  const X509Ptr certificate(X509_new());
+  const BioPointer certificate_pem(BIO_new(BIO_s_mem()));
+  const BioPointer key_pem(BIO_new(BIO_s_mem()));
+  X509* const issuer = ca != nullptr ? ca_certificate.get() : certificate.get();
+  const bool is_created =
+      key != nullptr && certificate != nullptr && certificate_pem != nullptr && key_pem != nullptr &&
+      SetFields(certificate.get(), key.get(), wanted, issuer) &&
+      AddExtensions(certificate.get(), issuer, wanted) &&
+      X509_sign(certificate.get(), ca != nullptr ? ca_key.get() : key.get(), EVP_sha256()) > 0 &&
+      PEM_write_bio_X509(certificate_pem.get(), certificate.get()) == 1 &&
+      PEM_write_bio_PrivateKey(key_pem.get(), key.get(), nullptr, nullptr, 0, nullptr, nullptr) == 1;
+  if (!is_created)
+    return absl::InternalError(fmt::format("cannot create the certificate {}", wanted.subject));
+  return PemPair{.certificate = ContentOf(certificate_pem.get()), .key = ContentOf(key_pem.get())};
+}
+
+}  // namespace kvorum::http

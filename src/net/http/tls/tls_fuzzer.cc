@@ -1,0 +1,66 @@
+#include <openssl/err.h>
+#include <openssl/x509.h>
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <string_view>
+#include <vector>
+
+#include "base/check.h"
+#include "base/free_with.h"
+#include "net/http/tls/certificate.h"
+#include "net/http/tls/chain.h"
+#include "net/http/tls/files.h"
+#include "net/http/tls/pem.h"
+
+// The input is a sequence of DER certificates: the trusted CA, the peer's leaf, and the peer's intermediates.
+// The same input is also parsed as a PEM file.
+
+namespace kvorum::http {
+namespace {
+
+using StorePtr = std::unique_ptr<X509_STORE, FreeWith<X509_STORE_free>>;
+using ContextPtr = std::unique_ptr<X509_STORE_CTX, FreeWith<X509_STORE_CTX_free>>;
+void FreeList(STACK_OF(X509) * list) { sk_X509_free(list); }
+
+bool IsSignedBy(X509* certificate, const std::vector<X509Ptr>& others) {
+  for (const X509Ptr& other : others) {
+    EVP_PKEY* const key = X509_get0_pubkey(other.get());
+    if (key != nullptr && X509_verify(certificate, key) == 1) return true;
+  }
+  return X509_cmp(certificate, others.front().get()) == 0;
+}
+
+void Check(const std::vector<X509Ptr>& certificates, CertificateOf side) {
+  const StorePtr store(X509_STORE_new());
+  X509_STORE_add_cert(store.get(), certificates[0].get());
+  const std::unique_ptr<STACK_OF(X509), FreeWith<FreeList>> sent(sk_X509_new_null());
+  for (size_t i = 1; i < certificates.size(); ++i) sk_X509_push(sent.get(), certificates[i].get());
+  const ContextPtr context(X509_STORE_CTX_new());
+  if (X509_STORE_CTX_init(context.get(), store.get(), certificates[1].get(), sent.get()) != 1) return;
+  const Refusal refusal =
+      VerifyCertificate(context.get(), side, side == CertificateOf::kServer ? "localhost" : "");
+  KVORUM_CHECK((refusal.error == X509_V_OK) == refusal.why.empty(), "{}", refusal.why);
+  if (refusal.why.empty())
+    KVORUM_CHECK(IsSignedBy(certificates[1].get(), certificates), "nobody vouches for it");
+}
+
+void Read(std::string_view text) {
+  if (ReadPem(text).empty()) KVORUM_CHECK(!WhyNoPem(text).empty(), "no reason");
+  std::vector<X509Ptr> certificates;
+  const auto* next = reinterpret_cast<const uint8_t*>(text.data());
+  const uint8_t* const end = next + text.size();
+  while (X509* parsed = d2i_X509(nullptr, &next, end - next)) certificates.emplace_back(parsed);
+  ERR_clear_error();
+  if (certificates.size() < 2) return;
+  for (const CertificateOf side : {CertificateOf::kClient, CertificateOf::kServer}) Check(certificates, side);
+}
+
+}  // namespace
+}  // namespace kvorum::http
+
+extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
+  kvorum::http::Read({reinterpret_cast<const char*>(data), size});
+  return 0;
+}

@@ -1,0 +1,44 @@
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "node/health/cluster_health.h"
+#include "store/settings/settings.h"
+
+namespace kvorum::health {
+
+// How the members' flags and the recorded settings give the values in force (docs/settings.md).
+
+/// The member's flag for a setting. Null if the member has not reported since the cluster last changed, or if
+/// the setting has no flag. A member that cannot report a flag is assumed to have the observer's.
+std::optional<int64_t> FlagOf(const ClusterHealth& health, const MemberHealth& member, std::string_view name);
+
+/// The flag that a quorum of the voters has, and also a majority of the voters and standbys together, so that
+/// no promotion or demotion can change the result. Peer encryption is on only if every member can encrypt.
+std::optional<int64_t> AgreedFlag(const ClusterHealth& health, std::string_view name);
+
+/// The flag that the members last agreed on, unless no voter or standby has it any more. `value` may be null.
+std::optional<int64_t> RemainingFlag(const ClusterHealth& health, std::string_view name,
+                                     const settings::Value* value);
+
+/// The newest recorded settings, updated where the flags now agree on something else than before. Absent
+/// flags never overrule a command, and a value from flags lapses with the last such flag.
+settings::Settings Reconcile(const ClusterHealth& health);
+
+/// The value from Reconcile. Where the flags do not agree, the observer's own flag counts, as in etcd.
+/// Null while the outcome depends on members that have not reported.
+std::optional<int64_t> SettingInForce(const ClusterHealth& health, std::string_view name);
+
+/// A member that runs etcd or a release up to 0.3, or may do so. Null if all members follow the settings.
+const MemberHealth* FindMemberWithoutSettings(const ClusterHealth& health);
+
+/// Whether `member` is defragmented automatically: by the setting, or in a mixed cluster by its own flag.
+bool MaintainsSpace(const ClusterHealth& health, const MemberHealth& member);
+
+/// What the leader has to write to the Raft log, if anything.
+std::optional<settings::Settings> DecideSettings(const ClusterHealth& health);
+
+}  // namespace kvorum::health

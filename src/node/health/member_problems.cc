@@ -1,0 +1,326 @@
+#include "node/health/member_problems.h"
+
+#include <algorithm>
+#include <string>
+
+#include "base/human_bytes.h"
+#include "fmt/format.h"
+#include "node/health/cluster_settings.h"
+#include "node/health/problems.h"
+#include "node/health/summary.h"
+
+namespace kvorum::health {
+namespace {
+
+constexpr double kFullShare = 0.8;                 // of the quota, or of the file descriptors
+constexpr int64_t kFragmentedBytes = 100'000'000;  // a smaller file is not worth a defragmentation
+constexpr uint64_t kFarBehindEntries = 5'000;
+// In seconds.
+constexpr double kAdvisedP99Sync = 0.010;  // as etcd advises
+constexpr double kSlowMeanSync = 0.100;
+constexpr double kSlowMeanCommit = 2;
+constexpr double kLateArchive = 60;
+constexpr int64_t kDay = int64_t{24} * 3600;
+
+std::string Size(int64_t bytes) { return HumanBytes(static_cast<uint64_t>(std::max<int64_t>(bytes, 0))); }
+
+class MemberProblems {
+ public:
+  MemberProblems(const ClusterHealth& health, const MemberHealth& member, std::vector<Problem>* problems)
+      : health_(health), member_(member), name_(LabelIn(health, member)), problems_(*problems) {}
+
+  void Find() {
+    State();
+    Links();
+    if (!member_.report) return;
+    const Report& report = *member_.report;
+    for (Problem& problem : FindServingProblems(report, name_)) {
+      // Already reported as the state of the cluster or of the member.
+      if (problem.code == Code::kNoLeader) continue;
+      problem.member = member_.id;
+      problems_.push_back(std::move(problem));
+    }
+    Data(report);
+    Database(report);
+    FreeSpace(report);
+    if (!report.vitals) return;
+    Latency(*report.vitals);
+    Process(*report.vitals);
+    // A member that is starting has not checked the archive yet.
+    if (!report.is_starting) Archive(*report.vitals);
+  }
+
+ private:
+  void State() {
+    const MemberState state = StateOf(health_, member_);
+    const std::string detail = DetailOf(health_, member_);
+    const std::string what =
+        fmt::format("{}{} is {}{}{}", member_.votes() ? "" : fmt::format("the {} ", RoleOf(health_, member_)),
+                    name_, Describe(state), detail.empty() ? "" : ": ", detail);
+    // Only a voter's failure endangers the quorum.
+    const Severity failure_severity = member_.votes() ? Severity::kCritical : Severity::kWarning;
+    switch (state) {
+      case MemberState::kUnreachable:
+        return Add(Code::kMemberUnreachable, failure_severity, what, RemedyForUnreachable());
+      case MemberState::kPartitioned:
+      case MemberState::kLagging:
+        return Add(Code::kMemberLagging, failure_severity, what,
+                   "Check the network between the member and the leader, including large packets (MTU), and "
+                   "the member's disk.");
+      case MemberState::kCatchingUp:
+      case MemberState::kResyncing:
+      case MemberState::kWaiting:
+        return Add(Code::kMemberStarting, Severity::kWarning, what,
+                   "If this persists, check the member's server log.");
+      case MemberState::kStalled:
+      case MemberState::kCorrupt:
+        return;  // see FindServingProblems
+      case MemberState::kHealthy:
+        return Replication();
+    }
+  }
+
+  std::string RemedyForUnreachable() const {
+    std::string restart =
+        "Check the machine and the server log, and restart the member with its existing data directory.";
+    if (health_.service() != ClusterHealth::Service::kAvailable) return restart;
+    return restart + (health_.runs_itself()
+                          ? " If the member is permanently lost, start a new machine with --join."
+                          : " If the member is permanently lost, remove it and add a new member.");
+  }
+
+  void Replication() {
+    if (!member_.votes() && !member_.profile().is_replica && !health_.runs_itself()) {
+      Add(Code::kMemberNotVoting, Severity::kNote, fmt::format("{} is a learner and does not vote", name_),
+          "Let the learner catch up.", {fmt::format("kvorumctl member promote {:x}", member_.id.value())});
+    }
+    if (!member_.report) return;
+    // Reports are of different ages. If the leader reports the progress, only the member's own backlog is
+    // left to judge, which a busy member lets grow to the limit.
+    const Report& report = *member_.report;
+    const uint64_t behind =
+        report.log ? report.committed_index - std::min(report.committed_index, report.applied_index)
+                   : health_.EntriesBehind(member_);
+    if (behind > (report.log ? 4 : 1) * kFarBehindEntries) {
+      Add(Code::kMemberLagging, Severity::kWarning, fmt::format("{} is {} entries behind", name_, behind),
+          "Check the member's disk and network.");
+    }
+  }
+
+  void Links() {
+    for (const MemberHealth& other : health_.members) {
+      if (member_.id < other.id && member_.IsPartitionedFrom(other)) {
+        Add(Code::kMembersApart, Severity::kWarning,
+            fmt::format("{} and {} cannot reach each other", name_, LabelIn(health_, other)),
+            "Check the network between their peer URLs.");
+      }
+    }
+  }
+
+  void Data(const Report& report) {
+    for (const std::string& conflict : report.conflicts) {
+      Add(Code::kHistoryConflict, Severity::kCritical, fmt::format("{} reports a {}", name_, conflict),
+          std::string(kAdviceOnConflict));
+    }
+    if (report.vitals && report.vitals->awaits_repair) {
+      Add(Code::kMemberCorrupt, Severity::kCritical,
+          fmt::format("{} has a corrupt file, and cannot repair itself yet", name_),
+          "Do not restart the member. The server log says what the repair is waiting for.");
+    }
+    if (report.vitals && report.vitals->keeps_mismatched_files) {
+      Add(Code::kFilesKept, Severity::kWarning,
+          fmt::format("{} has resynced after a hash mismatch, and keeps its earlier, intact files", name_),
+          "Check that the cluster has the data that you expect. Then delete the directories damaged/mismatch "
+          "in the member's directories backend, snap and wal.");
+    }
+    if (report.vitals && report.vitals->keeps_imported_database) {
+      Add(Code::kImportKept, Severity::kNote,
+          fmt::format("{} keeps the database that it has imported from etcd, with a plain copy of all values "
+                      "of that time",
+                      name_),
+          "Once you have a backup, empty the file member/snap/db.etcd-imported with `truncate -s 0`.");
+    }
+    if (report.repair.count > 0) {
+      Add(Code::kMemberRepaired, Severity::kNote,
+          fmt::format("{} has repaired corrupt or lost data (repairs: {})", name_, report.repair.count),
+          "The server log gives the cause. If this happens again, replace the member's disk.");
+    }
+  }
+
+  void Database(const Report& report) {
+    const MemberHealth* const leader = health_.leader();
+    const bool is_compacted = leader != nullptr && leader->report && leader->report->reclaims_space;
+    const int64_t in_use = report.database_bytes_in_use;
+    if (!is_compacted && report.quota_bytes > 0 &&
+        static_cast<double>(in_use) > kFullShare * static_cast<double>(report.quota_bytes)) {
+      Add(Code::kDatabaseFull, Severity::kWarning,
+          fmt::format("{} uses {} of its quota of {}", name_, Size(in_use), Size(report.quota_bytes)),
+          RemedyForFullDatabase(health_), {kCompactCommand, kDefragCommand});
+    }
+    if (report.database_bytes > kFragmentedBytes && in_use > 0 && in_use < report.database_bytes / 2 &&
+        !MaintainsSpace(health_, member_)) {
+      Add(Code::kDatabaseFragmented, Severity::kWarning,
+          fmt::format("the database of {} takes {}, but only {} are in use", name_,
+                      Size(report.database_bytes), Size(in_use)),
+          "", {kDefragCommand});
+    }
+  }
+
+  void FreeSpace(const Report& report) {
+    const auto judge = [this](std::string_view disk, std::optional<int64_t> free, int64_t needed) {
+      if (!free || *free >= needed) return;
+      Add(Code::kDiskFull, Severity::kWarning,
+          fmt::format("the {} of {} has {} free, but needs {}", disk, name_, Size(*free), Size(needed)),
+          "Enlarge the disk, or free space outside the member's directories. A member exits when a disk "
+          "write "
+          "fails.");
+    };
+    judge("disk", report.disks.free_bytes, report.needed_disk_bytes());
+    judge("WAL disk", report.disks.wal_free_bytes, report.disks.wal_growth_bytes);
+  }
+
+  void Latency(const Vitals& vitals) {
+    const auto add = [this](Severity severity, std::string_view what, double seconds) {
+      Add(Code::kDiskSlow, severity,
+          fmt::format("the disk of {} is slow: {} {:.0f} ms", name_, what, seconds * 1000),
+          "Use an SSD that no other program writes to.");
+    };
+    if (vitals.mean_sync >= kSlowMeanSync) {
+      add(Severity::kWarning, "WAL syncs take on average", vitals.mean_sync);
+    } else if (vitals.mean_commit >= kSlowMeanCommit) {
+      add(Severity::kWarning, "database commits take on average", vitals.mean_commit);
+    } else if (vitals.p99_sync > kAdvisedP99Sync) {
+      add(Severity::kNote, "1% of WAL syncs take more than", vitals.p99_sync);
+    }
+  }
+
+  void Process(const Vitals& vitals) {
+    if (vitals.open_files > kFullShare * vitals.max_files && vitals.max_files > 0) {
+      Add(Code::kOpenFiles, Severity::kWarning,
+          fmt::format("{} has {:.0f} of at most {:.0f} files open", name_, vitals.open_files,
+                      vitals.max_files),
+          "Raise the file descriptor limit (LimitNOFILE, ulimit -n). At the limit, the member cannot accept "
+          "connections.");
+    }
+    if (vitals.refused_requests > 0) {
+      Add(Code::kOverloaded, Severity::kWarning,
+          fmt::format("{} is overloaded, and has just refused requests (requests: {:.0f})", name_,
+                      vitals.refused_requests),
+          "`kvorumctl top`, run by a user with the root role, shows the heaviest clients.");
+    }
+    if (vitals.refused_connections > 0) {
+      Add(Code::kOverloaded, Severity::kWarning,
+          fmt::format(
+              "{} is at its connection limit, and has just closed client connections (connections: {:.0f})",
+              name_, vitals.refused_connections),
+          "Stop the client that leaks connections, which the server log names, or raise the member's memory "
+          "limit and file descriptor limit.");
+    }
+    if (vitals.is_v2_open) {
+      Add(Code::kV2Open, Severity::kWarning,
+          fmt::format(
+              "authentication is on, but the v2 API of {} is open: anybody can read and write its keys",
+              name_),
+          "Start the member with --enable-v2=false, or enable the v2 API's own authentication and restrict "
+          "the guest role.");
+    }
+    for (const auto& [kind, certificate] : vitals.certificates) {
+      if (std::optional<Problem> problem = FindCertificateProblem(kind, certificate, name_))
+        Add(problem->code, problem->severity, std::move(problem->what), std::move(problem->remedy));
+    }
+  }
+
+  void Archive(const Vitals& vitals) {
+    if (vitals.is_archive_failing) {
+      Add(Code::kArchiveFailing, &member_ == health_.leader() ? Severity::kCritical : Severity::kWarning,
+          fmt::format("the archive of {} is failing", name_),
+          "Check the server log, and that the member can write to the --archive location. Save a snapshot in "
+          "the meantime.");
+    } else if (vitals.archive_lag > kLateArchive) {
+      Add(Code::kArchiveBehind, Severity::kWarning,
+          fmt::format("the archive of {} is {:.0f} s behind", name_, vitals.archive_lag),
+          "Check whether the --archive location is slow.");
+    }
+  }
+
+  void Add(Code code, Severity severity, std::string what, std::string remedy,
+           std::vector<std::string> commands = {}) {
+    problems_.push_back(
+        {code, severity, member_.id, std::move(what), std::move(remedy), std::move(commands)});
+  }
+
+  const ClusterHealth& health_;
+  const MemberHealth& member_;
+  const std::string name_;
+  std::vector<Problem>& problems_;
+};
+
+}  // namespace
+
+void AddMemberProblems(const ClusterHealth& health, const MemberHealth& member,
+                       std::vector<Problem>& problems) {
+  MemberProblems(health, member, &problems).Find();
+}
+
+std::string RemedyForFullDatabase(const ClusterHealth& health) {
+  return fmt::format(
+      "To keep all keys and old revisions, {}, and disarm any alarm. Otherwise, delete the keys that you do "
+      "not need, "
+      "and let the following commands discard all old revisions. Ignore errors about members that are down.",
+      FindMemberWithoutSettings(health) == nullptr
+          ? "raise the quota with `kvorumctl settings set quota-backend-bytes SIZE`"
+          : "raise --quota-backend-bytes on all members");
+}
+
+std::vector<Problem> FindServingProblems(const Report& report, std::string_view name) {
+  std::vector<Problem> problems;
+  const auto add = [&](Code code, Severity severity, std::string_view what, std::string_view remedy) {
+    problems.push_back({code, severity, report.id, fmt::format("{} {}", name, what), std::string(remedy)});
+  };
+  if (const std::string_view why = report.stall.Why(); !why.empty()) {
+    add(report.stall.degree == Stall::Degree::kHung ? Code::kMemberHung : Code::kMemberStalled,
+        Severity::kCritical, fmt::format("is stalled: {}", why), "Check the member's disk.");
+  }
+  if (report.integrity.is_doomed)
+    add(Code::kMemberCorrupt, Severity::kCritical, fmt::format("is corrupt: {}", kUnrepairableMessage),
+        "Check the member's disk.");
+  if (report.integrity.has_hash_mismatch) {
+    add(Code::kHashMismatch, Severity::kCritical,
+        report.integrity.is_copy
+            ? "has a hash mismatch with another voter, and its data is an unconfirmed copy"
+            : "has a hash mismatch with another voter",
+        "If this persists, no quorum agrees on one hash. Find out which member has the correct data; an "
+        "unconfirmed copy is not independent evidence. Transfer leadership to the correct member, then "
+        "resync "
+        "the others one at a time, without removing them: see \"Repair\" in the manual.");
+  }
+  if (report.leader == MemberId(0))
+    add(Code::kNoLeader, Severity::kCritical, "has no leader", AdviceOn(ClusterHealth::Service::kNoLeader));
+  if (report.awaits_vote) {
+    add(Code::kMemberNotVoting, Severity::kWarning, "is not ready until promoted to voter",
+        "Do not stop another member yet. `kvorumctl status` shows what autopilot is waiting for.");
+  }
+  return problems;
+}
+
+std::optional<Problem> FindCertificateProblem(std::string_view kind, const Vitals::Certificate& certificate,
+                                              std::string_view owner_name) {
+  const int64_t seconds_left = certificate.seconds_left;
+  // Automatic renewals are due when a third of the lifetime is left.
+  const int64_t lifetime = certificate.lifetime_seconds > 0 ? certificate.lifetime_seconds : INT64_MAX;
+  if (seconds_left > std::min(30 * kDay, lifetime / 4)) return std::nullopt;
+  const std::string_view what = kind == "server-ca" ? "a client CA certificate"
+                                : kind == "peer"    ? "the peer certificate"
+                                : kind == "peer-ca" ? "a peer CA certificate"
+                                : kind == "ca"      ? "a CA certificate"
+                                                    : "the certificate";
+  const std::string when = seconds_left < 0      ? "has expired"
+                           : seconds_left < kDay ? "expires within a day"
+                                                 : fmt::format("expires in {} days", seconds_left / kDay);
+  return Problem{Code::kCertificateExpires,
+                 seconds_left < std::min(7 * kDay, lifetime / 10) ? Severity::kCritical : Severity::kWarning,
+                 MemberId(0), fmt::format("{} of {} {}", what, owner_name, when),
+                 "Replace the certificate file. Kvorum members reload certificates without a restart."};
+}
+
+}  // namespace kvorum::health

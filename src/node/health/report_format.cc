@@ -1,0 +1,369 @@
+#include "node/health/report_format.h"
+
+#include <algorithm>
+#include <chrono>
+
+#include "base/utf8.h"
+#include "node/health/problems.h"
+#include "node/health/summary.h"
+
+namespace kvorum::health {
+namespace {
+
+using std::chrono::milliseconds;
+
+constexpr size_t kMaxSummaryBytes = 2 << 10;
+
+int64_t UnixSeconds(WallTime time) {
+  return std::chrono::floor<std::chrono::seconds>(time.time_since_epoch()).count();
+}
+
+WallTime TimeOf(int64_t unix_seconds) {
+  constexpr int64_t kLastSecond = INT64_MAX / 1'000'000'000;  // the last that fits in 64-bit nanoseconds
+  return WallTime(std::chrono::seconds(std::clamp<int64_t>(unix_seconds, 0, kLastSecond)));
+}
+
+uint32_t Milliseconds(std::chrono::nanoseconds time) {
+  return static_cast<uint32_t>(std::min<int64_t>(time / milliseconds(1), UINT32_MAX));
+}
+
+void Encode(const Stall& stall, kvorumpb::Stall& encoded) {
+  encoded.set_part(static_cast<uint32_t>(stall.part));
+  encoded.set_degree(static_cast<uint32_t>(stall.degree));
+  encoded.set_milliseconds(Milliseconds(stall.time));
+  encoded.set_longest_milliseconds(Milliseconds(stall.recent_max));
+  encoded.set_why(std::string(stall.Why()));
+}
+
+Stall Decode(const kvorumpb::Stall& encoded) {
+  return {
+      .part = static_cast<Stall::Part>(std::min(encoded.part(), static_cast<uint32_t>(Stall::Part::kRaft))),
+      .degree =
+          static_cast<Stall::Degree>(std::min(encoded.degree(), static_cast<uint32_t>(Stall::Degree::kHung))),
+      .time = milliseconds(encoded.milliseconds()),
+      .recent_max = milliseconds(encoded.longest_milliseconds())};
+}
+
+void Encode(const Integrity& integrity, kvorumpb::Integrity& encoded) {
+  encoded.set_is_copy(integrity.is_copy);
+  encoded.set_is_disputed(integrity.has_hash_mismatch);
+  encoded.set_claims_repair(integrity.claims_repair);
+  encoded.set_is_doomed(integrity.is_doomed);
+}
+
+Integrity Decode(const kvorumpb::Integrity& encoded) {
+  return {.is_copy = encoded.is_copy(),
+          .has_hash_mismatch = encoded.is_disputed(),
+          .claims_repair = encoded.claims_repair(),
+          .is_doomed = encoded.is_doomed()};
+}
+
+void Encode(const Vitals& vitals, kvorumpb::Vitals& encoded) {
+  encoded.set_mean_sync(vitals.mean_sync);
+  encoded.set_p99_sync(vitals.p99_sync);
+  encoded.set_mean_commit(vitals.mean_commit);
+  encoded.set_refused_requests(vitals.refused_requests);
+  encoded.set_refused_connections(vitals.refused_connections);
+  encoded.set_open_files(vitals.open_files);
+  encoded.set_max_files(vitals.max_files);
+  encoded.set_awaits_repair(vitals.awaits_repair);
+  encoded.set_keeps_mismatched_files(vitals.keeps_mismatched_files);
+  encoded.set_keeps_imported_database(vitals.keeps_imported_database);
+  encoded.set_is_v2_open(vitals.is_v2_open);
+  encoded.set_compresses(vitals.compresses);
+  encoded.set_is_archive_failing(vitals.is_archive_failing);
+  encoded.set_archive_lag(vitals.archive_lag);
+  for (const auto& [kind, certificate] : vitals.certificates) {
+    kvorumpb::Vitals::Certificate& added = *encoded.add_certificates();
+    added.set_kind(kind);
+    added.set_seconds_left(certificate.seconds_left);
+    added.set_lifetime_seconds(certificate.lifetime_seconds);
+  }
+}
+
+Vitals Decode(const kvorumpb::Vitals& encoded) {
+  Vitals vitals{.mean_sync = encoded.mean_sync(),
+                .p99_sync = encoded.p99_sync(),
+                .mean_commit = encoded.mean_commit(),
+                .refused_requests = encoded.refused_requests(),
+                .refused_connections = encoded.refused_connections(),
+                .open_files = encoded.open_files(),
+                .max_files = encoded.max_files(),
+                .awaits_repair = encoded.awaits_repair(),
+                .keeps_mismatched_files = encoded.keeps_mismatched_files(),
+                .keeps_imported_database = encoded.keeps_imported_database(),
+                .is_v2_open = encoded.is_v2_open(),
+                .compresses = encoded.compresses(),
+                .is_archive_failing = encoded.is_archive_failing(),
+                .archive_lag = encoded.archive_lag()};
+  for (const auto& certificate : encoded.certificates())
+    vitals.certificates[certificate.kind()] = {certificate.seconds_left(), certificate.lifetime_seconds()};
+  return vitals;
+}
+
+void Encode(const Disks& disks, kvorumpb::MemberReport& encoded) {
+  if (!disks.free_bytes) return;
+  encoded.mutable_disk()->set_free_bytes(*disks.free_bytes);
+  if (disks.wal_free_bytes) encoded.mutable_wal_disk()->set_free_bytes(*disks.wal_free_bytes);
+  (disks.wal_free_bytes ? encoded.mutable_wal_disk() : encoded.mutable_disk())
+      ->set_wal_growth_bytes(disks.wal_growth_bytes);
+}
+
+Disks DisksOf(const kvorumpb::MemberReport& encoded) {
+  if (!encoded.has_disk()) return {};
+  if (!encoded.has_wal_disk())
+    return {encoded.disk().free_bytes(), std::nullopt, encoded.disk().wal_growth_bytes()};
+  return {encoded.disk().free_bytes(), encoded.wal_disk().free_bytes(),
+          encoded.wal_disk().wal_growth_bytes()};
+}
+
+kvorumpb::Progress Encode(MemberId id, const Progress& progress) {
+  kvorumpb::Progress encoded;
+  encoded.set_id(id.value());
+  encoded.set_silent_milliseconds(Milliseconds(progress.since_contact));
+  encoded.set_behind_milliseconds(Milliseconds(progress.behind_for));
+  encoded.set_is_heard(progress.is_heard);
+  encoded.set_confirms(progress.confirms);
+  return encoded;
+}
+
+Progress Decode(const kvorumpb::Progress& encoded) {
+  return {.since_contact = milliseconds(encoded.silent_milliseconds()),
+          .behind_for = milliseconds(encoded.behind_milliseconds()),
+          .is_heard = encoded.is_heard(),
+          .confirms = encoded.confirms()};
+}
+
+void AddReport(const kvorumpb::MemberReport& encoded, MemberHealth& member) {
+  // Release 0.1 does not set `answers`.
+  member.answers = encoded.answers() || encoded.error().empty();
+  member.error = encoded.error();
+  member.is_waiting = encoded.is_waiting();
+  if (encoded.error().empty()) member.report = DecodeReport(encoded);
+  if (encoded.has_profile()) member.last_profile = DecodeProfile(encoded.profile());
+  if (encoded.has_progress()) member.progress = Decode(encoded.progress());
+  if (!encoded.version().empty() || !encoded.api_version().empty())
+    member.versions = Versions{.server = encoded.api_version(),
+                               .kvorum = encoded.version(),
+                               .abilities = {encoded.abilities().begin(), encoded.abilities().end()}};
+}
+
+}  // namespace
+
+kvorumpb::Profile EncodeProfile(const Profile& profile) {
+  kvorumpb::Profile encoded;
+  for (const std::string& url : profile.peer_urls) encoded.add_peer_urls(ToUtf8(url));
+  encoded.set_zone(profile.zone);
+  encoded.set_leader_priority(profile.leader_priority);
+  encoded.set_is_replica(profile.is_replica);
+  encoded.set_voters(profile.voters);
+  encoded.set_maintains_space(profile.maintains_space);
+  encoded.set_are_voters_given(profile.are_voters_given);
+  encoded.set_has_retention(profile.retention != 0);
+  encoded.set_retention(profile.retention);
+  encoded.set_quota_bytes(profile.quota_bytes);
+  encoded.set_is_after_0_2(profile.is_after_0_2);
+  for (const std::string& name : profile.absent_flags) encoded.add_absent_flags(name);
+  return encoded;
+}
+
+Profile DecodeProfile(const kvorumpb::Profile& encoded) {
+  return {.peer_urls = {encoded.peer_urls().begin(), encoded.peer_urls().end()},
+          .zone = encoded.zone(),
+          .leader_priority = encoded.leader_priority(),
+          .is_replica = encoded.is_replica(),
+          .voters = encoded.voters(),
+          .maintains_space = encoded.maintains_space(),
+          .are_voters_given = encoded.are_voters_given(),
+          .retention = encoded.has_retention() && encoded.retention() == 0 ? settings::kUnknownRetention
+                                                                           : encoded.retention(),
+          .quota_bytes = encoded.quota_bytes(),
+          .is_after_0_2 = encoded.is_after_0_2(),
+          .absent_flags = {encoded.absent_flags().begin(), encoded.absent_flags().end()}};
+}
+
+kvorumpb::MemberReport EncodeReport(const MemberHealth& member) {
+  kvorumpb::MemberReport encoded;
+  encoded.set_id(member.id.value());
+  encoded.set_answers(member.answers);
+  if (member.versions) encoded.set_version(ToUtf8(member.versions->kvorum));
+  if (!member.report) {
+    encoded.set_error(ToUtf8(member.error));
+    if (member.last_profile) *encoded.mutable_profile() = EncodeProfile(*member.last_profile);
+    return encoded;
+  }
+  const Report& report = *member.report;
+  encoded.set_leader(report.leader.value());
+  encoded.set_term(report.term);
+  encoded.set_committed_index(report.committed_index);
+  encoded.set_applied_index(report.applied_index);
+  encoded.set_database_bytes(report.database_bytes);
+  encoded.set_database_bytes_in_use(report.database_bytes_in_use);
+  encoded.set_quota_bytes(report.quota_bytes);
+  encoded.set_started_unix_seconds(UnixSeconds(report.started));
+  if (!report.log) return encoded;
+  kvorumpb::LogReach& log = *encoded.mutable_log();
+  log.set_last_term(report.log->last_term);
+  log.set_last_index(report.log->last_index);
+  log.set_mark(report.log->acked_index);
+  encoded.set_cluster_id(report.cluster.value());
+  log.set_is_waiting(report.log->is_waiting);
+  log.set_is_refilling(report.log->is_refilling);
+  log.set_membership_index(report.log->membership_index);
+  Encode(report.stall, *encoded.mutable_stall());
+  *encoded.mutable_profile() = EncodeProfile(report.profile);
+  encoded.set_is_starting(report.is_starting);
+  encoded.set_is_defragmenting(report.is_defragmenting);
+  for (const std::string& activity : report.activities) encoded.add_activities(ToUtf8(activity));
+  for (const auto& [id, progress] : report.followers) *encoded.add_followers() = Encode(id, progress);
+  Encode(report.disks, encoded);
+  encoded.set_compact_revision(report.compact_revision);
+  if (report.history_from) encoded.set_history_from_unix_seconds(UnixSeconds(*report.history_from));
+  encoded.set_awaits_vote(report.awaits_vote);
+  for (const MemberId id : report.unreached) encoded.add_unreached(id.value());
+  for (const Digest& digest : report.digests) {
+    kvorumpb::Digest& added = *encoded.add_digests();
+    added.set_index(digest.index);
+    added.set_hash(digest.hash);
+  }
+  encoded.set_is_hashing(report.is_hashing);
+  Encode(report.integrity, *encoded.mutable_integrity());
+  if (report.history) encoded.set_history(identity::Encode(*report.history));
+  for (const std::string& conflict : report.conflicts) encoded.add_conflicts(ToUtf8(conflict));
+  encoded.set_data_summary(ToUtf8(report.data_summary));
+  encoded.set_settings(settings::Encode(report.settings));
+  if (report.vitals) Encode(*report.vitals, *encoded.mutable_vitals());
+  encoded.set_clock_unix_seconds(UnixSeconds(report.clock));
+  encoded.set_makes_room(report.reclaims_space);
+  for (const RevisionAge& age : report.revision_ages) {
+    kvorumpb::RevisionAge& added = *encoded.add_revision_ages();
+    added.set_revision(age.revision);
+    added.set_nanoseconds(age.age.count());
+  }
+  if (report.repair.count == 0) return encoded;
+  kvorumpb::Repair& repair = *encoded.mutable_repair();
+  repair.set_count(report.repair.count);
+  repair.set_unix_seconds(UnixSeconds(report.repair.time));
+  repair.set_reason(ToUtf8(report.repair.reason));
+  return encoded;
+}
+
+Report DecodeReport(const kvorumpb::MemberReport& encoded) {
+  const kvorumpb::LogReach& log = encoded.log();
+  const LogReach reach{.last_term = log.last_term(),
+                       .last_index = log.last_index(),
+                       .acked_index = log.mark(),
+                       .is_waiting = log.is_waiting(),
+                       .is_refilling = log.is_refilling(),
+                       .membership_index = log.membership_index()};
+  std::map<MemberId, Progress> followers;
+  for (const kvorumpb::Progress& progress : encoded.followers())
+    followers[MemberId(progress.id())] = Decode(progress);
+  std::vector<MemberId> unreached;
+  for (const uint64_t id : encoded.unreached()) unreached.emplace_back(id);
+  std::vector<Digest> digests;
+  for (const kvorumpb::Digest& digest : encoded.digests()) digests.push_back({digest.index(), digest.hash()});
+  RevisionAges revision_ages;
+  for (const kvorumpb::RevisionAge& age : encoded.revision_ages())
+    revision_ages.push_back({age.revision(), std::chrono::nanoseconds(age.nanoseconds())});
+  const int64_t history_from = encoded.history_from_unix_seconds();
+  return {.leader = MemberId(encoded.leader()),
+          .term = encoded.term(),
+          .committed_index = encoded.committed_index(),
+          .applied_index = encoded.applied_index(),
+          .database_bytes = encoded.database_bytes(),
+          .database_bytes_in_use = encoded.database_bytes_in_use(),
+          .quota_bytes = encoded.quota_bytes(),
+          .started = TimeOf(encoded.started_unix_seconds()),
+          .log = encoded.has_log() ? std::optional(reach) : std::nullopt,
+          .stall = Decode(encoded.stall()),
+          .repair = {.count = encoded.repair().count(),
+                     .time = TimeOf(encoded.repair().unix_seconds()),
+                     .reason = encoded.repair().reason()},
+          .cluster = ClusterId(encoded.cluster_id()),
+          .id = MemberId(encoded.id()),
+          .profile = encoded.has_profile() ? DecodeProfile(encoded.profile()) : Profile(),
+          .is_starting = encoded.is_starting(),
+          .is_defragmenting = encoded.is_defragmenting(),
+          .activities = {encoded.activities().begin(), encoded.activities().end()},
+          .followers = std::move(followers),
+          .disks = DisksOf(encoded),
+          .compact_revision = encoded.compact_revision(),
+          .history_from = history_from == 0 ? std::nullopt : std::optional(TimeOf(history_from)),
+          .awaits_vote = encoded.awaits_vote(),
+          .unreached = std::move(unreached),
+          .digests = std::move(digests),
+          .is_hashing = encoded.is_hashing(),
+          .integrity = Decode(encoded.integrity()),
+          .history = identity::ParseHistoryId(encoded.history()),
+          .conflicts = {encoded.conflicts().begin(), encoded.conflicts().end()},
+          .data_summary = encoded.data_summary().substr(0, kMaxSummaryBytes),
+          .settings = settings::Decode(encoded.settings()).value_or(settings::Settings()),
+          .clock = TimeOf(encoded.clock_unix_seconds()),
+          .vitals = encoded.has_vitals() ? std::optional(Decode(encoded.vitals())) : std::nullopt,
+          .reclaims_space = encoded.makes_room(),
+          .revision_ages = std::move(revision_ages)};
+}
+
+kvorumpb::MembersResponse EncodeView(const ClusterHealth& health) {
+  kvorumpb::MembersResponse view;
+  view.set_quorum(static_cast<int32_t>(health.quorum()));
+  view.set_failure_tolerance(health.FailureTolerance());
+  view.set_is_paused(health.is_paused());
+  view.set_settings(settings::Encode(health.settings));
+  view.set_runs_itself(health.runs_itself());
+  view.set_service(std::string(NameOf(health.service())));
+  view.set_summary(ToUtf8(Summary(health)));
+  for (const Alarm& alarm : health.alarms) {
+    view.add_alarms(alarm.name);
+    view.add_alarm_members(alarm.member.value());
+  }
+  for (const Problem& problem : FindProblems(health)) {
+    kvorumpb::Problem& added = *view.add_problems();
+    added.set_code(std::string(NameOf(problem.code)));
+    added.set_severity(std::string(NameOf(problem.severity)));
+    added.set_member(problem.member.value());
+    added.set_what(ToUtf8(problem.what));
+    added.set_remedy(ToUtf8(problem.Advice()));
+  }
+  for (const MemberHealth& member : health.members) {
+    kvorumpb::MemberReport& report = *view.add_members() = EncodeReport(member);
+    report.clear_followers();
+    report.set_may_stop(health.MayStop(member));
+    report.set_state(std::string(NameOf(StateOf(health, member))));
+    if (member.progress) *report.mutable_progress() = Encode(member.id, *member.progress);
+    report.set_is_waiting(member.is_waiting);
+    if (!member.versions) continue;
+    report.set_api_version(ToUtf8(member.versions->server));
+    for (const std::string& name : member.versions->abilities) report.add_abilities(ToUtf8(name));
+  }
+  return view;
+}
+
+ClusterHealth DecodeView(const kvorumpb::MembersResponse& view,
+                         const etcdserverpb::MemberListResponse& list) {
+  ClusterHealth health;
+  health.local.id = MemberId(list.header().member_id());
+  health.local.report.cluster = ClusterId(list.header().cluster_id());
+  health.settings = settings::Decode(view.settings()).value_or(settings::Settings());
+  if (view.is_paused()) health.settings.Set(settings::kPaused, {.number = 1, .is_by_command = true});
+  for (int i = 0; i < view.alarms_size(); ++i) {
+    const MemberId member(i < view.alarm_members_size() ? view.alarm_members(i) : 0);
+    health.alarms.push_back({.member = member, .name = view.alarms(i)});
+  }
+  if (view.runs_itself()) health.abilities_in_use.emplace(cluster::kAutopilot);
+  for (const etcdserverpb::Member& listed : list.members()) {
+    MemberHealth& member = health.members.emplace_back();
+    member.id = MemberId(listed.id());
+    member.name = listed.name();
+    member.role = listed.islearner() ? cluster::Role::kLearner : cluster::Role::kVoter;
+    member.peer_urls = {listed.peerurls().begin(), listed.peerurls().end()};
+    member.client_urls = {listed.clienturls().begin(), listed.clienturls().end()};
+    const auto report = std::ranges::find(view.members(), listed.id(), &kvorumpb::MemberReport::id);
+    if (report != view.members().end()) AddReport(*report, member);
+    if (member.id == health.local.id && member.report) health.local.report.profile = member.report->profile;
+  }
+  return health;
+}
+
+}  // namespace kvorum::health

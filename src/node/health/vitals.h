@@ -1,0 +1,68 @@
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+
+#include <deque>
+#include "base/clock.h"
+#include "node/health/samples.h"
+
+namespace kvorum::health {
+
+/// The free space on a member's disks.
+struct Disks {
+  std::optional<int64_t> free_bytes{};      ///< for the data directory
+  std::optional<int64_t> wal_free_bytes{};  ///< only if the WAL has a disk of its own
+  int64_t wal_growth_bytes = 0;             ///< the free space that the WAL needs
+};
+
+/// Measurements of a member's machine and process. All of them are public metrics, too.
+struct Vitals {
+  // Recent latencies in seconds; 0 if there were too few samples.
+  double mean_sync = 0;
+  double p99_sync = 0;
+  double mean_commit = 0;
+  double refused_requests = 0;  ///< in the recent past
+  double refused_connections = 0;
+  double open_files = 0;
+  double max_files = 0;
+  bool awaits_repair = false;
+  bool keeps_mismatched_files = false;
+  bool keeps_imported_database = false;
+  bool is_v2_open = false;
+  bool compresses = false;
+  bool is_archive_failing = false;
+  double archive_lag = 0;  ///< in seconds
+  struct Certificate {
+    int64_t seconds_left = 0;
+    int64_t lifetime_seconds = 0;  ///< 0 if unknown
+  };
+  /// By kind: "server", "server-ca", "peer" and "peer-ca".
+  std::map<std::string, Certificate> certificates{};
+};
+
+/// The metric families that ReadVitals needs.
+std::span<const std::string_view> VitalMetrics();
+/// The recent past is the time since `before`. Without that, latencies are averages since the member started,
+/// and no refusal counts as recent.
+Vitals ReadVitals(const Samples& now, const Samples* before, WallTime time);
+
+/// Derives Vitals from periodic samples of a member's metrics. The window is 20 seconds. For latencies, the
+/// window grows until there are enough samples, up to half an hour.
+class VitalsHistory {
+ public:
+  Vitals Add(const Samples& now, MonotonicTime time, WallTime wall_time);
+
+ private:
+  using Past = std::deque<std::pair<MonotonicTime, Samples>>;  // oldest first
+
+  Past recent_;
+  Past with_writes_;
+};
+
+}  // namespace kvorum::health

@@ -1,0 +1,62 @@
+#pragma once
+
+#include <atomic>
+#include <functional>
+#include <span>
+#include <string_view>
+
+#include "consensus/replication/raft_loop.h"
+#include "node/member/member.h"
+#include "node/member/pending_requests.h"
+#include "node/member/value_compressor.h"
+#include "store/apply/request.h"
+#include "store/apply/state.h"
+#include "store/auth/store.h"
+
+namespace kvorum::member {
+
+/// Implements Writes: gives ids, applies the limits, notes who waits, and hands on to the Raft loop.
+class Proposer final : public Writes {
+ public:
+  /// `check_v2`: why requests of the v2 API may not be proposed now.
+  Proposer(const MemberOptions& options, const Ports& ports, apply::State* state, const SharedState* shared,
+           PendingRequests* requests, Metrics* metrics, std::function<absl::Status()> check_v2);
+  void Connect(replication::RaftLoop* loop) { loop_ = loop; }
+
+  apply::RequestId NextRequestId() override { return apply::RequestId(id_prefix_ | requests_.NextNumber()); }
+  void ProposeAll(std::span<Proposal> proposals) override;
+  absl::Status CheckQuota(int64_t cost_bytes) override;
+  void ProposeOwn(const apply::Request& request, Leader leader, apply::Done done) override;
+  void ProposeLegacyPut(std::string_view path, std::string_view value, apply::Done done) override;
+
+  /// A request of the v2 API that nobody waits for.
+  void ProposeOwnV2(v2store::Request request);
+  void ProposeConfChange(raft::ConfChange change, MonotonicTime deadline, apply::Done done);
+  /// See Membership::ChangeAsLeader.
+  void ProposeDecision(raft::ConfChangeType type, cluster::Member member, uint64_t decided_at,
+                       apply::Done done);
+  /// Answers the request that asked for this member's removal. The others may hang up on it before it has
+  /// heard that the entry is committed.
+  void OnRemoved();
+
+ private:
+  absl::Status CheckLimits(const Proposal& proposal) const;
+  absl::Status CheckBacklog(uint64_t max_lag) const;
+  /// Says why a request is not proposed.
+  void Refuse(absl::Status why, apply::Done done);
+  void ProposeEntry(apply::RequestId id, Bytes entry, apply::Done done, Leader leader = Leader::kAny);
+
+  const MemberOptions options_;
+  const Ports ports_;
+  apply::State& state_;
+  const SharedState& shared_;
+  PendingRequests& requests_;
+  Metrics& metrics_;
+  const std::function<absl::Status()> check_v2_;
+  ValueCompressor compressor_{ports_.backend, ports_.background_executor, options_.first_dictionary_bytes};
+  replication::RaftLoop* loop_ = nullptr;
+  const uint64_t id_prefix_;
+  std::atomic<apply::RequestId> own_removal_{};
+};
+
+}  // namespace kvorum::member

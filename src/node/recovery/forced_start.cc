@@ -1,0 +1,23 @@
+#include "node/recovery/forced_start.h"
+
+namespace kvorum::recovery {
+
+identity::HistoryId ForcedHistory(const identity::HistoryId& old, bool removes_members, uint64_t unused_id) {
+  const bool keeps_parent = !old.is_committed() || (!removes_members && old.parent != 0);
+  const uint64_t parent = keeps_parent ? old.parent : old.value;
+  return {.value = unused_id, .parent = parent == 0 ? unused_id : parent};
+}
+
+bool IsForcedFrom(const identity::HistoryId& own, const identity::HistoryId& other) {
+  return other.is_forced() && other.parent == own.value && other.value != own.value;
+}
+
+ForcedOutVerdict JudgeForcedOut(const ForcedOutFacts& facts) {
+  const bool is_forced_out = facts.meets_forced_member || (facts.has_yielded && !facts.is_undone);
+  if (!is_forced_out || facts.has_working_quorum) return ForcedOutVerdict::kStart;
+  if (!facts.uses_join) return ForcedOutVerdict::kRefuse;
+  return facts.would_be_admitted && !facts.may_find_quorum ? ForcedOutVerdict::kRejoin
+                                                           : ForcedOutVerdict::kWait;
+}
+
+}  // namespace kvorum::recovery

@@ -1,0 +1,36 @@
+#pragma once
+
+#include <cstdint>
+
+#include "store/identity/history_id.h"
+
+namespace kvorum::recovery {
+
+// A forced start removes the other members without their knowledge. Such a member is "forced out". If
+// forced-out members formed a quorum, clients would see two clusters at the old addresses.
+
+/// The history that a forced start begins. A start that removes nobody keeps the parent of a forced or
+/// restored history, so that the members of that parent still recognize the result. If there is no parent ID,
+/// the history is its own parent.
+identity::HistoryId ForcedHistory(const identity::HistoryId& old, bool removes_members, uint64_t unused_id);
+
+/// Whether a forced start began `other` from `own`. That is evidence only if `other` is the history of a
+/// fellow member, and was reported under that member's ID at that member's peer URL.
+bool IsForcedFrom(const identity::HistoryId& own, const identity::HistoryId& other);
+
+/// What a starting member has found at the addresses of the other members.
+struct ForcedOutFacts {
+  bool meets_forced_member = false;
+  bool has_yielded = false;  ///< to a forced member, which may be restarting now
+  bool is_undone = false;    ///< the member that was forced runs in this member's history again
+  /// The member's own history has a leader, or a quorum that has served beside the forced history.
+  bool has_working_quorum = false;
+  // With --join.
+  bool uses_join = false;
+  bool would_be_admitted = false;  ///< by the leader of the forced history
+  bool may_find_quorum = false;    ///< members that have not responded yet may be a working quorum
+};
+enum class ForcedOutVerdict : uint8_t { kStart, kRefuse, kWait, kRejoin };
+ForcedOutVerdict JudgeForcedOut(const ForcedOutFacts& facts);
+
+}  // namespace kvorum::recovery

@@ -1,0 +1,53 @@
+#include "node/recovery/forced_start.h"
+
+#include <utility>
+
+#include "gtest/gtest.h"
+
+namespace kvorum::recovery {
+namespace {
+
+using identity::HistoryId;
+
+TEST(ForcedStart, IsAlwaysRecognizable) {
+  for (const HistoryId& old : {HistoryId(), HistoryId{.is_new = true}, HistoryId{.source = "a snapshot"}}) {
+    const HistoryId forced = ForcedHistory(old, /*removes_members=*/true, 9);
+    EXPECT_TRUE(forced.is_forced());
+    EXPECT_EQ(identity::Describe(forced), "history 9 (forced)");
+    EXPECT_FALSE(IsForcedFrom(old, forced));
+    EXPECT_FALSE(IsForcedFrom(forced, forced));
+  }
+}
+
+TEST(ForcedStart, NamesTheHistoryThatHadTheOtherMembers) {
+  const HistoryId original{.value = 1};
+  const HistoryId forced = ForcedHistory(original, /*removes_members=*/true, 3);
+  const HistoryId pending{.parent = 1, .source = "revision 5"};
+  const HistoryId restored{.value = 5, .parent = 1, .source = "revision 5"};
+  for (const HistoryId& old : {original, forced, pending, restored})
+    EXPECT_TRUE(IsForcedFrom(original, ForcedHistory(old, /*removes_members=*/false, 9)));
+  EXPECT_TRUE(IsForcedFrom(forced, ForcedHistory(forced, /*removes_members=*/true, 9)));
+  EXPECT_FALSE(IsForcedFrom(original, restored));
+  EXPECT_FALSE(IsForcedFrom(forced, original));
+  EXPECT_FALSE(IsForcedFrom(forced, ForcedHistory(original, /*removes_members=*/true, 9)));
+}
+
+TEST(ForcedStart, StopsMembersThatHaveNoWorkingQuorum) {
+  using enum ForcedOutVerdict;
+  const std::pair<ForcedOutFacts, ForcedOutVerdict> rows[] = {
+      {{}, kStart},
+      {{.meets_forced_member = true}, kRefuse},
+      {{.has_yielded = true}, kRefuse},
+      {{.has_yielded = true, .is_undone = true}, kStart},
+      {{.meets_forced_member = true, .has_yielded = true, .is_undone = true}, kRefuse},
+      {{.meets_forced_member = true, .has_yielded = true, .has_working_quorum = true}, kStart},
+      {{.meets_forced_member = true, .uses_join = true}, kWait},
+      {{.meets_forced_member = true, .uses_join = true, .would_be_admitted = true}, kRejoin},
+      {{.meets_forced_member = true, .uses_join = true, .would_be_admitted = true, .may_find_quorum = true},
+       kWait},
+  };
+  for (int row = 0; const auto& [facts, verdict] : rows) EXPECT_EQ(JudgeForcedOut(facts), verdict) << row++;
+}
+
+}  // namespace
+}  // namespace kvorum::recovery

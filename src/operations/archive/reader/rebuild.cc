@@ -1,0 +1,172 @@
+#include "operations/archive/reader/rebuild.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/status.h"
+#include "fmt/format.h"
+#include "operations/archive/reader/log_reader.h"
+#include "operations/archive/reader/uncertain_v2_writes.h"
+#include "store/apply/entry_applier.h"
+#include "store/apply/state.h"
+#include "store/cluster/cluster.h"
+#include "store/cluster/v2_store_json.h"
+
+namespace kvorum::archive {
+namespace {
+
+constexpr size_t kCompactionStep = 100'000;
+
+class Observer final : public apply::Observer {
+ public:
+  void OnCompaction() override { compacting = true; }
+  bool compacting = false;
+};
+
+/// Picks any member of the cluster, under whose ID the log is applied.
+absl::StatusOr<MemberId> AnyMember(backend::Backend& database, const ReplayStart& replay_start) {
+  cluster::Cluster members(MemberId(0), replay_start.cluster, &database);
+  KVORUM_RETURN_IF_ERROR(members.Load());
+  if (!members.members().empty()) return members.members().front().id;
+  if (replay_start.member != MemberId(0)) return replay_start.member;
+  KVORUM_ASSIGN_OR_RETURN(const raft::Snapshot snapshot, replay_start.log->GetSnapshot());
+  KVORUM_ASSIGN_OR_RETURN(const cluster::Roster roster, cluster::RosterFromV2StoreJson(snapshot.data.view()));
+  if (roster.members.empty()) return absl::DataLossError("the database to restore from has no members");
+  return roster.members.front().id;
+}
+
+/// Applies entries until the goal.
+class Replayer {
+ public:
+  Replayer(apply::State* state, Observer* observer, const Goal& goal, History history,
+           UncertainV2Writes* uncertain_v2_writes)
+      : state_(*state),
+        observer_(*observer),
+        goal_(goal),
+        history_(history),
+        uncertain_v2_writes_(uncertain_v2_writes),
+        applier_(state),
+        index_(state->backend().applied().index),
+        times_(state->times().stamps()) {}
+
+  absl::Status Take(const LogPart& part) {
+    auto mark = part.marks.begin();
+    for (const raft::Entry& entry : part.entries) {
+      if (entry.index.value() <= index_) continue;
+      if (HasReachedGoal()) break;
+      if (entry.index.value() != index_ + 1)
+        return absl::OutOfRangeError(fmt::format("the Raft log has a gap after entry {}", index_));
+      const auto outcome = applier_.Apply(entry, [](apply::RequestId) { return false; });
+      KVORUM_RETURN_IF_ERROR(outcome.status());
+      ++index_;
+      if (uncertain_v2_writes_) uncertain_v2_writes_->Note(entry);
+      while (mark->index < index_) ++mark;
+      const int64_t unix_seconds = mark->unix_ms / 1000;
+      if (outcome->revision != 0 && (times_.empty() || times_.back().unix_seconds != unix_seconds))
+        times_.push_back({.from = outcome->revision, .unix_seconds = unix_seconds});
+      if (std::exchange(observer_.compacting, false) && history_ == History::kCompact) {
+        while (state_.store().CompactStep(kCompactionStep)) {
+        }
+      }
+    }
+    return absl::OkStatus();
+  }
+
+  bool HasReachedGoal() const {
+    if (goal_.index) return index_ >= *goal_.index;
+    return goal_.revision && state_.store().current_revision() >= *goal_.revision;
+  }
+  std::vector<apply::Stamp> TakeTimes() { return std::move(times_); }
+
+ private:
+  apply::State& state_;
+  Observer& observer_;
+  const Goal& goal_;
+  const History history_;
+  UncertainV2Writes* const uncertain_v2_writes_;  ///< null if the v2 index is known
+  apply::EntryApplier applier_;
+  uint64_t index_;
+  std::vector<apply::Stamp> times_;
+};
+
+}  // namespace
+
+absl::StatusOr<Rebuilt> Replay(backend::Backend& database, ReplayStart replay_start, const Goal& goal,
+                               History history, const FlagNames& flags) {
+  KVORUM_ASSIGN_OR_RETURN(const MemberId local, AnyMember(database, replay_start));
+  Observer observer;
+  apply::State state({.local = local,
+                      .cluster = replay_start.cluster,
+                      .quota_bytes = -1,
+                      .backend = &database,
+                      .clock = &SystemClock(),
+                      .v2_clock = &SystemClock()},
+                     &observer);
+  KVORUM_RETURN_IF_ERROR(state.Open(*replay_start.log));
+  Rebuilt rebuilt;
+  rebuilt.history_from = state.store().compact_revision() + 1;
+  UncertainV2Writes uncertain_v2_writes;
+  Replayer replayer(&state, &observer, goal, history,
+                    replay_start.lacks_v2_index ? &uncertain_v2_writes : nullptr);
+  while (!replayer.HasReachedGoal()) {
+    const absl::StatusOr<std::optional<LogPart>> next = replay_start.next();
+    if (absl::IsDataLoss(next.status())) {
+      return absl::DataLossError(
+          fmt::format("{}. To restore the last state before that, use {} {} (revision {})",
+                      std::string(next.status().message()), flags.index, database.applied().index,
+                      state.store().current_revision()));
+    }
+    KVORUM_RETURN_IF_ERROR(next.status());
+    const std::optional<LogPart>& part = *next;
+    if (!part) break;
+    KVORUM_RETURN_IF_ERROR(replayer.Take(*part));
+  }
+  rebuilt.position = database.applied();
+  rebuilt.revision = state.store().current_revision();
+  if (goal.index && rebuilt.position.index != *goal.index) {
+    return absl::OutOfRangeError(
+        fmt::format("log entry {} cannot be restored: the last available entry is {}", *goal.index,
+                    rebuilt.position.index));
+  }
+  if (!goal.index && goal.revision && rebuilt.revision != *goal.revision) {
+    return absl::OutOfRangeError(
+        fmt::format("revision {} cannot be restored: the last available revision is {}", *goal.revision,
+                    rebuilt.revision));
+  }
+  rebuilt.v2_tree = state.v2().store().SaveView()->ToJson();
+  rebuilt.uncertain_v2_writes = uncertain_v2_writes.Text();
+  rebuilt.times = replayer.TakeTimes();
+  return rebuilt;
+}
+
+absl::StatusOr<ReplayStart> PrepareReplay(Target& target, const Point& point, Logger& logger,
+                                          absl::FunctionRef<absl::Status(const BaseInfo&)> fill) {
+  const Catalog& catalog = point.timeline.catalog;
+  absl::Status status;
+  for (const BaseBackup& copy : point.bases) {
+    absl::StatusOr<BaseInfo> base = ReadBaseInfo(target, catalog.cluster, copy);
+    status = base.ok() ? fill(*base) : base.status();
+    if (IsLost(status)) {
+      KVORUM_LOG(logger, kWarn, "skipping an unusable base backup", {"name", copy.folder},
+                 {"error", std::string(status.message())});
+      continue;
+    }
+    KVORUM_RETURN_IF_ERROR(status);
+    const auto reader = std::make_shared<LogReader>(&target, catalog, base->tip.link, point.last);
+    ReplayStart replay_start{.cluster = catalog.cluster,
+                             .member = {},
+                             .log = std::make_unique<raft::MemoryStorage>(),
+                             .next = [reader, last = point.last]() -> absl::StatusOr<std::optional<LogPart>> {
+                               KVORUM_ASSIGN_OR_RETURN(std::optional<LogPart> part, reader->Next());
+                               while (part && part->entries.back().index.value() > last)
+                                 part->entries.pop_back();
+                               return part;
+                             },
+                             .lacks_v2_index = LacksV2Index(*base)};
+    KVORUM_RETURN_IF_ERROR(replay_start.log->ApplySnapshot(std::move(base->snapshot)));
+    return replay_start;
+  }
+  return status;
+}
+
+}  // namespace kvorum::archive

@@ -1,0 +1,61 @@
+#include "operations/archive/writer/archive_state.h"
+
+namespace kvorum::archive {
+
+using Range = member::ArchiveStatus::Range;
+
+ArchiveState::ArchiveState(const Clock* clock, metrics::Registry* metrics)
+    : clock_(*clock),
+      failures_(metrics->NewCounter("kvorum_archive_failures_total",
+                                    "Number of failed attempts to write to the archive.")) {
+  metrics->NewGaugeCallback("kvorum_archive_position", "Index of the last archived Raft log entry.",
+                            [this] { return static_cast<double>(position()); });
+  metrics->NewGaugeCallback("kvorum_archive_lag_seconds",
+                            "How long changes have been waiting to be archived.",
+                            [this] { return std::chrono::duration<double>(lag()).count(); });
+  metrics->NewGaugeCallback("kvorum_archive_failing",
+                            "Whether the archive cannot be reached, or its newest state cannot be restored.",
+                            [this] { return status().restorable ? 0.0 : 1.0; });
+  const auto time = [this](int64_t Range::*field) {
+    return [this, field] { return static_cast<double>(status().restorable.value_or(Range()).*field); };
+  };
+  metrics->NewGaugeCallback("kvorum_archive_restorable_from_timestamp_seconds",
+                            "The archive can restore every point from this time on (0: it is failing).",
+                            time(&Range::from_unix_seconds));
+  metrics->NewGaugeCallback("kvorum_archive_restorable_to_timestamp_seconds",
+                            "The archive can restore every point up to this time (0: it is failing).",
+                            time(&Range::to_unix_seconds));
+}
+
+member::ArchiveStatus ArchiveState::status() const {
+  const absl::MutexLock lock(&mutex_);
+  if (!error_.empty()) return {.restorable = std::nullopt, .error = error_, .lag = lag()};
+  return {.restorable = range_,
+          .error = range_ ? "" : "the archive has no usable base backup of this cluster yet",
+          .lag = lag()};
+}
+
+std::chrono::nanoseconds ArchiveState::lag() const {
+  const int64_t since = behind_since_.load();
+  if (since == 0) return std::chrono::nanoseconds(0);
+  return clock_.Now().time_since_epoch() - std::chrono::nanoseconds(since);
+}
+
+void ArchiveState::FallBehind() {
+  int64_t none = 0;
+  if (behind_since_.load() == none)
+    behind_since_.compare_exchange_strong(none, clock_.Now().time_since_epoch().count());
+}
+
+void ArchiveState::SetRange(std::optional<Range> range) {
+  const absl::MutexLock lock(&mutex_);
+  range_ = range;
+}
+
+void ArchiveState::SetError(const absl::Status& status) {
+  if (!status.ok()) failures_.Add();
+  const absl::MutexLock lock(&mutex_);
+  error_ = std::string(status.message());
+}
+
+}  // namespace kvorum::archive

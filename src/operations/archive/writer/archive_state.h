@@ -1,0 +1,47 @@
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "absl/synchronization/mutex.h"
+#include "base/clock.h"
+#include "base/metrics.h"
+#include "node/member/history.h"
+
+namespace kvorum::archive {
+
+/// The archiver's published status and metrics. Thread-safe.
+class ArchiveState {
+ public:
+  /// Borrows both.
+  ArchiveState(const Clock* clock, metrics::Registry* metrics);
+
+  member::ArchiveStatus status() const;
+  /// The last entry of this member's log that the archive has.
+  uint64_t position() const { return position_.load(); }
+  std::chrono::nanoseconds lag() const;
+
+  void SetPosition(uint64_t index) { position_.store(index); }
+  /// Notes that entries are waiting to be archived. The lag counts from now, unless it is already counting.
+  void FallBehind();
+  /// Notes that everything before `time` is archived; nullopt means that nothing is waiting.
+  void CatchUp(std::optional<MonotonicTime> time) {
+    behind_since_.store(time ? time->time_since_epoch().count() : 0);
+  }
+  void SetRange(std::optional<member::ArchiveStatus::Range> range);
+  void SetError(const absl::Status& status);
+
+ private:
+  const Clock& clock_;
+  metrics::Counter& failures_;
+  std::atomic<uint64_t> position_{0};
+  std::atomic<int64_t> behind_since_{0};  ///< in ticks of the monotonic clock; 0 if not behind
+
+  mutable absl::Mutex mutex_;
+  std::optional<member::ArchiveStatus::Range> range_ ABSL_GUARDED_BY(mutex_);
+  std::string error_ ABSL_GUARDED_BY(mutex_);
+};
+
+}  // namespace kvorum::archive

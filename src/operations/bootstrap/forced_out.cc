@@ -1,0 +1,133 @@
+#include "operations/bootstrap/forced_out.h"
+
+#include <algorithm>
+
+#include "fmt/format.h"
+#include "node/recovery/forced_start.h"
+#include "operations/bootstrap/repair_facts.h"
+
+namespace kvorum::bootstrap {
+namespace {
+
+using member::Greeting;
+
+/// A member that responds under its own ID, at its own address, with a history that was forced from this
+/// member's. `url` is that address.
+const Greeting* FindForcedMember(const StartContext& start, const Addresses& fellows, std::string& url) {
+  const auto is_forced_at = [&](const Greeting& peer, const std::string& asked) {
+    url = asked;
+    const auto fellow = fellows.find(peer.id);
+    return peer.cluster == start.record.cluster &&
+           recovery::IsForcedFrom(start.record.history, peer.history) && fellow != fellows.end() &&
+           std::ranges::count(fellow->second, asked) != 0;
+  };
+  for (const Greeting& peer : start.heard.probed) {
+    if (is_forced_at(peer, peer.url())) return &peer;
+  }
+  // Only a handshake shows the history of a member that is starting.
+  for (const Heard::Reply& reply : start.heard.replies) {
+    if (reply.greeting.ok() && is_forced_at(*reply.greeting, reply.url)) return &*reply.greeting;
+  }
+  return nullptr;
+}
+
+/// etcd has no history ID, and so may be on either side.
+bool RunsOwnHistory(const StartContext& start, const Greeting& peer) {
+  return peer.stage == Greeting::Stage::kRunning && peer.cluster == start.record.cluster &&
+         peer.history.is_committed() && peer.history.value == start.record.history.value;
+}
+
+bool HasWorkingQuorum(const StartContext& start) {
+  // A member reports a forced history only after serving beside that history. If the forced member has left
+  // the cluster without a spare voter, such members lack a leader while this member restarts.
+  const auto has_served_beside = [&start](MemberId id) {
+    return std::ranges::any_of(start.heard.probed, [&](const Heard::Process& peer) {
+      return peer.id == id && peer.reports_conflict && RunsOwnHistory(start, peer);
+    });
+  };
+  return std::ranges::any_of(start.heard.probed, [&](const Greeting& peer) {
+    if (!RunsOwnHistory(start, peer)) return false;
+    // A learner keeps following a leader that is gone.
+    const cluster::Member* const entry = peer.Find(peer.id);
+    if (entry != nullptr && entry->votes() && peer.leader != MemberId(0)) return true;
+    return has_served_beside(peer.id) && IsQuorum(peer.members, [&](MemberId id) {
+             return id == start.record.id || has_served_beside(id);
+           });
+  });
+}
+
+/// A rejoin gives up this member's vote for good, so a few lost responses must not cause one.
+bool MayFindQuorum(const StartContext& start, const Addresses& fellows) {
+  const auto may_work = [&](MemberId id) {
+    const auto fellow = fellows.find(id);
+    return fellow == fellows.end() ||
+           std::ranges::none_of(start.heard.replies, [&](const Heard::Reply& reply) {
+             return std::ranges::count(fellow->second, reply.url) != 0 && reply.greeting.ok() &&
+                    !RunsOwnHistory(start, *reply.greeting);
+           });
+  };
+  return !start.heard.has_waited_long && IsQuorum(RememberedMembers(start.record), may_work);
+}
+
+}  // namespace
+
+Addresses FellowMembers(const LocalState& local, const Flags& flags) {
+  const IdentityRecord& record = local.record;
+  if (record.stage != IdentityRecord::Stage::kMember || (!local.has_log && !flags.uses_join)) return {};
+  Addresses fellows;
+  if (record.is_forced_out) fellows[record.yielded_to] = {record.yielded_to_url};
+  if (!record.peers || !record.history.is_committed()) return fellows;
+  for (const auto& [id, peer] : record.peers->others) fellows[id] = peer.urls;
+  return fellows;
+}
+
+std::optional<Plan> YieldToForcedStart(StartContext& start) {
+  IdentityRecord& record = start.record;
+  const Addresses fellows = FellowMembers(start.local, start.flags);
+  if (fellows.empty()) return std::nullopt;
+  std::string url;
+  const Greeting* const forced = FindForcedMember(start, fellows, url);
+  if (forced == nullptr && !record.is_forced_out) return std::nullopt;
+  const Greeting* const leader = start.heard.Find([forced](const Greeting& peer) {
+    return forced != nullptr && peer.history == forced->history && peer.leader == peer.id;
+  });
+  const auto has_returned = [&](const Greeting& peer) {
+    return peer.id == record.yielded_to && RunsOwnHistory(start, peer);
+  };
+  const recovery::ForcedOutVerdict verdict = recovery::JudgeForcedOut(
+      {.meets_forced_member = forced != nullptr,
+       .has_yielded = record.is_forced_out,
+       .is_undone = std::ranges::any_of(start.heard.probed, has_returned),
+       .has_working_quorum =
+           HasWorkingQuorum(start) || (forced != nullptr && record.HasServedBeside(forced->history.value)),
+       .uses_join = start.flags.uses_join,
+       .would_be_admitted = leader != nullptr && leader->objection.empty(),
+       .may_find_quorum = MayFindQuorum(start, fellows)});
+  if (verdict == recovery::ForcedOutVerdict::kStart) {
+    record.StopYielding();
+    return std::nullopt;
+  }
+  if (forced != nullptr) record.YieldToForced(forced->id, url);
+  if (verdict == recovery::ForcedOutVerdict::kRefuse)
+    return start.Do(Plan::Action::kRefuse, DescribeForcedOut(record, start.local.record_path));
+  const std::string why =
+      fmt::format("member {:x} at {} was started with --force-new-cluster, which has removed this member",
+                  record.yielded_to.value(), record.yielded_to_url);
+  if (verdict == recovery::ForcedOutVerdict::kWait || leader == nullptr) {
+    return start.Wait(
+        fmt::format("to rejoin as a new member, and keeping the files in place until then: {}{}{}", why,
+                    leader != nullptr && !leader->objection.empty() ? "; " : "",
+                    leader != nullptr ? leader->objection : ""),
+        fmt::format(
+            "The forced cluster needs a leader that runs with --join. If the forced start was a mistake, "
+            "stop all machines, remove {} and the same file of the other old members, unless they are being "
+            "repaired, and start only the old members",
+            start.local.record_path));
+  }
+  start.own.history = leader->history;
+  return start.Leave(why +
+                     ". The old files are kept in member/*/damaged. If the forced start was a mistake, see "
+                     "\"Disaster recovery\" in the manual");
+}
+
+}  // namespace kvorum::bootstrap

@@ -1,0 +1,44 @@
+#include "operations/bootstrap/probe.h"
+
+#include <memory>
+#include <utility>
+
+#include "operations/bootstrap/answers.h"
+
+namespace kvorum::bootstrap {
+
+std::vector<Heard::Process> Probe(const Options& options, const IdentityRecord& record,
+                                  const Addresses& addresses) {
+  using member::PeerCalls;
+  using Stage = member::Greeting::Stage;
+  if (options.calls == nullptr || addresses.empty()) return {};
+  std::vector<std::vector<std::string>> targets;
+  for (const auto& [id, urls] : addresses) targets.push_back(urls);
+  const auto timeout = options.force_new_cluster ? options.ask_timeout : options.election_timeout;
+  const auto version_calls = CallEach<member::PeerVersions>(options, targets, &PeerCalls::Versions, timeout);
+  const auto list_calls = CallEach<member::PeerMembers>(options, targets, &PeerCalls::Members, timeout);
+  const auto reports = CallEach<health::Report>(options, targets, &PeerCalls::Report, timeout)->All();
+  const auto versions = version_calls->All();
+  const auto lists = list_calls->All();
+
+  std::vector<Heard::Process> found;
+  size_t next = 0;
+  for (const auto& [id, urls] : addresses) {
+    const size_t i = next++;
+    if (!lists[i].ok() && !absl::IsAborted(versions[i].status())) continue;
+    const health::Report report = reports[i].value_or(health::Report());
+    if (report.log && (report.log->is_waiting || (report.log->is_refilling && id != record.id))) continue;
+    member::PeerMembers list = lists[i].value_or(member::PeerMembers{record.cluster, {}});
+    found.push_back({{.id = report.id == MemberId(0) ? id : report.id,
+                      .cluster = list.cluster_id,
+                      .history = report.history.value_or(identity::HistoryId()),
+                      .stage = lists[i].ok() ? Stage::kRunning : Stage::kStarting,
+                      .profile = {.peer_urls = urls, .zone = ""},
+                      .members = std::move(list.members),
+                      .leader = report.leader},
+                     !report.conflicts.empty()});
+  }
+  return found;
+}
+
+}  // namespace kvorum::bootstrap

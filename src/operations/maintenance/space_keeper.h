@@ -1,0 +1,67 @@
+#pragma once
+
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+
+#include "base/metrics.h"
+#include "operations/maintenance/actions.h"
+#include "operations/maintenance/scheduler.h"
+#include "operations/maintenance/space_policy.h"
+
+namespace kvorum::maintenance {
+
+/// Executes the decisions of space_policy.h. Measuring, compacting and defragmenting are all slow, so they
+/// run concurrently. All methods run on the executor.
+class SpaceKeeper {
+ public:
+  /// All borrowed.
+  struct Ports {
+    member::Member* member = nullptr;
+    Actions* actions = nullptr;
+    Scheduler* scheduler = nullptr;
+    member::PeerCalls* calls = nullptr;
+    Executor* executor = nullptr;
+    Logger* logger = nullptr;
+    metrics::Registry* metrics = nullptr;              ///< may be null
+    std::function<void(int64_t revision)> on_compact;  ///< before each compaction; may be null
+  };
+  explicit SpaceKeeper(const Ports& ports);
+
+  /// Call this on every member, several times a second.
+  void Tick(const health::ClusterHealth& health);
+  /// Makes the member enforce the quota in force. Tick does this, too.
+  void FollowSettings(const health::ClusterHealth& health);
+
+ private:
+  bool IsFree(Lane lane) const { return ports_.scheduler->IsFree(lane); }
+  /// Starts a task in `lane`, and logs a nonempty `activity`. Call the returned function, from any thread, to
+  /// end the task: the lane then pauses for `pause_factor` times the task's duration, and `then` runs on the
+  /// executor.
+  Actions::Done Begin(Lane lane, std::string activity, int pause_factor, Actions::Done then);
+
+  void Lead(const health::ClusterHealth& health);
+  void Measure();
+  void Compact(int64_t revision);
+  void Defragment(const health::MemberHealth& member);
+  /// Does nothing unless a defragmentation is running.
+  void EndDefragmentation(const absl::Status& outcome);
+  std::string Warning(const health::ClusterHealth& health) const;
+
+  const Ports ports_;
+  member::Member& member_;
+  metrics::Gauge* live_bytes_ = nullptr;
+  Space space_;
+  int64_t measured_at_ = 0;  // the revision at the last measurement
+  int64_t measured_in_use_ = 0;
+  std::map<MemberId, Defragmented> defragmented_;
+  // The sequence number, member and pending completion callback of the latest defragmentation.
+  uint64_t defragmentations_ = 0;
+  MemberId defragmenting_;
+  Actions::Done end_defragmentation_;
+  MonotonicTime next_warning_{};
+  std::map<Lane, std::string> activities_;  // descriptions of the running tasks
+};
+
+}  // namespace kvorum::maintenance

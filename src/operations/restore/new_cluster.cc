@@ -1,0 +1,245 @@
+#include "operations/restore/new_cluster.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/await_status.h"
+#include "base/crc32c.h"
+#include "base/hex.h"
+#include "base/status.h"
+#include "consensus/raft/codec.h"
+#include "consensus/snap/snapshotter.h"
+#include "consensus/wal/wal.h"
+#include "fmt/format.h"
+#include "operations/bootstrap/identity_file.h"
+#include "store/apply/revision_times.h"
+#include "store/cluster/stored_settings.h"
+#include "store/cluster/v2_store_json.h"
+#include "store/mvcc/record_format.h"
+#include "store/v2store/store.h"
+
+namespace kvorum::restore {
+namespace {
+
+using backend::Bucket;
+using cluster::Cluster;
+using raft::Index;
+using raft::NodeId;
+using raft::Term;
+
+constexpr Term kFirstTerm(1);
+
+/// Returns the v2 store `v2_tree` with its members replaced by `members`.
+absl::StatusOr<std::string> WithMembers(const std::string& v2_tree,
+                                        const std::vector<cluster::Member>& members, const Clock& clock) {
+  v2store::Store store(&clock);
+  KVORUM_RETURN_IF_ERROR(store.Recover(v2_tree));
+  store.Delete("/0/members", /*dir=*/true, /*recursive=*/true);
+  store.Delete("/0/removed_members", true, true);
+  // Without v2 keys, the directory is as etcd's restore leaves it, and an older etcd can start from it.
+  if (!store.HasUserKeys()) store.Delete("/0/version", false, false);
+  for (const cluster::Member& member : members) {
+    const std::string folder = fmt::format("/0/members/{:x}", member.id.value());
+    store.Set(folder + "/raftAttributes", false, cluster::RaftAttributesToJson(member), {});
+    store.Set(folder + "/attributes", false, cluster::AttributesToJson({.name = member.name}), {});
+  }
+  return store.SaveView()->ToJson();
+}
+
+}  // namespace
+
+NewCluster::NewCluster(const RestoreOptions* options, const Ports* ports, std::optional<RebuiltPoint> rebuilt)
+    : options_(*options),
+      env_(ports->env),
+      logger_(ports->logger),
+      clock_(ports->clock),
+      rebuilt_(std::move(rebuilt)) {
+  // The old cluster may still be running. Unless the operator chose a token, derive one from the restored
+  // point: the new cluster then gets new IDs, and every member's restore computes the same ones.
+  const std::string token =
+      rebuilt_ && options_.has_own_ids
+          ? fmt::format("restored-{:x}-{}", rebuilt_->cluster.value(), rebuilt_->position.index)
+          : options_.initial_cluster_token;
+  std::vector<MemberId> ids;
+  for (const auto& [name, urls] : options_.initial_cluster) {
+    members_.push_back({.id = cluster::MemberIdOf(urls, token), .peer_urls = urls, .name = name});
+    ids.push_back(members_.back().id);
+  }
+  std::ranges::sort(members_, {}, &cluster::Member::id);
+  id_ = cluster::ClusterIdOf(std::move(ids));
+  if (const std::optional<bootstrap::Place>& place = options_.place) {
+    members_ = {{.id = place->id, .peer_urls = options_.advertise_peer_urls, .name = options_.name}};
+    id_ = place->cluster;
+  }
+  if (rebuilt_ && options_.keeps_ids) {
+    members_.front().id = rebuilt_->member;
+    id_ = rebuilt_->cluster;
+  }
+  position_ = rebuilt_ ? rebuilt_->position : backend::AppliedPosition{.index = members_.size()};
+  position_.term = std::max(position_.term, kFirstTerm.value());  // etcd 3.4 keeps none in its database
+  const auto local = std::ranges::find(members_, options_.name, &cluster::Member::name);
+  for (const cluster::Member& member : members_) {
+    conf_state_.voters.emplace_back(member.id.value());
+    KVORUM_LOG(logger_, kInfo, "added member", LogField::Id("cluster-id", id_.value()),
+               LogField::Id("local-member-id", (local == members_.end() ? member : *local).id.value()),
+               LogField::Id("added-peer-id", member.id.value()), {"added-peer-peer-urls", member.peer_urls});
+  }
+}
+
+absl::Status NewCluster::Compress(backend::Backend& database) const {
+  KVORUM_RETURN_IF_ERROR(AwaitStatus([&database](auto done) { database.Commit(done); }));
+  KVORUM_ASSIGN_OR_RETURN(backend::CompressionChoice choice,
+                          cluster::ReadCompressionChoice(*database.NewReadView()));
+  choice.requested = options_.compression;
+  choice.was_compressed = database.compression().is_enabled();
+  if (!choice.was_compressed) choice.source_bytes = PlainBytes(database.sizes().total_bytes);
+  // The setting, and the data for training dictionaries, are known only after the replay.
+  if (rebuilt_ && backend::ShouldCompress(choice)) {
+    database.compression().SetEnabled(true);
+    database.SetQuota(choice.quota);
+    // Without room for the copy, the database is merely larger than necessary.
+    const absl::Status copied = AwaitStatus([&database](auto done) { database.Defragment(done); });
+    if (!absl::IsResourceExhausted(copied)) KVORUM_RETURN_IF_ERROR(copied);
+  }
+  if (const StoredBytes bytes(database.sizes().total_bytes);
+      choice.quota > StoredBytes(0) && bytes >= choice.quota) {
+    KVORUM_LOG(logger_, kWarn,
+               fmt::format("the restored database exceeds the quota, so writes will be refused; {}raise "
+                           "--quota-backend-bytes",
+                           database.compression().is_enabled() ? "" : "restore with --compression, or "),
+               {"database-bytes", bytes.value()}, {"quota-bytes", choice.quota.value()});
+  }
+  return absl::OkStatus();
+}
+
+absl::Status NewCluster::Adapt(backend::Backend& database) {
+  std::unique_ptr<backend::ReadView> view = database.NewReadView();
+  KVORUM_ASSIGN_OR_RETURN(int64_t revision, archive::RevisionOf(*view));
+  if (rebuilt_)
+    revision = std::max(revision, rebuilt_->revision);  // a salvage may have erased the last records
+  KVORUM_RETURN_IF_ERROR(ComputeOrigin(*view, revision));
+  database.BeginEntry();
+  absl::Status reset = Reset(database, *view, revision);
+  if (reset.ok()) MoveRevision(database, revision);
+  database.EndEntry(position_);
+  view.reset();
+  return reset.ok() ? Compress(database) : reset;
+}
+
+/// Computes the origin, which identifies the restored point. Ignores older history, so that members whose
+/// databases were compacted differently can still be restored together.
+absl::Status NewCluster::ComputeOrigin(backend::ReadView& view, int64_t revision) {
+  uint32_t sum = 0;
+  KVORUM_RETURN_IF_ERROR(view.Scan(Bucket::kKey, mvcc::RevisionKey({.main = revision}).view(), {},
+                                   [&sum](std::string_view, std::string_view value) {
+                                     sum = Crc32c(sum, value);
+                                     return true;
+                                   }));
+  origin_ = fmt::format("revision {} ({:08x})", revision, sum);
+  if (bump() > 0) origin_ += fmt::format(" plus {}", bump());
+  if (rebuilt_) origin_ += fmt::format(" at log entry {}", position_.index);
+  return absl::OkStatus();
+}
+
+/// The single list of what a restore discards: all state about the old cluster's machines and about
+/// operations that its operator had in progress.
+absl::Status NewCluster::Reset(backend::Backend& database, backend::ReadView& view, int64_t revision) const {
+  Cluster members(members_.front().id, id_, &database);
+  for (const Bucket bucket : {Bucket::kAlarm, Bucket::kMembers, Bucket::kMembersRemoved}) {
+    if (bucket == Bucket::kMembersRemoved && options_.keeps_ids) continue;
+    KVORUM_RETURN_IF_ERROR(view.Scan(bucket, {}, {}, [&](std::string_view key, std::string_view) {
+      database.Delete(bucket, key);
+      const MemberId old(bucket == Bucket::kMembers && options_.keeps_ids ? ParseHex(key).value_or(0) : 0);
+      if (old != MemberId(0) && old != members.local()) members.RemoveMember(old, Cluster::Persist::kYes);
+      return true;
+    }));
+  }
+  for (const cluster::Member& member : members_) members.AddMember(member, Cluster::Persist::kYes);
+  KVORUM_ASSIGN_OR_RETURN(settings::Settings kept, cluster::ReadSettings(view, id_));
+  kept = cluster::KeptByRestore(std::move(kept));
+  if (options_.compression && options_.compression != settings::CompressionOf(kept))
+    kept.values.erase(std::string(settings::kCompression));
+  members.SetSettings(std::move(kept));
+  // A member that first runs etcd or an older release would otherwise take the old cluster's ID later.
+  KVORUM_ASSIGN_OR_RETURN(const auto history, view.Get(Bucket::kCluster, cluster::kHistoryKey));
+  if (const std::optional<identity::HistoryId> parent = identity::ParseHistoryId(history.value_or("")))
+    members.SetHistory(
+        identity::HistoryAtStart({.replicated = *parent, .origin = origin_, .is_unused = true}));
+  database.Put(Bucket::kMeta, "confState", Bytes::Copy(cluster::ToJson(conf_state_)));
+  // The old cluster's history after this revision is unknown.
+  apply::RevisionTimes times(&database);
+  KVORUM_RETURN_IF_ERROR(times.Load(revision, nullptr));
+  times.Interrupt(revision);
+  return absl::OkStatus();
+}
+
+uint64_t NewCluster::bump() const {
+  const bool has_lost_keys = rebuilt_ && rebuilt_->losses.affects_current_keys;
+  return has_lost_keys && options_.bump_revision == 0 ? kRevisionBump : options_.bump_revision;
+}
+
+void NewCluster::MoveRevision(backend::Backend& database, int64_t revision) const {
+  if (bump() > 0) {
+    const int64_t bumped =
+        revision < options_.bump_to ? options_.bump_to : revision + static_cast<int64_t>(bump());
+    KVORUM_LOG(logger_, kInfo, "bumping latest revision", {"latest-revision", revision},
+               {"bump-amount", bumped - revision}, {"new-latest-revision", bumped});
+    revision = bumped;
+    database.Put(Bucket::kKey, mvcc::RevisionKey({.main = revision}).view(), Bytes::Copy(""));
+  }
+  if (options_.mark_compacted || bump() != options_.bump_revision) {
+    KVORUM_LOG(logger_, kInfo, "marking revision compacted", {"revision", revision});
+    database.Put(Bucket::kMeta, mvcc::kScheduledCompactKey,
+                 Bytes::Copy(mvcc::RevisionKey({.main = revision}).view()));
+  }
+}
+
+absl::Status NewCluster::WriteFiles(const std::string& name, const bootstrap::Layout& layout) const {
+  const MemberId id = std::ranges::find(members_, name, &cluster::Member::name)->id;
+  KVORUM_RETURN_IF_ERROR(env_.CreateDirectories(layout.snap_dir));
+  KVORUM_RETURN_IF_ERROR(bootstrap::WriteOrigin(env_, layout.member_dir, origin_));
+  KVORUM_RETURN_IF_ERROR(WriteSnapshot(id, layout));
+  return WriteLog(id, layout);
+}
+
+absl::Status NewCluster::WriteSnapshot(MemberId member_id, const bootstrap::Layout& layout) const {
+  // Write a snapshot that every release can read: etcd 3.4 and 3.5 take the members from it.
+  Cluster members(member_id, id_, nullptr);
+  for (const cluster::Member& member : members_) members.AddMember(member, Cluster::Persist::kNo);
+  snap::Snapshotter files(&env_, layout.snap_dir, &logger_, nullptr);
+  KVORUM_ASSIGN_OR_RETURN(const std::string data, rebuilt_ ? WithMembers(rebuilt_->v2_tree, members_, clock_)
+                                                           : cluster::V2StoreJson(members));
+  return files.Save(
+      {.data = Bytes::Copy(data),
+       .metadata = {
+           .conf_state = conf_state_, .index = Index(position_.index), .term = Term(position_.term)}});
+}
+
+absl::Status NewCluster::WriteLog(MemberId member_id, const bootstrap::Layout& layout) const {
+  std::vector<raft::Entry> entries;
+  // A rebuilt database is past these indexes, and gets its members from the snapshot instead.
+  for (const cluster::Member& member : rebuilt_ ? std::vector<cluster::Member>() : members_) {
+    const raft::ConfChange change = {.node_id = NodeId(member.id.value()),
+                                     .context = Bytes::Copy(cluster::ToJson(member))};
+    entries.push_back({.type = raft::EntryType::kConfChange,
+                       .term = kFirstTerm,
+                       .index = Index(entries.size() + 1),
+                       .data = Bytes::Copy(raft::Encode(change))});
+  }
+  const wal::Options options = {.env = &env_, .logger = &logger_, .clock = &clock_};
+  KVORUM_ASSIGN_OR_RETURN(
+      const auto log,
+      wal::Wal::Create(layout.wal_dir, {.node_id = member_id.value(), .cluster_id = id_.value()}, options));
+  const wal::SnapshotRecord record = {
+      .index = Index(position_.index), .term = Term(position_.term), .conf_state = conf_state_};
+  const wal::Batch batch = {.hard_state = {.term = Term(position_.term),
+                                           .vote = NodeId(members_.front().id.value()),
+                                           .commit = Index(position_.index)},
+                            .entries = entries,
+                            .snapshot = rebuilt_ ? &record : nullptr};
+  KVORUM_RETURN_IF_ERROR(log->Save(std::span(&batch, 1)));
+  if (!rebuilt_) KVORUM_RETURN_IF_ERROR(log->SaveSnapshot(record));
+  return log->Sync();
+}
+
+}  // namespace kvorum::restore

@@ -1,0 +1,52 @@
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "store/apply/request_view.h"
+#include "store/mvcc/store.h"
+
+namespace kvorum::apply {
+
+// The key-value requests and their effect on the store (docs/reference/apply.md, "Effects";
+// docs/reference/v3-api.md, "Put" to "Txn"). The errors are those of docs/reference/v3-errors.md, "Internal
+// texts": "etcdserver: key not found", "lease not found", "mvcc: required revision has been compacted" and so
+// on.
+
+/// A request's outcome: what a reply says behind its header.
+struct KvReply {
+  std::string body;      ///< the encoded response without its header (field 1)
+  int64_t revision = 0;  ///< for the header: the store's, after the request
+};
+
+/// Whether somebody waits for the reply; without one the effect is the same and the body stays empty.
+enum class Want : uint8_t { kEffectOnly, kReply };
+
+/// No reply grows beyond this. Requests are measured before they are proposed (read_cost.h), so it is only
+/// reached if the data grows in between.
+inline constexpr size_t kMaxReplyBytes = size_t{512} << 20;
+
+/// Writer only; each is a transaction of its own on the store. Errors besides: ResourceExhausted if the
+/// request was applied, but its reply exceeds kMaxReplyBytes; DataLoss if the database cannot be read, after
+/// which nothing of the request is visible and no other one may follow.
+absl::StatusOr<KvReply> ApplyPut(mvcc::Store& store, const mvcc::LeaseBinder& leases,
+                                 const PutRequestView& request, Want want);
+absl::StatusOr<KvReply> ApplyDeleteRange(mvcc::Store& store, const DeleteRangeRequestView& request,
+                                         Want want);
+absl::StatusOr<KvReply> ApplyTxn(mvcc::Store& store, const mvcc::LeaseBinder& leases,
+                                 const TxnRequestView& request, Want want);
+
+/// Answers a transaction that changes nothing (IsReadOnly) without the log: all of it at one revision, the
+/// newest. Thread-safe. The caller confirms the read first, where the transaction is to be linearizable.
+/// Ends with Cancelled soon after `cancelled` is set.
+absl::StatusOr<KvReply> ReadTxn(mvcc::Store& store, const TxnRequestView& request,
+                                const std::atomic<bool>* cancelled = nullptr);
+
+/// Answers a range without the log. Thread-safe. The caller confirms the read first.
+absl::StatusOr<KvReply> ReadRange(mvcc::Store& store, const RangeRequestView& request);
+
+}  // namespace kvorum::apply

@@ -1,0 +1,70 @@
+#pragma once
+
+#include <algorithm>
+#include <atomic>
+#include <cstdint>
+#include <functional>
+
+#include "store/apply/alarm_store.h"
+#include "store/backend/backend.h"
+
+namespace kvorum::apply {
+
+/// The limit on the database's size (docs/reference/v3-api.md, "Quota"). Thread-safe.
+class Quota {
+ public:
+  /// A negative `limit_bytes` means no limit, and 0 the default. `raise` proposes this member's NOSPACE
+  /// alarm, is called once until RaiseEnded, and must not block. Stretch has no effect while `is_strict`
+  /// returns true. Both callbacks run on any thread.
+  Quota(
+      int64_t limit_bytes, MemberId local, backend::Backend* backend, const AlarmStore* alarms,
+      std::function<void()> raise, std::function<bool()> is_strict = [] { return false; });
+
+  /// Whether a write of `cost` fits. Raises the alarm if not. A cost of 0 always fits.
+  bool Fits(PlainBytes cost);
+  /// Reports that the proposal from `raise` has finished, so that Fits may call `raise` again.
+  void RaiseEnded() { raising_.store(false, std::memory_order_release); }
+
+  /// Negative: no limit.
+  void SetLimit(int64_t limit_bytes) { limit_bytes_.store(limit_bytes, std::memory_order_relaxed); }
+  /// Lets writes fit up to Stretched(limit) while space is being reclaimed.
+  void Stretch(bool stretches) { stretches_.store(stretches, std::memory_order_relaxed); }
+  static int64_t Stretched(int64_t limit_bytes) {
+    return limit_bytes + std::max(limit_bytes / 2, int64_t{256} << 20);
+  }
+
+  /// The bytes that certainly still fit, at least 1; 0 without a limit. `may_stretch`: all members stretch.
+  int64_t Room(bool may_stretch) const {
+    const int64_t limit = may_stretch ? CurrentLimit() : limit_bytes();
+    if (limit < 0) return 0;
+    return std::max<int64_t>(limit - limit / 10 - backend_->sizes().most_in_use(), 1);
+  }
+
+  /// Whether more than four fifths of the current limit are in use.
+  bool IsNearlyUsedUp() const {
+    const int64_t limit = CurrentLimit();
+    return limit >= 0 && backend_->sizes().in_use_bytes > limit - limit / 5;
+  }
+
+  int64_t limit_bytes() const { return limit_bytes_.load(std::memory_order_relaxed); }
+  /// Replaces 0 with the default limit.
+  static int64_t Effective(int64_t limit_bytes) { return limit_bytes == 0 ? int64_t{2} << 30 : limit_bytes; }
+
+ private:
+  int64_t CurrentLimit() const {
+    const int64_t limit = limit_bytes();
+    return limit >= 0 && stretches_.load(std::memory_order_relaxed) && !is_strict_() ? Stretched(limit)
+                                                                                     : limit;
+  }
+
+  std::atomic<int64_t> limit_bytes_;
+  const MemberId local_;
+  backend::Backend* const backend_;
+  const AlarmStore* const alarms_;
+  const std::function<void()> raise_;
+  const std::function<bool()> is_strict_;
+  std::atomic<bool> raising_{false};
+  std::atomic<bool> stretches_{false};
+};
+
+}  // namespace kvorum::apply

@@ -1,0 +1,308 @@
+#include "store/mvcc/large_revisions.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "base/status.h"
+#include "store/mvcc/held_range.h"
+#include "store/mvcc/watcher.h"
+
+namespace kvorum::mvcc {
+namespace {
+
+constexpr size_t kBytesPerStep = 1 << 20;
+/// Reading a section's records counts as much work as encoding this many bytes.
+constexpr size_t kSectionWorkBytes = 64 << 10;
+/// The bookkeeping of a piece in memory.
+constexpr size_t kPieceOverheadBytes = 128;
+
+size_t MemoryOf(const Bytes& content) { return content.size() + kPieceOverheadBytes; }
+
+}  // namespace
+
+/// The sections of a revision, as far as they have been read. Shared by all selections.
+struct LargeRevisions::Outline {
+  bool is_complete() const { return !sections.empty() && sections.back().is_last; }
+
+  std::vector<RevisionSection> sections;
+};
+
+struct LargeRevisions::Events {
+  struct Piece {
+    ChangeSpan changes;
+    size_t bytes = 0;
+    std::weak_ptr<const Bytes> content;
+    std::shared_ptr<const Bytes> rescued;
+  };
+
+  /// The next changes that may have a selected key, or nothing after the last. REQUIRES: a complete outline
+  std::optional<ChangeSpan> NextToMeasure() {
+    const KeyRange range{selection.key, selection.end};
+    for (; section < outline->sections.size(); ++section) {
+      const RevisionSection& next = outline->sections[section];
+      if (measured_end < next.changes.end && range.overlaps(next.lowest_key, next.highest_key))
+        return ChangeSpan{std::max(measured_end, next.changes.first), next.changes.end};
+    }
+    return std::nullopt;
+  }
+
+  void EndMeasuring(Streams* measured) {
+    is_measured.store(true, std::memory_order_release);
+    measured->insert(measured->end(), waiting.begin(), waiting.end());
+    waiting = {};
+  }
+
+  bool is_rescued() const { return is_measured && std::max(rescued_end, released_end) >= pieces.size(); }
+
+  const EventSelection selection;
+  const std::shared_ptr<Outline> outline;
+
+  std::atomic<bool> is_measured{false};  // also after a failure
+  size_t section = 0;
+  int64_t measured_end = 0;  // a sub-revision
+  Streams waiting{};
+  absl::Status failure{};
+  Cursor::Size size{};
+  std::vector<Piece> pieces{};
+
+  std::map<size_t, size_t> cursors_at{};  // how many cursors each piece is the next for
+  size_t released_end = 0;                // no cursor needs the pieces before
+  size_t rescued_end = 0;
+};
+
+LargeRevisions::Opener::Opener(LargeRevisions* owner, int64_t revision)
+    : owner_(*owner), revision_(revision), outline_(std::make_shared<Outline>()) {}
+
+std::unique_ptr<LargeRevisions::Cursor> LargeRevisions::Opener::Open(const Watcher& watcher,
+                                                                     const KeyRange& range) {
+  std::shared_ptr<Events>& events =
+      opened_[{range.key, range.end, watcher.prev_kv, watcher.no_put, watcher.no_delete}];
+  const absl::MutexLock lock(&owner_.mutex_);
+  if (events == nullptr) {
+    // Read under the mutex, so that a compaction is either seen here or finds these events in `all_`.
+    const bool has_previous = revision_ > owner_.history_.compact_revision();
+    events.reset(new Events{.selection = {.revision = revision_,
+                                          .key = std::string(range.key),
+                                          .end = std::string(range.end),
+                                          .with_previous = watcher.prev_kv && has_previous,
+                                          .no_put = watcher.no_put,
+                                          .no_delete = watcher.no_delete},
+                            .outline = outline_});
+    std::vector<std::weak_ptr<Events>>& all = owner_.all_;
+    if (all.size() == all.capacity()) {
+      std::erase_if(all, [](const std::weak_ptr<Events>& weak) { return weak.expired(); });
+      all.reserve(2 * all.size());
+    }
+    all.push_back(events);
+    owner_.unmeasured_.push_back(events);
+  }
+  if (!events->is_measured) events->waiting.push_back(watcher.stream->weak_from_this());
+  ++events->cursors_at[0];
+  ++owner_.cursors_;
+  return std::make_unique<Cursor>(&owner_, events);
+}
+
+LargeRevisions::Cursor::~Cursor() {
+  const absl::MutexLock lock(&owner_.mutex_);
+  owner_.LeavePosition(*events_, position_);
+  if (--owner_.cursors_ > 0) return;
+  owner_.cache_.clear();
+  owner_.cached_bytes_ = 0;
+}
+
+bool LargeRevisions::Cursor::is_measured() const {
+  return events_->is_measured.load(std::memory_order_acquire);
+}
+
+absl::StatusOr<LargeRevisions::Cursor::Size> LargeRevisions::Cursor::size() const {
+  const absl::MutexLock lock(&owner_.mutex_);
+  KVORUM_RETURN_IF_ERROR(events_->failure);
+  // A snapshot has replaced the database.
+  if (owner_.history_.oldest_stored_revision() > events_->selection.oldest_revision() &&
+      !events_->is_rescued())
+    return CompactedError();
+  return events_->size;
+}
+
+size_t LargeRevisions::Cursor::BytesWithin(size_t max_bytes) const {
+  const absl::MutexLock lock(&owner_.mutex_);
+  size_t bytes = 0;
+  for (const Events::Piece& piece : std::span(events_->pieces).subspan(position_)) {
+    if (bytes > 0 && bytes + piece.bytes > max_bytes) break;
+    bytes += piece.bytes;
+  }
+  return bytes;
+}
+
+absl::StatusOr<Bytes> LargeRevisions::Cursor::Next() {
+  KVORUM_ASSIGN_OR_RETURN(const std::shared_ptr<const Bytes> content, owner_.Load(*events_, position_));
+  const absl::MutexLock lock(&owner_.mutex_);
+  ++events_->cursors_at[position_ + 1];
+  owner_.LeavePosition(*events_, position_++);
+  return *content;
+}
+
+bool LargeRevisions::has_unmeasured() const {
+  const absl::MutexLock lock(&mutex_);
+  return !unmeasured_.empty();
+}
+
+void LargeRevisions::MeasureStep(Streams* measured) {
+  std::shared_ptr<Events> events;
+  for (size_t work = 0;; work += Measure(*events, measured)) {
+    const absl::MutexLock lock(&mutex_);
+    // Selections take turns, so that a small one does not wait for a large one.
+    if (events != nullptr && !events->is_measured) unmeasured_.push_back(events);
+    for (events = nullptr; events == nullptr; unmeasured_.pop_front()) {
+      if (unmeasured_.empty() || work >= kBytesPerStep) return;
+      events = unmeasured_.front().lock();
+    }
+  }
+}
+
+/// The background thread and the writer can both get here. The second to finish the same step drops its
+/// result.
+size_t LargeRevisions::Measure(Events& events, Streams* measured) {
+  std::vector<RevisionSection>& sections = events.outline->sections;
+  std::optional<ChangeSpan> changes;
+  size_t known_sections = 0;
+  int64_t begin = 0;
+  {
+    const absl::MutexLock lock(&mutex_);
+    if (events.is_measured) return 0;
+    if (events.outline->is_complete()) {
+      changes = events.NextToMeasure();
+      if (!changes) {
+        events.EndMeasuring(measured);
+        return sections.size();
+      }
+    }
+    known_sections = sections.size();
+    begin = changes ? events.measured_end : sections.empty() ? 0 : sections.back().changes.end;
+  }
+  absl::Status status;
+  size_t work = kSectionWorkBytes;
+  if (changes) {
+    absl::StatusOr<RevisionReader::Encoded> encoded = reader_.Encode(events.selection, *changes);
+    status = encoded.status();
+    const absl::MutexLock lock(&mutex_);
+    if (events.is_measured || events.measured_end != begin) return work;
+    for (EventPiece& piece : status.ok() ? std::span(encoded->pieces) : std::span<EventPiece>()) {
+      const size_t bytes = piece.events.size();
+      work += bytes;
+      events.size = {events.size.event_count + piece.event_count, events.size.bytes + bytes};
+      events.pieces.push_back(
+          {.changes = piece.changes, .bytes = bytes, .content = Cache(std::move(piece.events))});
+    }
+    if (status.ok()) events.measured_end = encoded->end;
+  } else {
+    absl::StatusOr<RevisionSection> section = reader_.ReadSection(events.selection.revision, begin);
+    status = section.status();
+    const absl::MutexLock lock(&mutex_);
+    if (sections.size() != known_sections) return work;
+    if (status.ok()) sections.push_back(*std::move(section));
+  }
+  if (status.ok()) return work;
+  const absl::MutexLock lock(&mutex_);
+  Fail(events, status);
+  events.EndMeasuring(measured);
+  return work;
+}
+
+bool LargeRevisions::RescueStep(int64_t revision, Streams* measured) {
+  if (std::exchange(rescue_revision_, revision) != revision) {
+    const absl::MutexLock lock(&mutex_);
+    to_rescue_.assign(all_.rbegin(), all_.rend());
+  }
+  for (size_t work = 0; !to_rescue_.empty() && work < kBytesPerStep;) {
+    const std::shared_ptr<Events> events = to_rescue_.back().lock();
+    const bool is_affected = events != nullptr && events->selection.oldest_revision() < revision;
+    const size_t done = is_affected ? Rescue(*events, measured) : 0;
+    if (done == 0) to_rescue_.pop_back();
+    work += done;
+  }
+  return !to_rescue_.empty();
+}
+
+/// Returns 0 if nothing is left to rescue.
+size_t LargeRevisions::Rescue(Events& events, Streams* measured) {
+  if (!events.is_measured) return 1 + Measure(events, measured);
+  size_t position = 0;
+  {
+    const absl::MutexLock lock(&mutex_);
+    if (!events.failure.ok() || events.cursors_at.empty() || events.is_rescued()) return 0;
+    position = std::max(events.rescued_end, events.released_end);
+  }
+  absl::StatusOr<std::shared_ptr<const Bytes>> content = Load(events, position);
+  if (content.ok() && !MayRescue(rescued_bytes_ + MemoryOf(**content), memory_)) content = CompactedError();
+  const absl::MutexLock lock(&mutex_);
+  if (!content.ok()) {
+    Fail(events, content.status());
+    return 0;
+  }
+  events.rescued_end = position + 1;
+  if (position >= events.released_end) {
+    events.pieces[position].rescued = *content;
+    rescued_bytes_ += MemoryOf(**content);
+  }
+  return MemoryOf(**content);
+}
+
+void LargeRevisions::ReleaseIfShort() {
+  if (MayRescue(rescued_bytes_.load(std::memory_order_relaxed), memory_)) return;
+  const absl::MutexLock lock(&mutex_);
+  for (const std::weak_ptr<Events>& weak : all_) {
+    const std::shared_ptr<Events> events = weak.lock();
+    if (events != nullptr && events->rescued_end > events->released_end) Fail(*events, CompactedError());
+  }
+}
+
+absl::StatusOr<std::shared_ptr<const Bytes>> LargeRevisions::Load(Events& events, size_t position) {
+  ChangeSpan changes;
+  {
+    const absl::MutexLock lock(&mutex_);
+    KVORUM_RETURN_IF_ERROR(events.failure);
+    if (std::shared_ptr<const Bytes> content = events.pieces.at(position).content.lock()) return content;
+    changes = events.pieces[position].changes;
+  }
+  absl::StatusOr<RevisionReader::Encoded> encoded = reader_.Encode(events.selection, changes);
+  const absl::MutexLock lock(&mutex_);
+  Events::Piece& piece = events.pieces[position];
+  // Meanwhile, a compaction may have rescued the piece and removed its records.
+  if (std::shared_ptr<const Bytes> content = piece.content.lock()) return content;
+  KVORUM_RETURN_IF_ERROR(encoded.status());
+  // The size differs only if the member's data was replaced by that of another history.
+  if (encoded->pieces.size() != 1 || encoded->pieces[0].events.size() != piece.bytes) return CompactedError();
+  std::shared_ptr<const Bytes> content = Cache(std::move(encoded->pieces[0].events));
+  piece.content = content;
+  return content;
+}
+
+std::shared_ptr<const Bytes> LargeRevisions::Cache(Bytes content) {
+  auto shared = std::make_shared<const Bytes>(std::move(content));
+  if (cursors_ == 0) return shared;
+  cached_bytes_ += MemoryOf(*cache_.emplace_back(shared));
+  for (; cached_bytes_ > budget_.watch_bytes(); cache_.pop_front())
+    cached_bytes_ -= MemoryOf(*cache_.front());
+  return shared;
+}
+
+void LargeRevisions::LeavePosition(Events& events, size_t position) {
+  if (--events.cursors_at[position] == 0) events.cursors_at.erase(position);
+  Release(events, events.cursors_at.empty() ? events.pieces.size() : events.cursors_at.begin()->first);
+}
+
+void LargeRevisions::Release(Events& events, size_t end) {
+  for (; events.released_end < end; ++events.released_end) {
+    if (const std::shared_ptr<const Bytes> content = std::move(events.pieces[events.released_end].rescued))
+      rescued_bytes_ -= MemoryOf(*content);
+  }
+}
+
+void LargeRevisions::Fail(Events& events, const absl::Status& status) {
+  events.failure.Update(status);
+  Release(events, events.pieces.size());
+}
+
+}  // namespace kvorum::mvcc
