@@ -21,7 +21,9 @@ updateStrategy: RollingUpdate  # or OnDelete: you delete the pods yourself
 terminationGracePeriodSeconds: 300
 
 storage:
-  size: 10Gi     # at least four times the quota
+  # Empty: an existing release keeps its size, and a new one gets six times the quota, plus 512 MB. Manifests that are rendered
+  # without a cluster (helm template, Argo CD) cannot tell the two apart and get 10Gi, so give a new one 13Gi for the default quota.
+  size: ""
   className: ""  # empty: the default of the cluster
 quota: 2GiB      # --quota-backend-bytes
 
@@ -42,6 +44,7 @@ auth:
 
 archive:
   url: ""                # s3://BUCKET/PREFIX, or a path below /archive with `volume`
+  keep: ""               # how far back the archive reaches, such as 30d. Empty: the archive grows forever
   credentialsSecret: ""  # its keys become variables, such as AWS_ACCESS_KEY_ID
   keySecret: ""          # its key `keys` encrypts the archive
   volume: {}             # one that all members share, such as {persistentVolumeClaim: {claimName: …}} with ReadWriteMany
@@ -54,7 +57,8 @@ restore:
 
 monitoring:
   podMonitor: false  # for the Prometheus operator
-  labels: {}         # of the PodMonitor
+  prometheusRule: false  # Kvorum's alerts, for the job of that PodMonitor
+  labels: {}         # of both
 
 networkPolicy:
   enabled: true

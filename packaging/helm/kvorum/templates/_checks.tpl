@@ -8,6 +8,12 @@
 {{- if and (or .Values.restore.to .Values.restore.cluster) (not .Values.restore.from) }}
   {{- fail "restore.to and restore.cluster need restore.from" }}
 {{- end }}
+{{- if and .Values.archive.keep (not .Values.archive.url) }}
+  {{- fail "archive.keep needs archive.url" }}
+{{- end }}
+{{- if and .Values.monitoring.prometheusRule (not .Values.monitoring.podMonitor) }}
+  {{- fail "monitoring.prometheusRule needs monitoring.podMonitor" }}
+{{- end }}
 {{- range list .Values.archive.url .Values.restore.from }}
   {{- if and (hasPrefix "/" .) (not $.Values.archive.volume) }}
     {{- fail (printf "%s needs archive.volume" .) }}
@@ -20,13 +26,13 @@
 
 {{/* Takes the root, and the StatefulSet as it is now. */}}
 {{- define "kvorum.checkStorage" }}
-{{- $size := .root.Values.storage.size }}
+{{- $size := include "kvorum.storageSize" . }}
 {{- $name := include "kvorum.name" .root }}
 {{- $namespace := .root.Release.Namespace }}
 {{- /* Twice the quota, whether the units are powers of 1000 or of 1024. */}}
 {{- $needed := include "kvorum.bytes" .root.Values.quota | mulf 1.8 }}
 {{- if lt (include "kvorum.bytes" $size | float64) $needed }}
-  {{- fail "storage.size must be at least twice the quota, and should be four times as large" }}
+  {{- fail "storage.size must be at least twice the quota, and should be six times as large, plus 512 MB" }}
 {{- end }}
 {{- $labels := printf "app.kubernetes.io/name=%s,app.kubernetes.io/instance=%s" (include "kvorum.appName" .root) .root.Release.Name }}
 {{- $grow := printf "kubectl --namespace %s get pvc -l %s -o name | xargs kubectl --namespace %s patch -p '{\"spec\":{\"resources\":{\"requests\":{\"storage\":\"%s\"}}}}'" $namespace $labels $namespace $size }}

@@ -17,3 +17,15 @@
 {{- $kept := lookup "v1" "PersistentVolumeClaim" .Release.Namespace (printf "data-%s-0" $name) }}
 {{- if or $marked (and $new (not $kept)) }}true{{ end }}
 {{- end }}
+
+{{/* Takes the root, and the StatefulSet as it is now, whose size Kubernetes does not let Helm change. A new volume holds four
+     times what autopilot lets the database grow to, and the WAL. Earlier charts had the default 10Gi. */}}
+{{- define "kvorum.storageSize" }}
+{{- $namespace := .root.Release.Namespace }}
+{{- $claim := lookup "v1" "PersistentVolumeClaim" $namespace (printf "data-%s-0" (include "kvorum.name" .root)) }}
+{{- $present := dig "spec" "volumeClaimTemplates" (list $claim) .live | first | dig "spec" "resources" "requests" "storage" "" }}
+{{- $quota := include "kvorum.bytes" .root.Values.quota | float64 | default 2147483648 }}
+{{- $needed := addf $quota (maxf (divf $quota 2) 268435456) | mulf 4 | addf 512e6 }}
+{{- $new := printf "%dGi" (divf $needed 1073741824 | ceil | int) }}
+{{- .root.Values.storage.size | default $present | default (lookup "v1" "PersistentVolumeClaim" $namespace "" | empty | ternary "10Gi" $new) }}
+{{- end }}

@@ -71,7 +71,7 @@ spec:
         - --archive-key-file=/archive-keys/keys
         {{- end }}
         {{- $to := kindIs "string" .Values.restore.to | ternary .Values.restore.to (int64 .Values.restore.to | toString) }}
-        {{- range $flag, $value := dict "archive" .Values.archive.url "restore-from" .Values.restore.from "restore-cluster" .Values.restore.cluster "restore-to" $to }}
+        {{- range $flag, $value := dict "archive" .Values.archive.url "archive-keep" .Values.archive.keep "restore-from" .Values.restore.from "restore-cluster" .Values.restore.cluster "restore-to" $to }}
         {{- if $value }}
         - {{ printf "--%s=%s" $flag $value | quote }}
         {{- end }}

@@ -41,18 +41,3 @@ spec:
         - podSelector:
             matchLabels: {{ include "kvorum.jobSelector" . }}
 {{- end }}
-{{- if .Values.monitoring.podMonitor }}
----
-apiVersion: monitoring.coreos.com/v1
-kind: PodMonitor
-metadata:
-  name: {{ include "kvorum.name" . }}
-  namespace: {{ quote .Release.Namespace }}
-  labels: {{ merge (include "kvorum.selector" . | fromYaml) .Values.monitoring.labels (include "kvorum.labels" . | fromJson) | toJson }}
-  annotations: {{ toJson .Values.commonAnnotations }}
-spec:
-  selector:
-    matchLabels: {{ include "kvorum.selector" . }}
-  podMetricsEndpoints:
-    - port: metrics
-{{- end }}

@@ -58,4 +58,4 @@ spec:
         {{- end }}
         resources:
           requests:
-            storage: {{ .Values.storage.size }}
+            storage: {{ include "kvorum.storageSize" $step }}
