@@ -12,6 +12,8 @@
 #include <unistd.h>
 #include <zlib.h>
 
+#include <filesystem>
+
 #include "base/clock.h"
 #include "base/status.h"
 
@@ -64,10 +66,22 @@ class DescriptorSink : public LogSink {
   std::string buffer_;
 };
 
-absl::StatusOr<int> OpenForAppending(const std::string& path) {
-  const int fd = open(path.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0644);
+absl::StatusOr<int> OpenForAppending(const std::string& path, mode_t mode = 0644) {
+  const int fd = open(path.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, mode);
   if (fd < 0) return SystemError("open", path);
   return fd;
+}
+
+/// As in etcd, a rotated log is private, unless the operator has given the existing file another mode.
+mode_t ModeOfRotated(const std::string& path) {
+  struct stat status {};
+  return stat(path.c_str(), &status) == 0 ? status.st_mode & 0777 : 0600;
+}
+
+absl::StatusOr<int> OpenRotated(const std::string& path, mode_t mode) {
+  std::error_code error;  // `open` reports the consequence
+  std::filesystem::create_directories(std::filesystem::path(path).parent_path(), error);
+  return OpenForAppending(path, mode);
 }
 
 class FileSink : public DescriptorSink {
@@ -148,7 +162,9 @@ class Backups {
     const int in = open(path.c_str(), O_RDONLY | O_CLOEXEC);
     if (in < 0) return;
     const std::string target = path + ".gz";
-    gzFile out = gzopen(target.c_str(), "wb");
+    const int fd = open(target.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, ModeOfRotated(path));
+    gzFile out = fd < 0 ? nullptr : gzdopen(fd, "wb");
+    if (fd >= 0 && out == nullptr) close(fd);
     bool good = out != nullptr;
     std::string piece(kPieceBytes, '\0');
     while (good) {
@@ -190,8 +206,9 @@ class RotatingSink final : public DescriptorSink {
     KVORUM_RETURN_IF_ERROR(Flush());
     const WallTime now = SystemClock().WallNow();
     const std::string backup = backups_.NewName(now);
+    const mode_t mode = ModeOfRotated(path_);
     if (rename(path_.c_str(), backup.c_str()) != 0 && errno != ENOENT) return SystemError("rename", path_);
-    KVORUM_ASSIGN_OR_RETURN(const int fd, OpenForAppending(path_));
+    KVORUM_ASSIGN_OR_RETURN(const int fd, OpenRotated(path_, mode));
     close(fd_);
     fd_ = fd;
     size_ = 0;
@@ -288,7 +305,7 @@ absl::StatusOr<std::unique_ptr<LogSink>> OpenFileSink(const std::string& path) {
 
 absl::StatusOr<std::unique_ptr<LogSink>> OpenRotatingSink(const std::string& path,
                                                           const LogRotation& rotation) {
-  KVORUM_ASSIGN_OR_RETURN(const int fd, OpenForAppending(path));
+  KVORUM_ASSIGN_OR_RETURN(const int fd, OpenRotated(path, ModeOfRotated(path)));
   struct stat status {};
   if (fstat(fd, &status) != 0) {
     absl::Status error = SystemError("stat", path);

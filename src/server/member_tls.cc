@@ -159,6 +159,7 @@ absl::StatusOr<ProcessTls> MakeProcessTls(const config::Config& config, bool is_
   http::TlsOptions names = Common(config, logger);
   names.skip_verify = true;
   KVORUM_RETURN_IF_ERROR(http::TlsContext::ForClient(names).status());
+  http::WarnOfUnavailableSuites(config.cipher_suites, *logger);
   ProcessTls tls;
   KVORUM_ASSIGN_OR_RETURN(tls.peers, MakePeers(config, logger));
   KVORUM_ASSIGN_OR_RETURN(tls.clients, MakeClients(config, is_proxy, logger));

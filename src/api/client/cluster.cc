@@ -51,9 +51,28 @@ bool IsTransient(const absl::Status& status) {
   }
 }
 
+/// Whether the member has certainly not executed the request, although the error's code leaves that open.
+bool IsRefusal(const absl::Status& status) {
+  constexpr std::string_view kRefusals[] = {"etcdserver: no leader",
+                                            "etcdserver: unhealthy cluster",
+                                            "etcdserver: too many ",
+                                            "etcdserver: re-configuration failed",
+                                            "etcdserver: not capable",
+                                            "etcdserver: unknown method",
+                                            "raft proposal dropped",
+                                            "auth: ",
+                                            "bcrypt: ",
+                                            "election: ",
+                                            "membership: "};
+  const std::string_view text(status.message().data(), status.message().size());
+  return std::ranges::any_of(kRefusals, [text](std::string_view start) { return text.starts_with(start); });
+}
+
 /// Whether the request may have entered the Raft log despite the error.
 bool IsUncertain(const absl::Status& status) {
   switch (status.code()) {
+    case absl::StatusCode::kResourceExhausted:
+      return IsResponseTooLarge(status) || HasText(status, "the request was applied");
     case absl::StatusCode::kUnavailable:
     case absl::StatusCode::kDeadlineExceeded:
     case absl::StatusCode::kCancelled:
@@ -126,6 +145,7 @@ class Cluster::Impl final : public std::enable_shared_from_this<Impl> {
     channel.dial_timeout = options.dial_timeout;
     channel.keepalive_time = options.keepalive_time;
     channel.keepalive_timeout = options.keepalive_timeout;
+    channel.prefers_serving = true;
     channel.max_receive_bytes = options.max_receive_bytes;
     channel.max_send_bytes = options.max_send_bytes;
     channel.logger = options.logger;
@@ -276,7 +296,7 @@ class Cluster::Impl final : public std::enable_shared_from_this<Impl> {
     const bool may_help = by_learner ? ++request->learners <= 2 * (options.endpoints.size() - 1)
                                      : is_unavailable && (retry == Retry::kYes || !uncertain);
     if (may_help && loop.clock().Now() + request->backoff < request->deadline) return TryLater(request);
-    Finish(*request, Marked(status, uncertain && retry == Retry::kNo));
+    Finish(*request, Marked(status, uncertain && !IsRefusal(status) && retry == Retry::kNo));
   }
 
   /// Returns false if a retry cannot help, or is no longer wanted.

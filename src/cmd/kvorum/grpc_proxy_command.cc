@@ -208,6 +208,7 @@ absl::Status ReadListenTls(FlagReader& flags, Logger& logger, proxy_grpc::ProxyO
                        .max_version = flags.Text("tls-max-version"),
                        .logger = &logger};
   KVORUM_ASSIGN_OR_RETURN(options->listen_tls, http::TlsContext::ForServer(tls));
+  http::WarnOfUnavailableSuites(tls.cipher_suites, logger);
   // Its own certificate need not be one that this machine trusts.
   KVORUM_ASSIGN_OR_RETURN(options->self_tls, http::TlsContext::ForClient({.cert_file = files.cert_file,
                                                                           .key_file = files.key_file,

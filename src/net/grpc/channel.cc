@@ -24,6 +24,10 @@ constexpr auto kShortestDial = std::chrono::seconds(1);
 /// A stream whose user is behind keeps at most this much.
 constexpr uint32_t kStreamWindow = 1 << 20;
 
+constexpr auto kMaxPingInterval = std::chrono::hours(2);
+/// An encoded HealthCheckResponse with the status NOT_SERVING.
+constexpr std::string_view kNotServing = "\x08\x02";
+
 constexpr char kNeverSent[] = "kvorum/never-sent";
 
 struct Target {
@@ -100,6 +104,7 @@ class Channel::Impl final : public std::enable_shared_from_this<Impl> {
   bool Connected();
   void Dial();
   void OnDialled(uint64_t attempt, absl::StatusOr<std::unique_ptr<ClientConnection>> connection);
+  void CheckHealth(uint64_t attempt);
   void OnReady(uint64_t attempt);
   void OnDialFailed(const absl::Status& error);
   void OnUnusable(uint32_t generation);
@@ -141,6 +146,8 @@ class Channel::Impl final : public std::enable_shared_from_this<Impl> {
   std::chrono::nanoseconds back_off_ = kFirstBackOff;
   Executor::TimerId dial_timer_ = 0;  // of the attempt, or of the pause before the next
   absl::Status last_error_;
+  size_t not_serving_ = 0;  // servers that were skipped since the last connection
+  std::chrono::nanoseconds min_ping_interval_ = ConnectionLimits().min_ping_interval;
 
   WaitingList waiting_;
   CallId next_waiting_ = 1;
@@ -289,6 +296,7 @@ void Channel::Impl::Dial() {
   connect.limits.keepalive_time = options_.keepalive_time;
   connect.limits.keepalive_timeout = options_.keepalive_timeout;
   connect.limits.keepalive_without_calls = options_.keepalive_without_calls;
+  connect.limits.min_ping_interval = min_ping_interval_;
   ClientConnection::Connect(loop_, target.address, std::move(connect),
                             [weak = weak_from_this(), attempt](auto connection) {
                               if (auto self = weak.lock()) self->OnDialled(attempt, std::move(connection));
@@ -302,7 +310,7 @@ void Channel::Impl::OnDialled(uint64_t attempt,
   candidate_ = *std::move(connection);
   // A server that hangs accepts connections too: it counts once it said something.
   candidate_->OnReady([weak = weak_from_this(), attempt] {
-    if (auto self = weak.lock()) self->OnReady(attempt);
+    if (auto self = weak.lock()) self->CheckHealth(attempt);
   });
   candidate_->OnUnusable([weak = weak_from_this(), attempt] {
     const auto self = weak.lock();
@@ -312,8 +320,25 @@ void Channel::Impl::OnDialled(uint64_t attempt,
   });
 }
 
+void Channel::Impl::CheckHealth(uint64_t attempt) {
+  if (attempt != attempt_ || candidate_ == nullptr) return;
+  if (!options_.prefers_serving || endpoints_.size() < 2 || not_serving_ >= endpoints_.size())
+    return OnReady(attempt);
+  const auto on_answer = [weak = weak_from_this(), attempt](const absl::Status& status,
+                                                            std::string_view response) {
+    const auto self = weak.lock();
+    if (self == nullptr || attempt != self->attempt_) return;
+    if (!status.ok() || response != kNotServing) return self->OnReady(attempt);
+    ++self->not_serving_;
+    self->OnDialFailed(absl::UnavailableError(fmt::format("dial {}: not serving", self->dialled_)));
+  };
+  // The dial's timer expires first. The deadline only lets the connection close afterwards.
+  candidate_->Unary("/grpc.health.v1.Health/Check", "", on_answer, {}, loop_.clock().Now() + 2 * DialTime());
+}
+
 void Channel::Impl::OnReady(uint64_t attempt) {
   if (attempt != attempt_ || candidate_ == nullptr) return;
+  not_serving_ = 0;
   ++attempt_;
   dialling_ = false;
   loop_.CancelTimer(std::exchange(dial_timer_, 0));
@@ -379,6 +404,12 @@ ClientConnection* Channel::Impl::Retire() {
     back_off_ = std::min<std::chrono::nanoseconds>(kMaxBackOff, back_off_ * 8 / 5);
   }
   ClientConnection* const old = connection_.get();
+  if (old->has_pinged_too_often()) {
+    min_ping_interval_ = std::min<std::chrono::nanoseconds>(
+        2 * std::max(min_ping_interval_, options_.keepalive_time), kMaxPingInterval);
+    KVORUM_LOG(*options_.logger, kWarn, "the server allows fewer pings; doubling their interval",
+               {"endpoint", connected_to_}, {"interval", min_ping_interval_});
+  }
   retired_.push_back({generation_, std::move(connection_)});
   old->OnUnusable([weak = weak_from_this(), generation = generation_] {
     if (auto self = weak.lock()) self->OnUnusable(generation);

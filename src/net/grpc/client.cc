@@ -36,6 +36,7 @@ class Connection final : public ClientConnection {
     return core_->OpenStream(method, std::move(callbacks), metadata, deadline);
   }
   bool broken() const override { return core_->closed(); }
+  bool has_pinged_too_often() const override { return core_->has_pinged_too_often(); }
   bool usable() const override { return core_->usable(); }
   void OnUnusable(absl::AnyInvocable<void()> callback) override { core_->OnUnusable(std::move(callback)); }
   void OnReady(absl::AnyInvocable<void()> callback) override { core_->OnReady(std::move(callback)); }

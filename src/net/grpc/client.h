@@ -25,6 +25,8 @@ struct ConnectionLimits {
       0};  ///< pinged after so long without a byte from the server; 0: never
   std::chrono::nanoseconds keepalive_timeout = std::chrono::seconds(20);  ///< for the answer
   bool keepalive_without_calls = false;
+  /// gRPC's minimum for pings on a connection that receives no data in between.
+  std::chrono::nanoseconds min_ping_interval = std::chrono::seconds(10);
 };
 
 /// How a connection to a server is made.
@@ -110,6 +112,8 @@ class ClientConnection {
                                              MonotonicTime deadline = MonotonicTime::max()) = 0;
 
   virtual bool broken() const = 0;
+  /// See http::Http2Client.
+  virtual bool has_pinged_too_often() const = 0;
   /// Takes new calls: neither broken nor told by the server to go away.
   virtual bool usable() const = 0;
   /// `callback` is called once, on the loop, when the connection stops being usable; before its calls are

@@ -270,6 +270,7 @@ ClientCore::ClientCore(http::Loop& loop, std::unique_ptr<http::ByteStream> strea
                    .early_streams = UINT32_MAX,
                    .ping_after = limits.keepalive_time,
                    .ping_timeout = limits.keepalive_timeout,
+                   .min_ping_interval = limits.min_ping_interval,
                    .ping_when_idle = limits.keepalive_without_calls,
                    .silence_error = "keepalive ping failed to receive ACK within timeout"}),
       authority_(std::move(authority)),

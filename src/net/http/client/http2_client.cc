@@ -193,9 +193,15 @@ void Http2Client::OnRead(size_t size, bool broken) {
 
 void Http2Client::OnFrame(const nghttp2_frame& frame) {
   if (closed_) return;
-  if (frame.hd.type == NGHTTP2_GOAWAY) return OnGoAway();
+  if (frame.hd.type == NGHTTP2_GOAWAY) {
+    const std::string_view reason(reinterpret_cast<const char*>(frame.goaway.opaque_data),
+                                  frame.goaway.opaque_data_len);
+    has_pinged_too_often_ = has_pinged_too_often_ || reason == "too_many_pings";
+    return OnGoAway();
+  }
   if (frame.hd.type == NGHTTP2_SETTINGS) return OnSettings();
   if (frame.hd.type != NGHTTP2_HEADERS && frame.hd.type != NGHTTP2_DATA) return;
+  next_ping_ = {};
   Stream* const stream = Find(frame.hd.stream_id);
   if (stream == nullptr) return;
   const bool last = (frame.hd.flags & NGHTTP2_FLAG_END_STREAM) != 0;
@@ -266,8 +272,11 @@ void Http2Client::OnTimer() {
   MonotonicTime next = last_input_ + options_.ping_after;
   if (idle && !options_.ping_when_idle) {
     next = std::max(next, now + options_.ping_after);
+  } else if (next <= now && now < next_ping_) {
+    next = std::min(next_ping_, now + options_.ping_after);
   } else if (next <= now) {
     ping_sent_ = now;
+    next_ping_ = now + options_.min_ping_interval;
     nghttp2_submit_ping(session_, NGHTTP2_FLAG_NONE, kPing);
     WantFlush();
     next = now + options_.ping_timeout;

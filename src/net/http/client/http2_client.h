@@ -28,6 +28,7 @@ class Http2Client : public TurnEnd,
     uint32_t early_streams = 100;            ///< the stream limit until the server's SETTINGS arrive
     std::chrono::nanoseconds ping_after{0};  ///< without a byte from the server; 0: never
     std::chrono::nanoseconds ping_timeout{0};
+    std::chrono::nanoseconds min_ping_interval{0};  ///< between pings with no response data in between
     bool ping_when_idle = false;
     std::chrono::nanoseconds idle_timeout{
         0};                          ///< without a stream; 0: never. REQUIRES: ping_after is given too
@@ -74,6 +75,8 @@ class Http2Client : public TurnEnd,
   void Start();
   void Close(const absl::Status& reason);
   bool closed() const { return closed_; }
+  /// Whether the server has ended the connection with "too_many_pings".
+  bool has_pinged_too_often() const { return has_pinged_too_often_; }
 
   void OnRead(size_t size, bool broken) final;
   void OnWritable() final;
@@ -127,6 +130,8 @@ class Http2Client : public TurnEnd,
   bool closed_ = false;
   MonotonicTime last_input_{};              // kept while there is a timer
   std::optional<MonotonicTime> ping_sent_;  // reset by any input
+  MonotonicTime next_ping_{};               // the earliest time; reset by response data
+  bool has_pinged_too_often_ = false;
   Executor::TimerId timer_ = 0;
 };
 

@@ -124,6 +124,7 @@ class Http1Session::Parser final : public beast::http::basic_parser<true> {
   bool wants_more = false;  // it could do nothing with the last input
   size_t host_headers = 0;
   bool host_malformed = false;
+  bool has_encoding = false;
   bool unknown_encoding = false;  // of the body
   size_t discarded = 0;
 
@@ -161,7 +162,8 @@ class Http1Session::Parser final : public beast::http::basic_parser<true> {
       expects_continue = LowerCase(text).find("100-continue") != std::string::npos;
       unknown_expectation = !expects_continue && !text.empty();
     } else if (kept == "transfer-encoding") {
-      unknown_encoding = !EqualsIgnoreCase(text, "chunked");
+      // A proxy in front of this server may go by another one of several lines.
+      unknown_encoding = std::exchange(has_encoding, true) || !EqualsIgnoreCase(text, "chunked");
     } else if (kept == "te") {
       wants_trailers = LowerCase(text).find("trailers") != std::string::npos;
     }

@@ -333,6 +333,10 @@ INSTANTIATE_TEST_SUITE_P(
                    "HTTP/1.1 400 Bad Request: missing required Host header\r\n"},
         BadRequest{"bad_host", "GET / HTTP/1.1\r\nHost: a b\r\n\r\n",
                    "HTTP/1.1 400 Bad Request: malformed Host header\r\n"},
+        BadRequest{
+            "two_encodings",
+            "POST / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: gzip\r\nTransfer-Encoding: chunked\r\n\r\n",
+            "HTTP/1.1 501 Not Implemented\r\n"},
         BadRequest{"encoded_body", "POST / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: gzip\r\n\r\n",
                    "HTTP/1.1 501 Not Implemented\r\n"},
         BadRequest{"two_hosts", "GET / HTTP/1.1\r\nHost: a\r\nHost: b\r\n\r\n", "HTTP/1.1 400 Bad Request"},

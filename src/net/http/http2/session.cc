@@ -248,6 +248,11 @@ void Http2Session::OnPing(std::string_view payload, bool ack) {
     ping_strikes_ = 0;
     return;
   }
+  // etcd applies that rule on a TLS port only if the port serves nothing but gRPC.
+  if (secure_ && options_.handler != nullptr) {
+    if (!idle_frames_.Take(now_)) Terminate(http2::Error::kEnhanceYourCalm, "too_many_pings");
+    return;
+  }
   if (previous != MonotonicTime{} && now_ - previous < options_.keepalive_min_time) ++ping_strikes_;
   if (ping_strikes_ > kMaxPingStrikes) Terminate(http2::Error::kEnhanceYourCalm, "too_many_pings");
 }

@@ -1,6 +1,7 @@
 #include "net/http/tls/certificate.h"
 
 #include <arpa/inet.h>
+#include <openssl/err.h>
 #include <openssl/evp.h>
 #include <openssl/x509v3.h>
 
@@ -147,7 +148,30 @@ std::string WrongNameText(const X509* certificate, const std::string& host) {
   return fmt::format("x509: certificate is valid for {}, not {}", fmt::join(valid, ", "), host);
 }
 
-std::string KeyError(const EVP_PKEY* key) {
+std::string_view MlDsaNameOf(const ASN1_OBJECT* algorithm) {
+  // OpenSSL has names for these object IDs only from 3.5 on.
+  constexpr std::pair<std::string_view, std::string_view> kAlgorithms[] = {
+      {"2.16.840.1.101.3.4.3.17", "ML-DSA-44"},
+      {"2.16.840.1.101.3.4.3.18", "ML-DSA-65"},
+      {"2.16.840.1.101.3.4.3.19", "ML-DSA-87"}};
+  char id[80] = "";
+  OBJ_obj2txt(id, sizeof id, algorithm, /*no_name=*/1);
+  for (const auto& [known, name] : kAlgorithms) {
+    if (known == id) return name;
+  }
+  return {};
+}
+
+std::string KeyError(const X509* certificate) {
+  const EVP_PKEY* const key = X509_get0_pubkey(certificate);
+  ERR_clear_error();
+  ASN1_OBJECT* algorithm = nullptr;
+  X509_PUBKEY_get0_param(&algorithm, nullptr, nullptr, nullptr, X509_get_X509_PUBKEY(certificate));
+  if (const std::string_view name = MlDsaNameOf(algorithm); !name.empty()) {
+    if (key != nullptr) return "";
+    return fmt::format("x509: cannot use an {} key: that needs OpenSSL 3.5 or later, and this is OpenSSL {}",
+                       name, OpenSSL_version(OPENSSL_VERSION_STRING));
+  }
   switch (key == nullptr ? EVP_PKEY_NONE : EVP_PKEY_get_base_id(key)) {
     case EVP_PKEY_RSA:
       if (EVP_PKEY_get_bits(key) >= kMinRsaBits) return "";

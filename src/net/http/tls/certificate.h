@@ -21,7 +21,9 @@ bool IsFor(const TlsPeer& names, const std::string& host);
 std::string WrongNameText(const X509* certificate, const std::string& host);
 
 /// Returns why the key cannot be used for TLS, or an empty string for a usable key.
-std::string KeyError(const EVP_PKEY* key);
+std::string KeyError(const X509* certificate);
+/// "ML-DSA-65"; empty for any other algorithm of a key or a signature.
+std::string_view MlDsaNameOf(const ASN1_OBJECT* algorithm);
 
 /// The bytes of a serial number, without its sign.
 std::string SerialOf(const ASN1_INTEGER* number);

@@ -106,7 +106,11 @@ bool IsSameSubject(const X509* a, const X509* b) {
 }
 
 /// Returns why the signature algorithm or key is unacceptable, or an empty string.
-std::string SignatureError(X509* certificate, const EVP_PKEY* key) {
+std::string SignatureError(X509* certificate, const X509* issuer) {
+  const X509_ALGOR* signature = nullptr;
+  X509_get0_signature(nullptr, &signature, certificate);
+  if (!MlDsaNameOf(signature->algorithm).empty()) return KeyError(issuer);
+  const EVP_PKEY* const key = X509_get0_pubkey(issuer);
   int digest = NID_undef;
   int algorithm = NID_undef;
   X509_get_signature_info(certificate, &digest, &algorithm, nullptr, nullptr);
@@ -120,7 +124,7 @@ std::string SignatureError(X509* certificate, const EVP_PKEY* key) {
   // P-224 is accepted for certificate signatures, but not for handshakes.
   const bool is_p224 =
       key != nullptr && EVP_PKEY_get_base_id(key) == EVP_PKEY_EC && EVP_PKEY_get_bits(key) == 224;
-  return is_p224 ? "" : KeyError(key);
+  return is_p224 ? "" : KeyError(issuer);
 }
 
 std::string_view WrongSignatureText(const EVP_PKEY* key) {
@@ -129,8 +133,10 @@ std::string_view WrongSignatureText(const EVP_PKEY* key) {
       return "crypto/rsa: verification error";
     case EVP_PKEY_EC:
       return "x509: ECDSA verification failure";
-    default:
+    case EVP_PKEY_ED25519:
       return "x509: Ed25519 verification failure";
+    default:
+      return "x509: ML-DSA verification failure";
   }
 }
 
@@ -235,8 +241,8 @@ class Search {
         (X509_get_key_usage(issuer) & KU_KEY_CERT_SIGN) == 0) {
       return "x509: invalid signature: parent certificate cannot sign this kind of certificate";
     }
+    if (std::string why = SignatureError(chain_.back(), issuer); !why.empty()) return why;
     EVP_PKEY* const key = X509_get0_pubkey(issuer);
-    if (std::string why = SignatureError(chain_.back(), key); !why.empty()) return why;
     const bool signature_valid = X509_verify(chain_.back(), key) == 1;
     ERR_clear_error();
     if (!signature_valid) return std::string(WrongSignatureText(key));
@@ -300,7 +306,7 @@ class Search {
 
 Refusal VerifyCertificate(X509_STORE_CTX* context, CertificateOf side, const std::string& host) {
   X509* const leaf = X509_STORE_CTX_get0_cert(context);
-  if (std::string why = KeyError(X509_get0_pubkey(leaf)); !why.empty()) return Rejected(std::move(why));
+  if (std::string why = KeyError(leaf); !why.empty()) return Rejected(std::move(why));
   const STACK_OF(X509)* const sent = X509_STORE_CTX_get0_untrusted(context);
   for (int i = 0; i < sk_X509_num(sent); ++i) {
     const EVP_PKEY* const key = X509_get0_pubkey(sk_X509_value(sent, i));

@@ -10,6 +10,7 @@
 #include "base/free_with.h"
 #include "base/status.h"
 #include "fmt/format.h"
+#include "fmt/ranges.h"
 #include "net/http/tls/certificate.h"
 #include "net/http/tls/chain.h"
 #include "net/http/tls/error.h"
@@ -55,6 +56,34 @@ void PreferAes128(SSL_CTX* context) {
   if (names != OSSL_default_ciphersuites()) return;
   SSL_CTX_set_ciphersuites(context,
                            "TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256");
+}
+
+/// Whether Go knows this suite, which OpenSSL is usually built without.
+bool IsLegacySuite(std::string_view name) {
+  constexpr std::string_view kLegacy[] = {"TLS_RSA_WITH_RC4_128_SHA", "TLS_ECDHE_RSA_WITH_RC4_128_SHA",
+                                          "TLS_ECDHE_ECDSA_WITH_RC4_128_SHA", "TLS_RSA_WITH_3DES_EDE_CBC_SHA",
+                                          "TLS_ECDHE_RSA_WITH_3DES_EDE_CBC_SHA"};
+  return std::ranges::count(kLegacy, name) > 0;
+}
+
+/// Returns OpenSSL's name for a suite of Go, or an empty string if OpenSSL has no such suite.
+std::string LibraryNameOf(const std::string& name) {
+  // Go has legacy names for two suites.
+  const std::string standard = name.ends_with("_WITH_CHACHA20_POLY1305") ? name + "_SHA256" : name;
+  const std::string ours = OPENSSL_cipher_name(standard.c_str());
+  return ours == "(NONE)" ? "" : ours;
+}
+
+/// TLS 1.3 has one name for each suite.
+bool IsOfTls13(const std::string& name) { return LibraryNameOf(name) == name; }
+
+bool IsAvailable(const std::string& name) {
+  const std::unique_ptr<SSL_CTX, FreeWith<SSL_CTX_free>> scratch(SSL_CTX_new(TLS_method()));
+  const std::string ours = LibraryNameOf(name);
+  const bool is_available =
+      !ours.empty() && (IsOfTls13(name) || SSL_CTX_set_cipher_list(scratch.get(), ours.c_str()) == 1);
+  ERR_clear_error();
+  return is_available;
 }
 
 /// OpenSSL's default check of keys, ciphers and signatures.
@@ -174,6 +203,13 @@ int ChooseProtocol(SSL*, const unsigned char** chosen, unsigned char* chosen_siz
 }
 
 }  // namespace
+
+void WarnOfUnavailableSuites(const std::vector<std::string>& suites, Logger& logger) {
+  for (const std::string& name : suites) {
+    if (IsAvailable(name)) continue;
+    KVORUM_LOG(logger, kWarn, "skipping a cipher suite that OpenSSL does not have", {"cipher-suite", name});
+  }
+}
 
 absl::StatusOr<std::shared_ptr<const TlsContext>> TlsContext::ForClient(const TlsOptions& options) {
   return SslContext::Make(options, SslContext::Side::kClient);
@@ -314,18 +350,14 @@ absl::Status SslContext::SetCiphers(SSL_CTX* context) const {
   }
   std::string list;
   for (const std::string& name : options_.cipher_suites) {
-    // Go has legacy names for two suites.
-    const std::string standard = name.ends_with("_WITH_CHACHA20_POLY1305") ? name + "_SHA256" : name;
-    const std::string ours = OPENSSL_cipher_name(standard.c_str());
-    const bool newest = ours == standard;  // TLS 1.3 has one name for each
-    SSL_CTX* scratch = SSL_CTX_new(TLS_method());
-    const bool known = ours != "(NONE)" && (newest || SSL_CTX_set_cipher_list(scratch, ours.c_str()) == 1);
-    SSL_CTX_free(scratch);
-    ERR_clear_error();
-    if (!known) {
+    if (LibraryNameOf(name).empty() && !IsLegacySuite(name)) {
       return absl::InvalidArgumentError(fmt::format("unexpected TLS cipher suite \"{}\"", name));
     }
-    if (!newest) list += fmt::format("{}{}", list.empty() ? "" : ":", ours);
+    if (IsAvailable(name) && !IsOfTls13(name)) list += (list.empty() ? "" : ":") + LibraryNameOf(name);
+  }
+  if (std::ranges::none_of(options_.cipher_suites, IsAvailable)) {
+    return absl::InvalidArgumentError(fmt::format("OpenSSL has none of the configured cipher suites: {}",
+                                                  fmt::join(options_.cipher_suites, ", ")));
   }
   if (!list.empty()) {
     KVORUM_CHECK(SSL_CTX_set_cipher_list(context, list.c_str()) == 1, "OpenSSL: {}", LibraryErrorText());

@@ -145,10 +145,11 @@ absl::StatusOr<CertificateAndKey> ReadCertificateAndKey(const std::string& cert_
                                                         const std::string& key_file, Logger& logger) {
   CertificateAndKey both;
   KVORUM_ASSIGN_OR_RETURN(both.chain, ReadChain(cert_file, logger));
+  if (const std::string why = KeyError(both.chain.front().get()); !why.empty())
+    return TlsFileError(why, cert_file);
   KVORUM_ASSIGN_OR_RETURN(both.key, ReadKey(key_file, logger));
   const std::string files = fmt::format("{}, {}", cert_file, key_file);
   const EVP_PKEY* const public_key = X509_get0_pubkey(both.chain.front().get());
-  if (const std::string why = KeyError(public_key); !why.empty()) return TlsFileError(why, cert_file);
   const auto owner = std::find_if(both.chain.begin(), both.chain.end(), [&](const X509Ptr& parsed) {
     return X509_check_private_key(parsed.get(), both.key.get()) == 1;
   });
@@ -172,6 +173,10 @@ absl::StatusOr<std::vector<X509Ptr>> ReadCas(const std::string& path, Logger& lo
   std::vector<X509Ptr> cas;
   for (const PemBlock& block : blocks) {
     KVORUM_ASSIGN_OR_RETURN(X509Ptr parsed, ParseCertificate(block, path));
+    if (X509_get0_pubkey(parsed.get()) == nullptr) {
+      KVORUM_LOG(logger, kWarn, "the certificates of a trusted CA cannot be verified", {"path", path},
+                 {"common-name", PeerOf(parsed.get()).common_name}, {"error", KeyError(parsed.get())});
+    }
     cas.push_back(std::move(parsed));
   }
   return cas;

@@ -45,6 +45,9 @@ struct TlsOptions {
   std::shared_ptr<const std::atomic<bool>> is_required{};
 };
 
+/// Logs the suites that a context skips, because OpenSSL was built without them.
+void WarnOfUnavailableSuites(const std::vector<std::string>& suites, Logger& logger);
+
 /// Certificates, keys and rules, shared by their connections. Thread-safe.
 ///
 /// Files that change are read again before the next connection, so that certificates, authorities and lists
