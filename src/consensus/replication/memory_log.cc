@@ -74,6 +74,7 @@ void MemoryLog::Compact(const SnapshotPoint& point, const Demand& demand) {
 
   raft::Index unneeded = point.index - std::min(point.index.value(), catch_up_entries_);
   unneeded = std::min(unneeded, demand.after.value_or(unneeded));
+  if (point.hides_start) unneeded = std::max(unneeded, raft::Index(1));
   const raft::Index base = storage_->FirstIndex() - 1;
   const uint64_t total = TotalAt(point.index);
   const auto within_limit =

@@ -19,6 +19,8 @@ struct SnapshotPoint {
   raft::Term term;
   raft::ConfState conf_state;
   Bytes data;
+  /// The store has discarded old values, so a new member must get a snapshot instead of the whole log.
+  bool hides_start = false;
 };
 
 /// The memory that `entries` take, including their bookkeeping.

@@ -284,12 +284,15 @@ void ApplyLoop::CompactLogIfDue(raft::Term term) {
                             (applied > last_snapshot_ + options_.snapshot_count ||
                              bytes_since_snapshot_ >= options_.snapshot_bytes ||
                              parts_.shared->wants_snapshot.load(std::memory_order_relaxed));
-  const bool compaction_due = applied >= last_compaction_ + kCompactIntervalEntries ||
+  const bool hides_start = parts_.state->store().compact_revision() > 0;
+  const bool compaction_due = std::exchange(hides_start_, hides_start) != hides_start ||
+                              applied >= last_compaction_ + kCompactIntervalEntries ||
                               bytes_since_compaction_ >= compact_interval_bytes_;
   if (!snapshot_due && !compaction_due) return;
   last_compaction_ = applied;
   bytes_since_compaction_ = 0;
   SnapshotPoint point = AppliedPoint(term);
+  point.hides_start = hides_start;
   loop_->CompactMemory(point);
   if (!snapshot_due) return;
 

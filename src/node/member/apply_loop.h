@@ -98,6 +98,7 @@ class ApplyLoop final : public replication::StateMachine {
   uint64_t bytes_since_snapshot_ = 0;
   uint64_t bytes_since_commit_ = 0;
   bool snapshot_running_ = false;
+  bool hides_start_ = false;  // see SnapshotPoint
   struct Installation {
     raft::Snapshot snapshot;
     absl::AnyInvocable<void()> installed;

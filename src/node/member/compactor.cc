@@ -45,6 +45,7 @@ void Compactor::Step() {
     running_ = false;
     return Finished();
   }
+  if (store_->TakeCompactionCommit()) return StepWhenDurable();
   std::chrono::nanoseconds pause = options_.compaction_sleep_interval;
   if (pause == std::chrono::nanoseconds(0)) {
     if (++steps_ % kStepsInCommit == 0) return StepWhenDurable();

@@ -13,6 +13,21 @@ constexpr size_t kKeysPerHold = 256;
 /// A step of the index ends when it has so many records to sort: about 1 ms.
 constexpr size_t kItemsPerStep = 10'000;
 
+/// A commit copies each page that it changes, and can reuse the old page only two commits later. So that the
+/// file grows by a few per cent at most, one commit may copy this many pages.
+int64_t MaxCopiedPages(const backend::Sizes& sizes) {
+  constexpr int64_t kPageBytes = 4096;
+  constexpr int64_t kMinPages = 32;
+  const int64_t bytes = std::max((sizes.total_bytes - sizes.in_use_bytes) / 4, sizes.total_bytes / 100);
+  return std::max(bytes / kPageBytes, kMinPages);
+}
+
+/// Deleting consecutive records frees their pages, instead of copying them.
+bool IsConsecutive(Revision before, Revision next) {
+  return next.main == before.main ? next.sub == before.sub + 1
+                                  : next.main == before.main + 1 && next.sub == 0;
+}
+
 double Milliseconds(std::chrono::nanoseconds d) {
   return std::chrono::duration<double, std::milli>(d).count();
 }
@@ -79,7 +94,9 @@ void Compactor::RecordStep(size_t max_records) {
   const MonotonicTime start = Now();
   const auto newer = [](const Run& a, const Run& b) { return a.head().revision() > b.head().revision(); };
   size_t deleted = 0;
-  while (!runs_.empty() && deleted < max_records) {
+  const int64_t max_pages = MaxCopiedPages(backend_->sizes());
+  const auto has_room = [&] { return deleted < max_records && copied_pages_ < max_pages; };
+  while (!runs_.empty() && has_room()) {
     std::pop_heap(runs_.begin(), runs_.end(), newer);
     Run& run = runs_.back();
     // The runs are of neighbouring keys, often written one after the other: stay in one as long as it is
@@ -87,9 +104,10 @@ void Compactor::RecordStep(size_t max_records) {
     do {
       const Item& item = run.head();
       backend_->Delete(backend::Bucket::kKey, RevisionKey(item.revision(), item.tombstone != 0).view());
+      if (!IsConsecutive(std::exchange(last_deleted_, item.revision()), item.revision())) ++copied_pages_;
       ++run.next;
       ++deleted;
-    } while (run.next < run.items.size() && deleted < max_records &&
+    } while (run.next < run.items.size() && has_room() &&
              (runs_.size() == 1 || run.head().revision() < runs_.front().head().revision()));
     if (run.next == run.items.size()) {
       runs_.pop_back();
@@ -97,6 +115,8 @@ void Compactor::RecordStep(size_t max_records) {
       std::push_heap(runs_.begin(), runs_.end(), newer);
     }
   }
+  needs_commit_ = copied_pages_ >= max_pages;
+  if (needs_commit_ || runs_.empty()) copied_pages_ = 0;
   metrics_->compacted_records.Add(deleted);
   if (runs_.empty()) Finish();
   metrics_->record_compaction_pause.Observe(Milliseconds(Now() - start));

@@ -3,6 +3,7 @@
 #include <chrono>
 #include <cstdint>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/clock.h"
@@ -39,6 +40,8 @@ class Compactor {
   }
   /// False when all is done, and written down as done.
   bool Step(size_t max_records);
+  /// See Store::TakeCompactionCommit.
+  bool TakeCommit() { return std::exchange(needs_commit_, false); }
   bool active() const { return phase_ != Phase::kIdle; }
 
  private:
@@ -67,6 +70,9 @@ class Compactor {
   Phase phase_ = Phase::kIdle;
   int64_t revision_ = 0;
   MonotonicTime started_;
+  Revision last_deleted_;
+  int64_t copied_pages_ = 0;  // an upper estimate, for the deletions since the last needed commit
+  bool needs_commit_ = false;
   std::string cursor_;     // kIndex: the next key to look at
   std::vector<Run> runs_;  // a heap, the oldest record at its front, while kRecords
 };

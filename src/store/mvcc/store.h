@@ -160,6 +160,8 @@ class Store {
   /// One bounded step of the scheduled compaction: at most `max_records` records looked at
   /// (--compaction-batch-limit), a few milliseconds at most. True where there is more to do. Writer only.
   virtual bool CompactStep(size_t max_records) = 0;
+  /// Whether the next step should wait for a commit of the database, so that the file does not grow.
+  virtual bool TakeCompactionCommit() = 0;
   virtual bool compacting() const = 0;
 
   /// The hash of the history up to `revision` (0: current), equal to etcd's for the same history.
