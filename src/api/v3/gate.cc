@@ -100,10 +100,11 @@ absl::StatusOr<auth::Identity> Gate::Identify(const grpc::CallInfo& info) const 
     return auth::Identity{.user = *std::move(user), .revision = revision, .by_token = true};
   }
   // An external gateway presents one certificate on behalf of all clients.
-  if (!credentials_.certificates || info.request == nullptr || info.request->common_name.empty() ||
+  if (!credentials_.certificates || info.request == nullptr || !info.request->secure ||
       info.Find("grpcgateway-accept") != nullptr) {
     return auth::Identity();
   }
+  // As in etcd, a certificate without a common name is a login without any permission.
   return auth::Identity{.user = std::string(info.request->common_name), .revision = revision};
 }
 

@@ -143,10 +143,10 @@ void AnswerReadTxn(Call call, std::unique_ptr<ParsedTxn> txn) {
   });
 }
 
-/// Whether any part of `txn` needs a permission.
+/// Whether every release checks a permission for `txn`. etcd 3.4 does not look into nested transactions.
 bool NamesKeys(const apply::TxnRequestView& txn) {
   const auto names_keys = [](const apply::RequestOpView& op) {
-    return op.kind != apply::RequestOpView::Kind::kTxn || NamesKeys(*op.txn);
+    return op.kind != apply::RequestOpView::Kind::kTxn;
   };
   return !txn.compare.empty() || std::ranges::any_of(txn.success, names_keys) ||
          std::ranges::any_of(txn.failure, names_keys);

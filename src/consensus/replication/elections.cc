@@ -90,6 +90,7 @@ void Elections::ReplaceLeader(raft::NodeId gone, std::string_view why) {
   if (!running_ || !options_.pre_vote || core_.node().soft_state().lead != gone) return;
   KVORUM_LOG(*parts_.logger, kInfo, fmt::format("{}; starting an election", why),
              LogField::Id("leader", gone.value()));
+  succession_term_ = core_.node().term();
   // Otherwise this member would refuse to vote as long as the leader might still be there.
   if (core_.node().ForgetLeader().ok()) succession_.Begin(core_.conf_state(), core_.id(), gone);
 }
@@ -100,6 +101,8 @@ void Elections::CampaignForLostLeader() {
   const raft::SoftState now = core_.node().soft_state();
   const bool may = now.role == raft::Role::kFollower || now.role == raft::Role::kPreCandidate;
   if (!may || now.lead != raft::kNoNode) return succession_.End();
+  // Another voter's election is under way, and a campaign now would depose the winner.
+  if (std::exchange(succession_term_, core_.node().term()) != core_.node().term()) return;
   core_.Campaign();
   parts_.turn();
 }

@@ -55,6 +55,7 @@ class Elections {
   Core& core_;
   /// Invariant: runs only with pre-vote, and never on a leader.
   Succession succession_;
+  raft::Term succession_term_;  // at this member's last turn
   bool running_ = false;
   /// Until then, the first election timeout is cut short as soon as a quorum is connected.
   std::optional<MonotonicTime> advance_until_;

@@ -13,7 +13,10 @@ namespace {
 /// The other side sends something at least every third part of it.
 constexpr auto kReadTimeout = std::chrono::seconds(5);
 constexpr auto kDialInterval = std::chrono::milliseconds(100);
-/// The interval doubles with each failed dial after the first, so many times at most.
+/// The interval doubles after this many failed dials. A machine that comes back empty listens only briefly
+/// for its old cluster, and during the election that its loss has caused, these dials are all that it can
+/// hear.
+constexpr int kDialsPerDoubling = 32;
 constexpr int kMaxDoublings = 3;
 /// Nobody but a system whose process is gone refuses so soon after a stream broke.
 constexpr auto kRefusedAtOnce = std::chrono::milliseconds(100);
@@ -115,7 +118,7 @@ void StreamReader::OnEnd(absl::Status status) {
   if (stopped_) return;
   if (decoder_ != nullptr) return Lost(status);
   exchange_.reset();
-  failures_ = std::min(failures_ + 1, kMaxDoublings + 1);
+  failures_ = std::min(failures_ + 1, kMaxDoublings * kDialsPerDoubling);
   const bool unanswered = !status.ok() && http_status_ == 0;
   if (unanswered && hub_->loop().clock().Now() < lost_at_ + kRefusedAtOnce) hub_->ReportGone(remote_);
   urls_->Rotate(url_);
@@ -181,7 +184,7 @@ void StreamReader::Lost(const absl::Status& status) {
 }
 
 void StreamReader::DialLater() {
-  const auto interval = kDialInterval * (1 << std::max(failures_ - 1, 0));
+  const auto interval = kDialInterval * (1 << (failures_ / kDialsPerDoubling));
   timer_ = hub_->loop().PostAt(dialled_at_ + interval, [weak = weak_from_this()] {
     const std::shared_ptr<StreamReader> self = weak.lock();
     if (self == nullptr || self->stopped_) return;

@@ -201,7 +201,7 @@ class Backend {
   /// Thread-safe.
   virtual void SetQuota(StoredBytes /*quota*/) {}
   /// Rewrites the file without its free pages while reads and writes go on; none of them waits longer than
-  /// for the final swap. `done` runs on another thread. Errors: FailedPrecondition while one is running,
+  /// for the final swap. `done` runs on another thread. Calls during a rewrite share the next one. Errors:
   /// ResourceExhausted where the disk has no room for a second file or the copy would outgrow the quota,
   /// DataLoss where a record is damaged; the database goes on as it was.
   virtual void Defragment(absl::AnyInvocable<void(absl::Status)> done) = 0;

@@ -8,6 +8,7 @@
 #include <map>
 #include <thread>
 
+#include "absl/synchronization/blocking_counter.h"
 #include "base/random.h"
 #include "base/testing/temp_directory.h"
 #include "gtest/gtest.h"
@@ -153,21 +154,22 @@ TEST(BackendDefragment, ReadersAndTheWriterGoOnMeanwhile) {
   EXPECT_EQ(Scan(*backend, Bucket::kLease), LeasesAfter(last));
 }
 
-TEST(BackendDefragment, RefusesASecondOneAndEndsWithAClose) {
+TEST(BackendDefragment, QueuesFurtherOnesAndEndsWithAClose) {
   TempDirectory directory;
   auto backend = OpenForCrash(directory.path());
   for (uint64_t i = 1; i <= 2000; ++i) ApplyCrashEntry(*backend, i);
-  std::atomic<int> ended{0};
-  std::atomic<int> refused{0};
+  absl::BlockingCounter running(20);
   for (int i = 0; i < 20; ++i) {
     backend->Defragment([&](absl::Status status) {
-      ++ended;
-      if (absl::IsFailedPrecondition(status)) ++refused;
+      EXPECT_TRUE(status.ok()) << status;
+      running.DecrementCount();
     });
   }
+  running.Wait();
+  std::atomic<int> ended{0};
+  for (int i = 0; i < 20; ++i) backend->Defragment([&](absl::Status) { ++ended; });
   ASSERT_TRUE(backend->Close().ok());
   EXPECT_EQ(ended, 20);
-  EXPECT_GE(refused, 1);
   backend = OpenForCrash(directory.path());
   EXPECT_EQ(Scan(*backend, Bucket::kKey), KeysAfter(2000));
 }

@@ -105,12 +105,14 @@ absl::StatusOr<std::string> Rewriter::MakeDirectoryForNewDatabase() const {
 
 void Rewriter::Defragment(Done done) {
   absl::MutexLock lock(&mutex_);
-  if (defragmenting_) {
-    return Refuse(absl::FailedPreconditionError("a defragmentation is already running"), std::move(done));
-  }
   if (absl::Status status = MayRewrite(); !status.ok()) return Refuse(status, std::move(done));
-  defragmenting_ = true;
-  Post([this, done = std::move(done)]() mutable {
+  waiting_.push_back(std::move(done));
+  // A running copy may hold values that were compacted since, so later requests share another copy.
+  if (!std::exchange(defragmenting_, true)) PostDefragmentation();
+}
+
+void Rewriter::PostDefragmentation() {
+  Post([this, waiters = std::exchange(waiting_, {})]() mutable {
     const MonotonicTime start = SystemClock().Now();
     const Sizes before = committer_.sizes();
     KVORUM_LOG(*options_.logger, kInfo, "defragmenting", {"path", options_.directory},
@@ -132,9 +134,13 @@ void Rewriter::Defragment(Done done) {
     }
     {
       absl::MutexLock lock(&mutex_);
-      defragmenting_ = false;
+      if (const absl::Status may = MayRewrite(); !may.ok()) {
+        for (Done& done : std::exchange(waiting_, {})) Refuse(may, std::move(done));
+      }
+      defragmenting_ = !waiting_.empty();
+      if (defragmenting_) PostDefragmentation();
     }
-    done(status);
+    for (Done& done : waiters) done(status);
   });
 }
 

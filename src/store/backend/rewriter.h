@@ -3,6 +3,7 @@
 #include <atomic>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "absl/synchronization/mutex.h"
 #include "base/thread_executor.h"
@@ -36,6 +37,7 @@ class Rewriter {
   /// Calls `done` on the committer's thread.
   void Refuse(absl::Status status, Done done);
   void Post(absl::AnyInvocable<void()> rewrite) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void PostDefragmentation() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   /// The directory is empty.
   absl::StatusOr<std::string> MakeDirectoryForNewDatabase() const;
   /// Returns how many bytes the copy must leave free on the disk.
@@ -59,6 +61,7 @@ class Rewriter {
   mutable absl::Mutex mutex_;  // taken before the backlog's
   bool stopping_ ABSL_GUARDED_BY(mutex_) = false;
   bool defragmenting_ ABSL_GUARDED_BY(mutex_) = false;
+  std::vector<Done> waiting_ ABSL_GUARDED_BY(mutex_);   ///< for the next defragmentation
   int rewrites_ ABSL_GUARDED_BY(mutex_) = 0;            ///< posted and not finished
   OnlineCopy* copy_ ABSL_GUARDED_BY(mutex_) = nullptr;  ///< the running copy
   std::unique_ptr<ThreadExecutor> thread_ ABSL_GUARDED_BY(mutex_);

@@ -168,6 +168,10 @@ func (r *run) begin() {
 
 // end compares the whole state, and leaves authentication disabled for the next run.
 func (r *run) end() {
+	// A short run may not have drawn these rare steps.
+	r.get(&pb.RangeRequest{})
+	r.beginSlowRead()
+	r.compareDivision()
 	r.advanceSlowReads(true)
 	r.closeWatchStreams()
 	r.get(everything())
