@@ -26,6 +26,13 @@ foreach(lib header IN ZIP_LISTS libraries headers)
   target_include_directories(${lib} INTERFACE ${KVORUM_INCLUDE_${lib}})
   target_link_libraries(${lib} INTERFACE ${KVORUM_LIB_${lib}})
 endforeach()
+# LMDB 1.0 has another file format, which src/store/backend cannot read.
+file(STRINGS ${KVORUM_INCLUDE_lmdb}/lmdb.h lmdb_version REGEX "^#define[ \t]+MDB_VERSION_(MAJOR|MINOR)[ \t]")
+string(REGEX MATCHALL "[0-9]+" lmdb_version "${lmdb_version}")
+list(JOIN lmdb_version . lmdb_version)
+if(NOT lmdb_version STREQUAL "0.9")
+  message(FATAL_ERROR "Kvorum needs LMDB 0.9, but ${KVORUM_INCLUDE_lmdb}/lmdb.h is from LMDB ${lmdb_version}.")
+endif()
 find_package(CURL REQUIRED)  # only its headers: the library is loaded when a bucket is used
 
 if(KVORUM_TESTS)

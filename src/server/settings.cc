@@ -50,7 +50,8 @@ member::MemberOptions MemberOptions(const config::Config& config) {
                      .voters = VotersOf(config),
                      .maintains_space = config.auto_maintenance,
                      .are_voters_given = config.voters_given,
-                     .absent_flags = config.absent_settings};
+                     .absent_flags = config.absent_settings,
+                     .config_file = config.config_file};
   std::ranges::sort(options.profile.peer_urls);
   options.serves_as_learner = options.profile.is_replica || !config.join.empty();
   // Converting a compressed WAL at each stop would drop the segments that the archive still needs.

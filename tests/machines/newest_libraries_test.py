@@ -16,7 +16,7 @@ CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache", "kvorum
 PREFIX = CACHE / "newest-libraries"
 BUILD = ROOT / "build/newest"
 PACKAGES = ("gxx", "cmake", "make", "pkg-config", "esbuild", "c-ares", "expat", "fmt", "isa-l", "jemalloc", "libabseil",
-            "libboost-devel", "libcurl", "libnghttp2", "libprotobuf", "libxcrypt", "lmdb", "openssl", "yaml", "zlib", "zstd")
+            "libboost-devel", "libcurl", "libnghttp2", "libprotobuf", "libxcrypt", "lmdb<1", "openssl", "yaml", "zlib", "zstd")
 
 
 def run(*words, cwd=None):
@@ -24,7 +24,7 @@ def run(*words, cwd=None):
 
 
 def install_libraries():
-    command = ["update", "--all"] if PREFIX.exists() else ["create", *PACKAGES]
+    command = ["update" if PREFIX.exists() else "create", *PACKAGES]
     run("micromamba", *command, "--quiet", "--yes", "--prefix", PREFIX, "--override-channels", "--channel", "conda-forge")
     if (PREFIX / "lib/libwslay.so").exists():
         return

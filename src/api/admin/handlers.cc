@@ -94,7 +94,7 @@ class ClientPages final : public http::Handler {
     pages_.Add("/version",
                AtOnce(std::bind_front(&ServeVersion, std::ref(*options_.member), kApiVersion, "")));
     pages_.Add("/metrics", AtOnce(std::bind_front(&MetricsPage::Serve, &metrics_)));
-    pages_.Add("/debug/vars", AtOnce(std::bind_front(&ServeVars, std::cref(options_))));
+    pages_.Add("/debug/vars", std::bind_front(&ServeVars, std::cref(options_)));
   }
 
   std::vector<std::string> Routes() const override {

@@ -113,20 +113,48 @@ void MetricsPage::Serve(const http::Request& request, http::ResponseWriter& writ
   in_flight_.Add(-1);
 }
 
-void ServeVars(const HandlerOptions& options, const http::Request& request, http::ResponseWriter& writer) {
-  if (!AllowGet(request, writer)) return;
-  member::Member& member = *options.member;
-  const member::MemberStatus status = member.status();
+namespace {
+
+std::string RaftStatusJson(const raft::Status& status) {
+  std::vector<std::string> progress;
+  progress.reserve(status.progress.size());
+  for (const auto& [id, peer] : status.progress) {
+    progress.push_back(fmt::format(R"("{:x}":{{"match":{},"next":{},"state":"{}"}})", id.value(),
+                                   peer.match.value(), peer.next.value(),
+                                   raft::ProgressStateName(peer.state)));
+  }
+  return fmt::format(
+      R"({{"id":"{:x}","term":{},"vote":"{:x}","commit":{},"lead":"{:x}","raftState":"{}","applied":{},)"
+      R"("progress":{{{}}},"leadtransferee":"{:x}"}})",
+      status.id.value(), status.hard_state.term.value(), status.hard_state.vote.value(),
+      status.hard_state.commit.value(), status.soft_state.lead.value(),
+      raft::RoleName(status.soft_state.role), status.applied.value(), fmt::join(progress, ","),
+      status.lead_transferee.value());
+}
+
+void ReplyWithVars(const HandlerOptions& options, const absl::StatusOr<raft::Status>& status,
+                   http::ResponseWriter& writer) {
+  if (!status.ok()) return writer.ReplyError(503, std::string(status.status().message()));
   rlimit files{};
   getrlimit(RLIMIT_NOFILE, &files);
-  const std::string raft = fmt::format(
-      R"({{"id":"{:x}","term":{},"vote":"{:x}","commit":{},"lead":"{:x}","raftState":"{}","applied":{},)"
-      R"("progress":{{}},"leadtransferee":"0"}})",
-      member.id(), status.term, status.vote, status.committed_index, status.leader,
-      raft::RoleName(status.raft_role), status.applied_index);
   writer.Reply(200, {{"content-type", "application/json; charset=utf-8"}},
                fmt::format("{{\n\"cmdline\": {},\n\"file_descriptor_limit\": {},\n\"raft.status\": {}\n}}\n",
-                           JsonStrings(options.command_line), files.rlim_cur, raft));
+                           JsonStrings(options.command_line), files.rlim_cur, RaftStatusJson(*status)));
+}
+
+}  // namespace
+
+std::unique_ptr<http::RequestSink> ServeVars(const HandlerOptions& options, const http::Request& request,
+                                             http::ResponseWriter& writer) {
+  auto sink = std::make_unique<Exchange>();
+  if (!AllowGet(request, writer)) return sink;
+  options.member->GetRaftStatus([&options, &writer, &loop = writer.loop(),
+                                 alive = sink->alive()](absl::StatusOr<raft::Status> status) mutable {
+    loop.Post([&options, &writer, alive = std::move(alive), status = std::move(status)] {
+      if (alive) ReplyWithVars(options, status, writer);
+    });
+  });
+  return sink;
 }
 
 namespace {

@@ -26,7 +26,8 @@ class MetricsPage {
 };
 
 /// /debug/vars: cmdline, file_descriptor_limit, raft.status.
-void ServeVars(const HandlerOptions& options, const http::Request& request, http::ResponseWriter& writer);
+std::unique_ptr<http::RequestSink> ServeVars(const HandlerOptions& options, const http::Request& request,
+                                             http::ResponseWriter& writer);
 
 /// PUT /config/local/log: reads the body, then answers.
 std::unique_ptr<http::RequestSink> ServeLogLevel(const HandlerOptions& options, const http::Request& request,

@@ -205,7 +205,7 @@ absl::Status CheckQuota(const Client::Impl& impl, const KeyRange& keys, int64_t 
     return absl::OkStatus();
   return absl::ResourceExhaustedError(
       fmt::format("this rollback would write {} bytes, and the database has room for {}; nothing was "
-                  "changed. Save the keys with `export --rev {}`, or raise --quota-backend-bytes",
+                  "changed. Save the keys with `export --rev {}`, or raise the setting quota-backend-bytes",
                   bytes, hold.room_bytes(), revision));
 }
 

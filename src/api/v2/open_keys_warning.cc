@@ -36,7 +36,8 @@ void OpenKeysWarning::Check() {
     KVORUM_LOG(
         logger_, kWarn,
         "authentication is enabled, but the v2 API is unprotected: anyone can read and write v2 keys. Start "
-        "with --enable-v2=false, or enable the v2 API's own authentication and restrict its guest role");
+        "with --enable-v2=false (in a configuration file: `enable-v2: false`), or enable the v2 API's own "
+        "authentication and restrict its guest role");
   }
 }
 

@@ -150,6 +150,7 @@ void Usage(Call call) {
         response.set_next(usage.next);
         response.set_keys(usage.all.keys);
         response.set_bytes(usage.all.bytes);
+        response.set_stored_bytes(usage.stored_bytes);
         return response;
       });
 }

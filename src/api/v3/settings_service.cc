@@ -8,6 +8,7 @@
 #include "base/utf8.h"
 #include "fmt/format.h"
 #include "node/health/cluster_settings.h"
+#include "node/health/setting_advice.h"
 #include "node/health/verdicts.h"
 #include "proto/console.pb.h"
 
@@ -39,10 +40,9 @@ std::string WhyNoQuota(const ClusterHealth& health, int64_t quota) {
     }
     if (const int64_t flag = peer.profile().quota_bytes;
         is_large && flag >= 0 && (quota < 0 || quota > flag)) {
-      return fmt::format(
-          "the memory map of {} is too small: a quota above {} needs --quota-backend-bytes and a rolling "
-          "restart",
-          peer.label(), settings::Format(settings::kQuota, settings::kAlwaysMappedQuota));
+      return fmt::format("the memory map of {} is too small: a quota above {} needs {} and a rolling restart",
+                         peer.label(), settings::Format(settings::kQuota, settings::kAlwaysMappedQuota),
+                         health::SettingFor(peer.profile(), settings::kQuota));
     }
     if (is_lowered && peer.report->database_bytes > quota / 10 * 7) {
       return fmt::format(

@@ -4,6 +4,7 @@
 
 #include "base/config/flag_table.h"
 #include "base/config/go_text.h"
+#include "base/edit_distance.h"
 #include "base/status.h"
 #include "fmt/format.h"
 
@@ -72,6 +73,19 @@ const Flag* Find(std::string_view name) {
   return FindFlag(name);
 }
 
+/// Suggests the flag with the most similar name; empty if none is similar.
+std::string Suggestion(std::string_view unknown) {
+  std::string_view best = "config-file";
+  for (const FlagSection& section : FlagSections()) {
+    for (const Flag& flag : section.flags) {
+      const bool is_shown = !section.title.empty() && flag.built;
+      if (is_shown && EditDistance(unknown, flag.name) < EditDistance(unknown, best)) best = flag.name;
+    }
+  }
+  const size_t distance = EditDistance(unknown, best);
+  return distance <= 2 && 2 * distance <= unknown.size() ? fmt::format(" (did you mean --{}?)", best) : "";
+}
+
 bool NeedsNoValue(const Flag& flag) {
   if (!flag.replaced_by.empty()) return NeedsNoValue(*FindFlag(flag.replaced_by));
   return flag.kind == Kind::kBool || flag.kind == Kind::kIgnored;
@@ -127,6 +141,9 @@ std::vector<std::string> ShownArguments(std::vector<std::string> arguments) {
 
 absl::StatusOr<CommandLine> ParseCommandLine(std::span<const std::string> arguments) {
   CommandLine out;
+  out.help = arguments.size() == 1 && arguments[0] == "help";
+  out.version = arguments.size() == 1 && arguments[0] == "version";
+  if (out.help || out.version) return out;
   size_t next = 0;
   while (next < arguments.size()) {
     const std::string_view text = arguments[next];
@@ -144,7 +161,8 @@ absl::StatusOr<CommandLine> ParseCommandLine(std::span<const std::string> argume
           fmt::format("flag {} is no longer supported.", Quoted(fmt::format("-{}", argument.name))));
     }
     if (flag == nullptr) {
-      return absl::InvalidArgumentError(fmt::format("flag provided but not defined: -{}", argument.name));
+      return absl::InvalidArgumentError(
+          fmt::format("flag provided but not defined: -{}{}", argument.name, Suggestion(argument.name)));
     }
     std::optional<std::string_view> value = argument.value;
     if (!value.has_value() && NeedsNoValue(*flag)) value = "true";
@@ -201,7 +219,8 @@ std::string HelpText() {
   }
   return text +
          "Every flag can also be set as an environment variable:\n"
-         "ETCD_LISTEN_CLIENT_URLS sets --listen-client-urls.\n";
+         "ETCD_LISTEN_CLIENT_URLS sets --listen-client-urls.\n"
+         "\nThe manual is in share/doc/kvorum/manual, which the packages install below /usr.\n";
 }
 
 }  // namespace kvorum::config

@@ -61,7 +61,11 @@ TEST(ConfigCommandLine, KnowsHelpVersionAndFile) {
 }
 
 TEST(ConfigCommandLine, RefusesInGosWords) {
-  EXPECT_EQ(ErrorOf({"--nope"}), "flag provided but not defined: -nope");
+  EXPECT_EQ(ErrorOf({"--nonsense"}), "flag provided but not defined: -nonsense");
+  EXPECT_EQ(ErrorOf({"--jion"}), "flag provided but not defined: -jion (did you mean --join?)");
+  EXPECT_EQ(ErrorOf({"--data_dir=a"}), "flag provided but not defined: -data_dir (did you mean --data-dir?)");
+  EXPECT_TRUE(Parse({"help"}).value().help);
+  EXPECT_TRUE(Parse({"version"}).value().version);
   EXPECT_EQ(ErrorOf({"--name"}), "flag needs an argument: -name");
   EXPECT_EQ(ErrorOf({"--=x"}), "bad flag syntax: --=x");
   EXPECT_EQ(ErrorOf({"---name"}), "bad flag syntax: ---name");
@@ -89,8 +93,8 @@ TEST(ConfigCommandLine, RefusesInGosWords) {
 TEST(ConfigCommandLine, FlagsOfOldReleasesAreNotDefined) {
   for (const char* name : {"log-output", "addr", "bind-addr", "peer-addr", "ca-file",
                            "next-cluster-version-compatible", "experimental-v3demo"}) {
-    EXPECT_EQ(ErrorOf({fmt::format("--{}=x", name)}),
-              fmt::format("flag provided but not defined: -{}", name));
+    const std::string error = ErrorOf({fmt::format("--{}=x", name)});
+    EXPECT_EQ(error.substr(0, error.find(" (")), fmt::format("flag provided but not defined: -{}", name));
   }
 }
 

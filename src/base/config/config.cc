@@ -58,8 +58,9 @@ absl::Status ReadEnvironment(const std::vector<std::string>& environment, Settin
     }
     const auto found = flags.find(name);
     if (found == flags.end()) {
+      // The value may be a password.
       notes->push_back(
-          {LogLevel::kWarn, "unrecognized environment variable", {{"environment-variable", variable}}});
+          {LogLevel::kWarn, "unrecognized environment variable", {{"environment-variable", name}}});
       continue;
     }
     const std::string text(ValueOf(variable));
@@ -324,17 +325,20 @@ absl::Status AddRestoreFlags(const CommandLine& command_line, const std::vector<
                              Settings* settings, std::vector<Note>* notes) {
   Settings given;
   std::vector<std::string> ignored;
+  std::vector<std::string_view> keys;
   for (const auto& [flag, text] : command_line.flags) {
     if (flag->name.starts_with("restore-")) {
       given.insert_or_assign(flag, *ParseValue(*flag, text));
     } else {
       ignored.push_back(fmt::format("--{}", flag->name));
+      if (!flag->file_key.empty()) keys.push_back(flag->file_key);
     }
   }
   if (!ignored.empty())
     notes->push_back({LogLevel::kWarn,
                       "ignoring flags beside the configuration file",
-                      {{"flags", fmt::format("{}", fmt::join(ignored, " "))}}});
+                      {{"flags", fmt::format("{}", fmt::join(ignored, " "))},
+                       {"keys-to-set-in-the-file", fmt::format("{}", fmt::join(keys, " "))}}});
   std::vector<std::string> variables = environment;
   std::erase_if(variables,
                 [](const std::string& variable) { return !variable.starts_with("ETCD_RESTORE_"); });
@@ -386,6 +390,7 @@ absl::Status Build(const CommandLine& command_line, const Sources& sources, Load
 
   Config& config = out->config;
   for (const auto& [flag, value] : settings) Assign(*flag, value, &config);
+  config.config_file = file;
   const auto given = [&](std::string_view name) { return settings.contains(FindFlag(name)); };
   if (sources.is_called_etcd) {
     if (!given("enable-v2") && !config.serve_discovery) config.enable_v2 = false;

@@ -23,6 +23,8 @@ using Duration = std::chrono::nanoseconds;
 /// Everything that flags, environment or file set. The names are the flags'; defaults stand in the flag table
 /// (flag_table.cc) alone, so a Config is made by `Defaults()` or `Load()`.
 struct Config {
+  std::string config_file;  ///< empty if the settings come from flags and the environment
+
   // Member.
   std::string name;
   std::string data_dir;  ///< after Load never empty

@@ -133,6 +133,8 @@ absl::StatusOr<Value> ParseValue(const Flag& flag, std::string_view text) {
     case Kind::kUint32:
     case Kind::kInt: {
       absl::StatusOr<Value> number = ParseNumber(flag.kind, flag.IsSize() ? InBytes(text) : text);
+      if (!number.ok() && flag.help.find("milliseconds") != std::string_view::npos && ParseDuration(text))
+        return absl::InvalidArgumentError("parse error (give a number of milliseconds, without a unit)");
       if (number.ok() || !flag.IsSize() || text.find_last_of("kKmMgGtT%") == std::string_view::npos)
         return number;
       return absl::InvalidArgumentError(std::string(number.status().message()) +

@@ -41,7 +41,7 @@ absl::StatusOr<std::unique_ptr<Connection>> Connection::Open(const Settings& set
   const absl::Status login = ended.Wait();
   if (login.ok()) return connection;
   const absl::Status error = connection->Explain(login);
-  return ExitWith(kExitBadConnection, std::string(error.message()));
+  return ExitWith(kExitBadConnection, std::string(error.message()), AdviceOf(error));
 }
 
 absl::StatusOr<std::unique_ptr<Connection>> Connection::OpenTo(Settings settings, std::string endpoint) {

@@ -38,6 +38,11 @@ std::string AdviceOf(const absl::Status& status) {
   return advice.has_value() ? std::string(*advice) : "";
 }
 
+std::string OneLineText(const absl::Status& status) {
+  const std::string advice = AdviceOf(status);
+  return std::string(status.message()) + (advice.empty() ? "" : ": " + advice.substr(0, advice.find('\n')));
+}
+
 std::string ErrorText(const absl::Status& status) {
   std::string text;
   if (!status.ok() && !status.message().empty()) {

@@ -28,6 +28,8 @@ bool HasExitStatus(const absl::Status& status);
 /// The same error, with one more line of advice.
 absl::Status WithAdvice(const absl::Status& status, std::string_view advice);
 std::string AdviceOf(const absl::Status& status);
+/// The message and the advice, which may name the cause, on one line.
+std::string OneLineText(const absl::Status& status);
 /// The text for standard error.
 std::string ErrorText(const absl::Status& status);
 

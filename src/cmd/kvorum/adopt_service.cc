@@ -5,6 +5,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_split.h"
+#include "base/manual.h"
 #include "base/status.h"
 #include "fmt/format.h"
 
@@ -177,8 +178,8 @@ class Reader {
     }
     return absl::NotFoundError(
         fmt::format("there is no service {} in systemd. Name the service with --service, or see "
-                    "\"Migration\" in the manual for machines without systemd",
-                    query_.name));
+                    "{} for machines without systemd",
+                    query_.name, InManual("Migration", "guide/migration.md")));
   }
 
   /// Paths by file name, which is the order of application. For equal names, the earlier folder wins.

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "base/config/join.h"
+#include "base/status.h"
 #include "base/status_tag.h"
 #include "base/thread_executor.h"
 #include "cmd/kvorum/command_errors.h"
@@ -26,6 +27,7 @@
 #include "server/server.h"
 #include "server/settings.h"
 #include "store/apply/errors.h"
+#include "store/backend/lmdb_version.h"
 
 namespace kvorum::cmd {
 namespace {
@@ -61,6 +63,7 @@ class MemberProcess {
 
  private:
   absl::StatusOr<std::unique_ptr<server::Server>> Open(std::vector<std::string> arguments) {
+    KVORUM_RETURN_IF_ERROR(backend::CheckLmdbVersion());
     const std::string wal_dir = bootstrap::LayoutOf(config_.data_dir, config_.wal_dir).wal_dir;
     if (!config_.restore_from.empty() && wal::Exists(PosixEnv(), wal_dir).value_or(false))
       KVORUM_LOG(logger_, kWarn, "ignoring --restore-from, because this member already has a WAL",
@@ -129,7 +132,7 @@ class MemberProcess {
       return RunProxy(config_, logger_);
     }
     if (server::ExplainDiscoveryFailure(config_, status, logger_)) return kExitFailure;
-    KVORUM_LOG(logger_, kFatal, "failed to start etcd", {"error", std::string(status.message())});
+    KVORUM_LOG(logger_, kFatal, "failed to start etcd", {"error", Explained(status)});
     return kExitFailure;
   }
 
@@ -185,8 +188,15 @@ class MemberProcess {
                HasTag(failure, StatusTag::kConflict)   ? "history conflict"
                : HasTag(failure, StatusTag::kMismatch) ? "hash mismatch"
                                                        : "storage failed",
-               {"error", std::string(failure.message())});
+               {"error", Explained(failure)});
     _exit(kExitFailure);
+  }
+
+  /// The advice in an error names flags, which have no effect beside a configuration file.
+  std::string Explained(const absl::Status& error) const {
+    const std::string text(error.message());
+    if (config_.config_file.empty() || text.find(" --") == std::string::npos) return text;
+    return fmt::format("{} (this member ignores flags: set them as keys in {})", text, config_.config_file);
   }
 
   void LogConsoleUrl(const member::Member& member) {

@@ -111,7 +111,8 @@ absl::Status ShowCluster(Session& session, const ClusterView& view) {
     all.json.Raw("other_histories", fmt::format("[{}]", fmt::join(others, ",")));
   }
   session.PrintResult(all.text, all.json);
-  return Works(view.health) ? absl::OkStatus() : cli::ExitWith(cli::kExitError, "");
+  return Works(view.health) && view.other_histories.empty() ? absl::OkStatus()
+                                                            : cli::ExitWith(cli::kExitError, "");
 }
 
 /// While a machine is being replaced, two members have the same name.

@@ -127,6 +127,16 @@ void AddOtherHistories(const std::vector<MaybeView>& views, ClusterView& best) {
   }
 }
 
+void WarnOfOtherClusters(const std::vector<MaybeView>& views, const ClusterView& shown) {
+  const ClusterId own = shown.health.local.report.cluster;
+  for (const MaybeView& view : views) {
+    if (!view.ok() || view->health.local.report.cluster == own) continue;
+    cli::PrintNotice(
+        fmt::format("Warning: {} belongs to cluster {:x}, but this is a report on cluster {:x}, through {}\n",
+                    view->endpoint, view->health.local.report.cluster.value(), own.value(), shown.endpoint));
+  }
+}
+
 /// Members that cannot reach each other may all respond here. Their own reports then show that none leads.
 void AddSelfReports(const std::vector<MaybeView>& views, ClusterHealth& best) {
   for (const MaybeView& view : views) {
@@ -176,6 +186,7 @@ absl::StatusOr<ClusterView> ReadView(Session& session) {
     if (best->health.service() == ClusterHealth::Service::kUnknown) AddSelfReports(views, best->health);
   }
   AddOtherHistories(views, *best);
+  WarnOfOtherClusters(views, *best);
   return best;
 }
 
@@ -224,15 +235,20 @@ std::optional<PublicStatus> ReadPublicStatus(const cli::Settings& settings) {
                               .advice = "Startup continues automatically once the problem above is fixed."};
         if (!metrics.ok() || !metrics->Has("etcd_server_has_leader")) return std::nullopt;
         if (lacks_leader) {
+          const bool has_all = settings.cluster.endpoints.size() >=
+                               metrics->LabelsOf("etcd_network_known_peers", "Remote").size();
           return PublicStatus{
               .code = metrics->Sum(R"(kvorum_problem_severity{code="no-leader"})") > 0
                           ? health::Code::kNoLeader
                           : health::Code::kQuorumLost,
               .summary = fmt::format("{} has no leader: the cluster may have lost quorum{}", endpoint,
                                      MissingPeers(*metrics)),
-              .advice = fmt::format("The other members may still have quorum: pass all members in "
-                                    "--endpoints. If no member has a leader: {}",
-                                    health::AdviceOn(health::ClusterHealth::Service::kUnknown))};
+              .advice = (has_all ? ""
+                                 : "The other members may still have quorum: pass all members in "
+                                   "--endpoints. If no member has a leader: ") +
+                        health::AdviceOn(health::ClusterHealth::Service::kUnknown),
+              .committed_index =
+                  static_cast<uint64_t>(metrics->Sum("etcd_server_proposals_committed_total"))};
         }
         const auto tolerance = metrics->Has("kvorum_cluster_failure_tolerance")
                                    ? static_cast<int>(metrics->Sum("kvorum_cluster_failure_tolerance"))
@@ -251,7 +267,12 @@ std::optional<PublicStatus> ReadPublicStatus(const cli::Settings& settings) {
     if (candidate && (!best || (candidate->works && !best->works))) best = candidate;
   }
   for (size_t i = 0; best && i < statuses.size(); ++i) {
-    if (!statuses[i]) best->summary += fmt::format(". {} is unreachable", settings.cluster.endpoints[i]);
+    const std::string& endpoint = settings.cluster.endpoints[i];
+    if (!statuses[i]) {
+      best->summary += fmt::format(". {} is unreachable", endpoint);
+    } else if (!best->works && statuses[i]->committed_index > 0) {
+      best->summary += fmt::format(". {} has committed index {}", endpoint, statuses[i]->committed_index);
+    }
   }
   return best && best->works && !settings.cluster.user.empty() ? std::nullopt : best;
 }

@@ -7,6 +7,7 @@
 #include <set>
 
 #include "absl/strings/str_join.h"
+#include "base/edit_distance.h"
 #include "base/standard_streams.h"
 #include "base/status.h"
 #include "base/version.h"
@@ -39,24 +40,10 @@ std::string Match(const std::set<std::string>& names, const std::string& word) {
   return match;
 }
 
-/// The Levenshtein distance.
-size_t Distance(std::string_view a, std::string_view b) {
-  std::vector<size_t> row(b.size() + 1);
-  for (size_t j = 0; j <= b.size(); ++j) row[j] = j;
-  for (size_t i = 1; i <= a.size(); ++i) {
-    size_t diagonal = std::exchange(row[0], i);
-    for (size_t j = 1; j <= b.size(); ++j) {
-      const size_t replaced = diagonal + (a[i - 1] == b[j - 1] ? 0 : 1);
-      diagonal = std::exchange(row[j], std::min({row[j] + 1, row[j - 1] + 1, replaced}));
-    }
-  }
-  return row[b.size()];
-}
-
 absl::Status Unknown(std::string_view program, const std::string& word, const std::set<std::string>& names) {
   std::string similar;
   for (const std::string& name : names) {
-    if (Distance(word, name) <= 2 || name.starts_with(word)) similar += fmt::format("\t{}\n", name);
+    if (EditDistance(word, name) <= 2 || name.starts_with(word)) similar += fmt::format("\t{}\n", name);
   }
   if (!similar.empty()) similar = fmt::format("\n\nDid you mean this?\n{}", similar);
   return cli::ExitWith(cli::kExitError,

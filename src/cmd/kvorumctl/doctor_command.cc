@@ -1,7 +1,9 @@
 #include <algorithm>
 #include <map>
+#include <set>
 
 #include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
 #include "base/status.h"
 #include "cmd/cli/readable.h"
 #include "cmd/kvorumctl/batch.h"
@@ -90,6 +92,20 @@ absl::StatusOr<KeyCount> CountKeys(cli::Connection& connection) {
   return KeyCount{all.count(), Highest(keys, 5)};
 }
 
+/// Returns nullopt from etcd and earlier releases, which do not report stored sizes.
+std::optional<int64_t> MeasureStoredBytes(cli::Connection& connection) {
+  kvorumpb::UsageRequest request;
+  request.set_serializable(true);
+  int64_t bytes = 0;
+  do {
+    const auto page = connection.Read<kvorumpb::UsageResponse>("/kvorumpb.Console/Usage", request);
+    if (!page.ok() || (page->keys() > 0 && page->stored_bytes() == 0)) return std::nullopt;
+    bytes += page->stored_bytes();
+    request.set_from(page->next());
+  } while (!request.from().empty());
+  return bytes;
+}
+
 /// Subtracts the live data from the size of a full database. Stops early if history is not the main cause.
 std::optional<History> MeasureHistory(cli::Connection& connection, const std::vector<MemberProbe>& probes,
                                       const std::vector<Problem>& problems) {
@@ -101,25 +117,43 @@ std::optional<History> MeasureHistory(cli::Connection& connection, const std::ve
   });
   if (full == probes.end()) return std::nullopt;
   History history{.bytes = full->status.dbsizeinuse(), .revision = full->status.header().revision()};
-  etcdserverpb::RangeRequest range = PrefixRange("");
-  range.set_serializable(true);
-  const absl::Status scan = connection.ReadPairs(range).ForEach([&](const mvccpb::KeyValue& pair) {
-    history.bytes -= static_cast<int64_t>(pair.ByteSizeLong()) + kRecordOverhead;
+  const auto subtract = [&](int64_t live_bytes) {
+    history.bytes -= live_bytes;
     // Pages may be half empty.
     return 5 * history.bytes > 3 * full->status.dbsizeinuse() ? absl::OkStatus() : absl::CancelledError("");
-  });
+  };
+  etcdserverpb::RangeRequest range = PrefixRange("");
+  range.set_serializable(true);
+  const std::optional<int64_t> stored = MeasureStoredBytes(connection);
+  const absl::Status scan =
+      stored ? subtract(*stored) : connection.ReadPairs(range).ForEach([&](const mvccpb::KeyValue& pair) {
+        return subtract(static_cast<int64_t>(pair.ByteSizeLong()) + kRecordOverhead);
+      });
   const auto compacted =
       full->metrics ? static_cast<int64_t>(full->metrics->Sum("etcd_debugging_mvcc_compact_revision")) : 0;
   return scan.ok() && compacted < history.revision ? std::optional(history) : std::nullopt;
 }
 
+/// Findings with the same advice form one paragraph, at the place of the most severe.
 void PrintFindings(Session& session, const std::vector<Problem>& findings) {
-  for (const Problem& finding : findings) {
-    static constexpr std::pair<const char*, int> kNames[] = {{"note", 36}, {"WARNING", 33}, {"CRITICAL", 31}};
-    const auto& [name, color] = kNames[static_cast<size_t>(finding.severity) - 1];
-    const std::string head = cli::IsTerminal(1) ? fmt::format("\x1b[{}m{}\x1b[0m", color, name) : name;
-    fmt::print(session.out, "\n{}: {}\n  {} [{}]\n", head, cli::Shown(finding.what),
-               cli::Shown(finding.Advice()), health::NameOf(finding.code));
+  std::set<std::string> printed;
+  for (const Problem& first : findings) {
+    const std::string advice = first.Advice();
+    if (!printed.insert(advice).second) continue;
+    std::string codes;
+    session.out << '\n';
+    for (const Problem& finding : findings) {
+      if (finding.Advice() != advice) continue;
+      static constexpr std::pair<const char*, int> kNames[] = {
+          {"note", 36}, {"WARNING", 33}, {"CRITICAL", 31}};
+      const auto& [name, color] = kNames[static_cast<size_t>(finding.severity) - 1];
+      const std::string head = cli::IsTerminal(1) ? fmt::format("\x1b[{}m{}\x1b[0m", color, name) : name;
+      fmt::print(session.out, "{}: {}\n", head, cli::Shown(finding.what));
+      const std::string code = fmt::format(" [{}]", health::NameOf(finding.code));
+      if (codes.find(code) == std::string::npos) codes += code;
+    }
+    for (const std::string& line : std::vector<std::string>(absl::StrSplit(advice + codes, '\n')))
+      fmt::print(session.out, "  {}\n", cli::Shown(line));
   }
   if (std::ranges::any_of(findings, [](const Problem& problem) { return !problem.commands.empty(); }))
     session.out << "\nRun each command once, with the same endpoints and credentials as this one.\n";
@@ -199,7 +233,7 @@ absl::Status Doctor(Session& session) {
   std::vector<Problem> findings = Examine(health, probes);
   if (!view->other_histories.empty()) {
     findings.push_back({Code::kHistoryConflict, Severity::kCritical, MemberId(0), DescribeHistories(*view),
-                        std::string(health::kAdviceOnConflict)});
+                        health::AdviceOnConflict()});
   }
   if (const std::optional<History> history = MeasureHistory(*connection, probes, findings))
     findings.push_back(ProblemOf(*history));

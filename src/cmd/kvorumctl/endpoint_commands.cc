@@ -1,5 +1,4 @@
 #include <ostream>
-#include <set>
 #include <string>
 #include <utility>
 
@@ -43,7 +42,7 @@ std::vector<Answer<Response>> Answered(std::vector<Answer<Response>> answers, st
   std::erase_if(answers, [&](const Answer<Response>& answer) {
     if (answer.response.ok()) return false;
     cli::PrintNotice(fmt::format("Failed to get the {} of endpoint {} ({})\n", subject, answer.endpoint,
-                                 std::string(answer.response.status().message())));
+                                 cli::OneLineText(answer.response.status())));
     return true;
   });
   return answers;
@@ -61,7 +60,6 @@ struct Health {
   std::string took;
   std::string error;
   MemberId answered_by{};
-  std::pair<uint64_t, uint64_t> term_and_leader{};
 };
 
 /// See health::WhyNoHealthyEndpoint.
@@ -71,11 +69,17 @@ std::string HealthErrorOf(const etcdserverpb::StatusResponse& status) {
   return found == status.errors().end() ? "" : *found;
 }
 
+/// The result keeps etcdctl's text, so the cause goes to standard error.
+std::string ErrorWithNotice(const absl::Status& status) {
+  if (const std::string cause = cli::AdviceOf(status); !cause.empty()) cli::PrintNotice(cause + "\n");
+  return std::string(status.message());
+}
+
 Health HealthOf(Session& session, const std::string& endpoint) {
   Health health{.endpoint = endpoint, .took = {}, .error = {}};
   const auto connection = session.ConnectTo(endpoint);
   if (!connection.ok()) {
-    health.error = std::string(connection.status().message());
+    health.error = ErrorWithNotice(connection.status());
     return health;
   }
   const MonotonicTime start = SystemClock().Now();
@@ -83,11 +87,10 @@ Health HealthOf(Session& session, const std::string& endpoint) {
   if (status.ok()) {
     health.error = HealthErrorOf(*status);
     health.answered_by = MemberId(status->header().member_id());
-    health.term_and_leader = {status->raftterm(), status->leader()};
   }
   // The endpoint is unreachable, so the read would time out too.
   if (status.status().message() == "context deadline exceeded")
-    health.error = std::string(status.status().message());
+    health.error = ErrorWithNotice(status.status());
   if (!health.error.empty()) {
     health.took = FormatDuration(SystemClock().Now() - start);
     return health;
@@ -136,13 +139,10 @@ absl::Status CompareWithView(Session& session, std::vector<Health>& all) {
 /// Each side of a split brain passes the check of a single endpoint.
 void CompareHistories(Session& session, std::vector<Health>& all) {
   std::vector<std::string> healthy;
-  std::set<std::pair<uint64_t, uint64_t>> leaders;
   for (const Health& health : all) {
-    if (!health.error.empty()) continue;
-    healthy.push_back(health.endpoint);
-    leaders.insert(health.term_and_leader);
+    if (health.error.empty()) healthy.push_back(health.endpoint);
   }
-  if (leaders.size() < 2) return;
+  if (healthy.size() < 2) return;
   const std::string conflict = FindHistoryConflict(session, healthy);
   for (Health& health : all) {
     if (health.error.empty()) health.error = conflict;

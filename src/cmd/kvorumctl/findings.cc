@@ -9,6 +9,7 @@
 #include "cmd/kvorumctl/session.h"
 #include "fmt/format.h"
 #include "node/health/member_problems.h"
+#include "node/health/setting_advice.h"
 
 namespace kvorum::ctl {
 namespace {
@@ -57,12 +58,13 @@ class ProbeFindings {
     if (probe_.status.leader() == id_.value()) ArchiveRange(*probe_.metrics);
   }
 
-  void Unreached(bool are_others_reached) {
+  void Unreached(const health::MemberHealth& seen, bool are_others_reached) {
     Add(Code::kNotChecked,
         are_others_reached && !probe_.is_wrong_member ? Severity::kWarning : Severity::kNote,
         fmt::format("{} is healthy, but its client URL is unreachable from here: {}", NameOf(probe_),
                     probe_.error),
-        "Run `kvorumctl doctor` on that machine, or check --advertise-client-urls.");
+        fmt::format("Run `kvorumctl doctor` on that machine, or check {}.",
+                    health::SettingFor(seen.profile(), "advertise-client-urls")));
   }
 
  private:
@@ -160,7 +162,7 @@ std::vector<Problem> Examine(const health::ClusterHealth& health, const std::vec
     if (probe.error.empty()) {
       ProbeFindings(probe, &problems).Reached(*seen);
     } else if (health.IsHealthy(*seen)) {
-      ProbeFindings(probe, &problems).Unreached(are_others_reached);
+      ProbeFindings(probe, &problems).Unreached(*seen, are_others_reached);
     }
   }
   health::SortBySeverity(problems);

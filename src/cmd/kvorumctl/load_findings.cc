@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "absl/strings/str_join.h"
+#include "base/manual.h"
 #include "cmd/cli/output.h"
 #include "cmd/cli/readable.h"
 #include "cmd/kvorumctl/loads.h"
@@ -71,7 +72,9 @@ std::optional<Problem> ExamineMember(const MemberProbe& probe) {
             NameOf(probe), loads.seconds, ClientList(refused, &RefusalsText),
             ClientList(heaviest, &WeightText)),
         "Make the heaviest clients send fewer or smaller requests, or give the member more memory and CPU: "
-        "see \"Sizing and overload\" in the manual. `kvorumctl top` shows the current load."};
+        "see " +
+            InManual("Sizing and overload", "guide/production.md") +
+            ". `kvorumctl top` shows the current load."};
   }
   double delays_per_second = 0;
   for (const kvorumpb::Load& client : loads.clients) delays_per_second += client.delayed_per_second();

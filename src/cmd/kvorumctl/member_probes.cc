@@ -15,12 +15,12 @@ MemberProbe ProbeMember(Session& session, const etcdserverpb::Member& member, co
   MemberProbe probe{.member = member, .endpoint = endpoint};
   const auto connection = session.ConnectTo(endpoint);
   if (!connection.ok()) {
-    probe.error = std::string(connection.status().message());
+    probe.error = cli::OneLineText(connection.status());
     return probe;
   }
   auto status = (*connection)->ReadStatus();
   if (!status.ok()) {
-    probe.error = std::string(status.status().message());
+    probe.error = cli::OneLineText(status.status());
     return probe;
   }
   if (status->header().member_id() != member.id()) {

@@ -1,8 +1,10 @@
 #include <errno.h>
 
+#include <algorithm>
 #include <cstring>
 #include <iostream>
 #include <memory>
+#include <ranges>
 #include <sstream>
 #include <string>
 #include <vector>
@@ -13,6 +15,7 @@
 #include "cmd/cli/exit.h"
 #include "cmd/cli/terminal.h"
 #include "cmd/kvorumutl/commands.h"
+#include "cmd/kvorumutl/terminal_logger.h"
 
 // Read by jemalloc. A restore takes as much memory again as it has just given back; the system would clear it
 // each time. With one arena, each thread can use what another has given back.
@@ -25,8 +28,16 @@ int main(int argc, char** argv) {
   kvorum::JsonLogger logger({}, std::move(sinks));
   const std::vector<std::string> words(argv + std::min(argc, 1), argv + argc);
   std::ostringstream error;  // stands whole and behind the log's lines
+  // Programs get etcdutl's JSON lines. A person gets plain text, and no progress lines around a result.
+  const auto has_no_result = [](const std::string& word) {
+    return word == "restore" || word == "defrag" || word == "migrate";
+  };
+  kvorum::utl::TerminalLogger plain(std::ranges::any_of(words | std::views::take(2), has_no_result)
+                                        ? kvorum::LogLevel::kInfo
+                                        : kvorum::LogLevel::kWarn);
+  kvorum::Logger& chosen = kvorum::cli::IsTerminal(2) ? static_cast<kvorum::Logger&>(plain) : logger;
   int status = kvorum::utl::RunCommand(
-      words, {.out = std::cout, .error = error, .env = kvorum::PosixEnv(), .logger = logger});
+      words, {.out = std::cout, .error = error, .env = kvorum::PosixEnv(), .logger = chosen});
   logger.Flush();
   std::cout.flush();
   if (!std::cout.good()) {

@@ -7,6 +7,7 @@
 #include "cmd/cli/exit.h"
 #include "cmd/kvorumutl/commands.h"
 #include "fmt/format.h"
+#include "store/backend/lmdb_version.h"
 
 namespace kvorum::utl {
 namespace {
@@ -98,6 +99,10 @@ int RunCommand(std::span<const std::string> words, const Context& context) {
   const absl::StatusOr<Arguments> arguments = Arguments::Parse(command->flags, rest);
   if (!arguments.ok()) {
     context.error << cli::ErrorText(arguments.status());
+    return cli::kExitError;
+  }
+  if (const absl::Status lmdb = backend::CheckLmdbVersion(); !lmdb.ok()) {
+    context.error << cli::ErrorText(lmdb);
     return cli::kExitError;
   }
   if (!arguments->help()) return command->run(*arguments, context);

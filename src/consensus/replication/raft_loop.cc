@@ -134,16 +134,10 @@ void RaftLoop::SetOnlyVoterSince(raft::Index index) {
   inbox_.Call([this, index] { outbox_.only_voter().SetSince(index); });
 }
 
-void RaftLoop::GetMatchIndexes(absl::AnyInvocable<void(absl::StatusOr<MatchIndexes>)> done) {
+void RaftLoop::GetStatus(absl::AnyInvocable<void(absl::StatusOr<raft::Status>)> done) {
   const bool posted = inbox_.Post([&](Inbox::Batch& batch) {
-    batch.calls.emplace_back([this, done = std::exchange(done, nullptr)]() mutable {
-      if (core_->LedTerm() == raft::Term(0)) return done(NotLeaderError());
-      MatchIndexes indexes;
-      for (const auto& [id, progress] : core_->node().raft().membership().progress) {
-        indexes[id] = progress.match;
-      }
-      done(std::move(indexes));
-    });
+    batch.calls.emplace_back(
+        [this, done = std::exchange(done, nullptr)]() mutable { done(core_->node().GetStatus()); });
   });
   if (!posted) done(StoppedError());
 }

@@ -84,9 +84,8 @@ class RaftLoop {
   /// See raft::RawNode::Resign.
   void Resign();
   const Confirmations& confirmations() const { return confirmations_; }
-  using MatchIndexes = std::map<raft::NodeId, raft::Index>;
-  /// How much of the log each member has. Errors: NotLeaderError, StoppedError.
-  void GetMatchIndexes(absl::AnyInvocable<void(absl::StatusOr<MatchIndexes>)> done);
+  /// `done` runs on the Raft thread. Errors: StoppedError.
+  void GetStatus(absl::AnyInvocable<void(absl::StatusOr<raft::Status>)> done);
   void SetAckedIndexes(AckedIndexes::Map acked);
   /// See only_voter.h.
   void SetOnlyVoterSince(raft::Index index);

@@ -9,6 +9,7 @@ kvorum_library(health COLD
     report_format.cc
     risks.cc
     samples.cc
+    setting_advice.cc
     summary.cc
     verdicts.cc
     vitals.cc

@@ -4,9 +4,11 @@
 #include <string>
 
 #include "base/human_bytes.h"
+#include "base/manual.h"
 #include "fmt/format.h"
 #include "node/health/cluster_settings.h"
 #include "node/health/problems.h"
+#include "node/health/setting_advice.h"
 #include "node/health/summary.h"
 
 namespace kvorum::health {
@@ -23,6 +25,10 @@ constexpr double kLateArchive = 60;
 constexpr int64_t kDay = int64_t{24} * 3600;
 
 std::string Size(int64_t bytes) { return HumanBytes(static_cast<uint64_t>(std::max<int64_t>(bytes, 0))); }
+
+bool IsOutOfSpace(const ClusterHealth& health) {
+  return std::ranges::count(health.alarms, "NOSPACE", &Alarm::name) > 0;
+}
 
 class MemberProblems {
  public:
@@ -85,7 +91,8 @@ class MemberProblems {
         "Check the machine and the server log, and restart the member with its existing data directory.";
     if (health_.service() != ClusterHealth::Service::kAvailable) return restart;
     return restart + (health_.runs_itself()
-                          ? " If the member is permanently lost, start a new machine with --join."
+                          ? " If the member is permanently lost, start a new machine with " +
+                                SettingFor(health_, "join") + "."
                           : " If the member is permanently lost, remove it and add a new member.");
   }
 
@@ -120,7 +127,7 @@ class MemberProblems {
   void Data(const Report& report) {
     for (const std::string& conflict : report.conflicts) {
       Add(Code::kHistoryConflict, Severity::kCritical, fmt::format("{} reports a {}", name_, conflict),
-          std::string(kAdviceOnConflict));
+          AdviceOnConflict());
     }
     if (report.vitals && report.vitals->awaits_repair) {
       Add(Code::kMemberCorrupt, Severity::kCritical,
@@ -129,7 +136,9 @@ class MemberProblems {
     }
     if (report.vitals && report.vitals->keeps_mismatched_files) {
       Add(Code::kFilesKept, Severity::kWarning,
-          fmt::format("{} has resynced after a hash mismatch, and keeps its earlier, intact files", name_),
+          fmt::format(
+              "{} has resynced after a hash mismatch or a forced start, and keeps its earlier, intact files",
+              name_),
           "Check that the cluster has the data that you expect. Then delete the directories damaged/mismatch "
           "in the member's directories backend, snap and wal.");
     }
@@ -155,7 +164,7 @@ class MemberProblems {
         static_cast<double>(in_use) > kFullShare * static_cast<double>(report.quota_bytes)) {
       Add(Code::kDatabaseFull, Severity::kWarning,
           fmt::format("{} uses {} of its quota of {}", name_, Size(in_use), Size(report.quota_bytes)),
-          RemedyForFullDatabase(health_), {kCompactCommand, kDefragCommand});
+          RemedyForFullDatabase(health_), CommandsForFullDatabase(health_));
     }
     if (report.database_bytes > kFragmentedBytes && in_use > 0 && in_use < report.database_bytes / 2 &&
         !MaintainsSpace(health_, member_)) {
@@ -221,8 +230,10 @@ class MemberProblems {
           fmt::format(
               "authentication is on, but the v2 API of {} is open: anybody can read and write its keys",
               name_),
-          "Start the member with --enable-v2=false, or enable the v2 API's own authentication and restrict "
-          "the guest role.");
+          fmt::format(
+              "Restart the member with {}, or enable the v2 API's own authentication and restrict the "
+              "guest role.",
+              SettingFor(member_.profile(), "enable-v2", "false")));
     }
     for (const auto& [kind, certificate] : vitals.certificates) {
       if (std::optional<Problem> problem = FindCertificateProblem(kind, certificate, name_))
@@ -234,12 +245,19 @@ class MemberProblems {
     if (vitals.is_archive_failing) {
       Add(Code::kArchiveFailing, &member_ == health_.leader() ? Severity::kCritical : Severity::kWarning,
           fmt::format("the archive of {} is failing", name_),
-          "Check the server log, and that the member can write to the --archive location. Save a snapshot in "
+          "Check the server log, and that the member can write to the archive's location. Save a snapshot in "
           "the meantime.");
     } else if (vitals.archive_lag > kLateArchive) {
       Add(Code::kArchiveBehind, Severity::kWarning,
           fmt::format("the archive of {} is {:.0f} s behind", name_, vitals.archive_lag),
-          "Check whether the --archive location is slow.");
+          "Check whether the archive's location is slow.");
+    }
+    if (vitals.is_archive_cut_short) {
+      Add(Code::kArchiveCutShort, Severity::kWarning,
+          fmt::format("the size limit of {} has removed recent history from the archive", name_),
+          fmt::format("Restart the members with a higher {}. If less history is enough, set a shorter {}.",
+                      SettingFor(member_.profile(), "archive-keep-bytes"),
+                      SettingFor(member_.profile(), "archive-keep")));
     }
   }
 
@@ -264,12 +282,19 @@ void AddMemberProblems(const ClusterHealth& health, const MemberHealth& member,
 
 std::string RemedyForFullDatabase(const ClusterHealth& health) {
   return fmt::format(
-      "To keep all keys and old revisions, {}, and disarm any alarm. Otherwise, delete the keys that you do "
-      "not need, "
-      "and let the following commands discard all old revisions. Ignore errors about members that are down.",
+      "To keep all keys and old revisions, {}{}.\n"
+      "To free space instead, delete the keys that you do not need. The following commands discard all old "
+      "revisions; ignore their errors about members that are down.",
       FindMemberWithoutSettings(health) == nullptr
           ? "raise the quota with `kvorumctl settings set quota-backend-bytes SIZE`"
-          : "raise --quota-backend-bytes on all members");
+          : "restart all members with a higher " + SettingFor(health, settings::kQuota),
+      IsOutOfSpace(health) ? ", and run `kvorumctl alarm disarm`" : "");
+}
+
+std::vector<std::string> CommandsForFullDatabase(const ClusterHealth& health) {
+  std::vector<std::string> commands = {kCompactCommand, kDefragCommand};
+  if (IsOutOfSpace(health)) commands.emplace_back("kvorumctl alarm disarm");
+  return commands;
 }
 
 std::vector<Problem> FindServingProblems(const Report& report, std::string_view name) {
@@ -289,10 +314,11 @@ std::vector<Problem> FindServingProblems(const Report& report, std::string_view 
         report.integrity.is_copy
             ? "has a hash mismatch with another voter, and its data is an unconfirmed copy"
             : "has a hash mismatch with another voter",
-        "If this persists, no quorum agrees on one hash. Find out which member has the correct data; an "
-        "unconfirmed copy is not independent evidence. Transfer leadership to the correct member, then "
-        "resync "
-        "the others one at a time, without removing them: see \"Repair\" in the manual.");
+        fmt::format("If this persists, no quorum agrees on one hash. Find out which member has the correct "
+                    "data; an unconfirmed copy is not independent evidence. Transfer leadership to the "
+                    "correct member, then "
+                    "resync the others one at a time, without removing them: see {}.",
+                    InManual("Repair", "guide/disaster-recovery.md")));
   }
   if (report.leader == MemberId(0))
     add(Code::kNoLeader, Severity::kCritical, "has no leader", AdviceOn(ClusterHealth::Service::kNoLeader));
@@ -320,7 +346,11 @@ std::optional<Problem> FindCertificateProblem(std::string_view kind, const Vital
   return Problem{Code::kCertificateExpires,
                  seconds_left < std::min(7 * kDay, lifetime / 10) ? Severity::kCritical : Severity::kWarning,
                  MemberId(0), fmt::format("{} of {} {}", what, owner_name, when),
-                 "Replace the certificate file. Kvorum members reload certificates without a restart."};
+                 kind.ends_with("ca")
+                     ? fmt::format("Rotate the CA in the steps of {}. Do not simply replace the CA file: "
+                                   "certificates from the old CA would be rejected at the next connection.",
+                                   InManual("Rotate a CA", "guide/security.md"))
+                     : "Replace the certificate file. Kvorum members reload certificates without a restart."};
 }
 
 }  // namespace kvorum::health

@@ -12,8 +12,9 @@ namespace kvorum::health {
 void AddMemberProblems(const ClusterHealth& health, const MemberHealth& member,
                        std::vector<Problem>& problems);
 
-/// The remedy for a full database, followed by the two commands below, which work with any compactor.
+/// The remedy for a full database, and the commands that follow it, which work with any compactor.
 std::string RemedyForFullDatabase(const ClusterHealth& health);
+std::vector<std::string> CommandsForFullDatabase(const ClusterHealth& health);
 inline constexpr const char* kCompactCommand =
     "kvorumctl compaction current --physical --command-timeout=10m";
 inline constexpr const char* kDefragCommand = "kvorumctl defrag --cluster --command-timeout=10m";

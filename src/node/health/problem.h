@@ -45,6 +45,8 @@ enum class Code : uint8_t {
   kCertificateExpires,
   kArchiveFailing,
   kArchiveBehind,
+  kArchiveCutShort,
+  kArchiveStopped,
   kV2Open,
   // Only `kvorumctl doctor` can find these.
   kEmptyPassword,
@@ -55,26 +57,20 @@ enum class Code : uint8_t {
 };
 /// In the order of Code. Scripts and alert rules compare these names, so they must not change.
 inline constexpr auto kCodeNames =
-    std::to_array<std::string_view>({"quorum-lost",         "no-leader",
-                                     "low-tolerance",       "few-voters",
-                                     "zone-at-risk",        "paused",
-                                     "mixed-versions",      "history-conflict",
-                                     "nospace-alarm",       "corrupt-alarm",
-                                     "flag-differs",        "plaintext-peers",
-                                     "member-unreachable",  "members-apart",
-                                     "member-lagging",      "member-starting",
-                                     "member-not-voting",   "member-stalled",
-                                     "member-hung",         "member-corrupt",
-                                     "hash-mismatch",       "member-repaired",
-                                     "files-kept",          "import-kept",
-                                     "database-full",       "database-fragmented",
-                                     "disk-full",           "disk-slow",
-                                     "open-files",          "overloaded",
-                                     "certificate-expires", "archive-failing",
-                                     "archive-behind",      "v2-open",
-                                     "empty-password",      "clock-skew",
-                                     "member-error",        "not-checked",
-                                     "archive-range"});
+    std::to_array<std::string_view>({"quorum-lost",         "no-leader",           "low-tolerance",
+                                     "few-voters",          "zone-at-risk",        "paused",
+                                     "mixed-versions",      "history-conflict",    "nospace-alarm",
+                                     "corrupt-alarm",       "flag-differs",        "plaintext-peers",
+                                     "member-unreachable",  "members-apart",       "member-lagging",
+                                     "member-starting",     "member-not-voting",   "member-stalled",
+                                     "member-hung",         "member-corrupt",      "hash-mismatch",
+                                     "member-repaired",     "files-kept",          "import-kept",
+                                     "database-full",       "database-fragmented", "disk-full",
+                                     "disk-slow",           "open-files",          "overloaded",
+                                     "certificate-expires", "archive-failing",     "archive-behind",
+                                     "archive-cut-short",   "archive-stopped",     "v2-open",
+                                     "empty-password",      "clock-skew",          "member-error",
+                                     "not-checked",         "archive-range"});
 static_assert(kCodeNames.size() == static_cast<size_t>(Code::kArchiveRange) + 1);
 constexpr std::string_view NameOf(Code code) { return kCodeNames[static_cast<size_t>(code)]; }
 
@@ -90,7 +86,7 @@ struct Problem {
   Severity severity;
   MemberId member;  ///< 0 for the cluster as a whole
   std::string what;
-  std::string remedy;  ///< what a person has to do or decide; may be empty
+  std::string remedy;  ///< what a person has to do or decide, a line for each alternative; may be empty
   /// To be run after the remedy, in this order and exactly as written. remedies_test.py runs them.
   std::vector<std::string> commands{};
 

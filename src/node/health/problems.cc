@@ -8,6 +8,7 @@
 #include "fmt/ranges.h"
 #include "node/health/cluster_settings.h"
 #include "node/health/member_problems.h"
+#include "node/health/setting_advice.h"
 #include "node/health/summary.h"
 
 namespace kvorum::health {
@@ -34,6 +35,7 @@ class ClusterProblems {
       Flags(name, in_force.Find(name));
     Encryption(in_force.Find(settings::kPeerEncryption));
     Compression();
+    Archive();
     Releases();
   }
 
@@ -65,6 +67,12 @@ class ClusterProblems {
     });
     const size_t possible = ClusterHealth::VotersFor(Profile::kAsManyAsFit, machines);
     const size_t wanted = ClusterHealth::VotersFor(health_.wanted_voters(), machines);
+    // A machine that has bootstrapped a cluster alone may be meant to stay alone.
+    const bool was_forced = std::ranges::any_of(health_.members, [](const MemberHealth& member) {
+      return member.report && member.report->history && member.report->history->is_forced();
+    });
+    const bool lacks_voter = (health_.HasUselessVoter() || (voters == 1 && was_forced)) &&
+                             health_.runs_itself() && voters < wanted;
     if (machines >= possible && possible > std::max(voters, wanted)) {
       Add(Code::kFewVoters, Severity::kNote,
           fmt::format("only {} of {} members vote, so the cluster {}", voters, machines,
@@ -72,15 +80,16 @@ class ClusterProblems {
           "A standby replaces a failed voter only while there is a quorum. Decide whether the cluster should "
           "tolerate more failures.")
           .commands = {fmt::format("kvorumctl settings set voters {}", possible)};
-    } else if (voters == 1) {
+    } else if (voters == 1 && !lacks_voter) {
       Add(Code::kFewVoters, Severity::kNote,
           "there is only one voting member: the cluster tolerates 0 failures", "Run three members.");
-    } else if (health_.HasUselessVoter() && health_.runs_itself() && voters < wanted) {
+    } else if (lacks_voter) {
       Add(Code::kFewVoters, Severity::kWarning,
           fmt::format("the cluster wants {} voters, but has {}, and so {}", wanted, voters,
                       DescribeTolerance(ToleranceOf(voters))),
-          "Start another machine with --join. If one is running, `kvorumctl status` shows what autopilot is "
-          "waiting for.");
+          fmt::format("Start another machine with {}. If one is running, `kvorumctl status` shows what "
+                      "autopilot is waiting for.",
+                      SettingFor(health_, "join")));
     } else if (health_.HasUselessVoter()) {
       Add(Code::kFewVoters, Severity::kNote,
           fmt::format("{} voting members tolerate no more failures than {}", voters, voters - 1),
@@ -108,7 +117,7 @@ class ClusterProblems {
       Add(Code::kNoSpaceAlarm, Severity::kCritical,
           fmt::format("{} has exceeded its database quota, so writes are refused", name),
           RemedyForFullDatabase(health_), alarm.member)
-          .commands = {kCompactCommand, kDefragCommand, "kvorumctl alarm disarm"};
+          .commands = CommandsForFullDatabase(health_);
     }
   }
 
@@ -119,7 +128,9 @@ class ClusterProblems {
       Add(Code::kFlagDiffers, Severity::kWarning,
           fmt::format("{} is {} by command, but {} runs etcd or an earlier release, and follows its own flag",
                       name, settings::Format(name, in_force->number), LabelIn(health_, *old)),
-          fmt::format("Upgrade that member, or restart the members with this value in --{}.", name), old->id);
+          fmt::format("Upgrade that member, or restart the members with this value for {}.",
+                      SettingFor(health_, name)),
+          old->id);
     }
     std::optional<int64_t> usual = RemainingFlag(health_, name, in_force);
     const bool is_agreed = usual.has_value();
@@ -130,11 +141,13 @@ class ClusterProblems {
       if (!usual) usual = flag;
       if (flag == usual || (in_force != nullptr && flag == in_force->number)) continue;
       Add(Code::kFlagDiffers, Severity::kWarning,
-          fmt::format("--{} is {} on {}, but {} on {}", name, settings::Format(name, *flag),
-                      LabelIn(health_, member), settings::Format(name, *usual),
-                      is_agreed ? "most members" : "another member"),
-          "Give all members the same flag. A flag takes effect once most members have it; `kvorumctl "
-          "settings` shows the value in force.",
+          fmt::format("{}{} is {} on {}, but {} on {}", member.profile().config_file.empty() ? "--" : "",
+                      name, settings::Format(name, *flag), LabelIn(health_, member),
+                      settings::Format(name, *usual), is_agreed ? "most members" : "another member"),
+          fmt::format(
+              "Give all members the same {}. A value takes effect once most members have it; `kvorumctl "
+              "settings` shows the value in force.",
+              SettingFor(member.profile(), name)),
           member.id);
     }
   }
@@ -148,9 +161,9 @@ class ClusterProblems {
     Problem& problem =
         Add(Code::kPlaintextPeers, Severity::kWarning,
             "members with a join secret also accept unencrypted peers, which need no secret",
-            in_force->flag == 1
-                ? ""
-                : "Give every member the join secret, and remove --disable-abilities=peer-encryption.");
+            in_force->flag == 1 ? ""
+                                : fmt::format("Give every member the join secret, and remove {}.",
+                                              SettingFor(health_, "disable-abilities", "peer-encryption")));
     if (in_force->flag == 1) problem.commands = {"kvorumctl settings reset peer-encryption"};
   }
 
@@ -163,10 +176,27 @@ class ClusterProblems {
       if (!member.report || !member.report->vitals || compresses(member)) continue;
       Add(Code::kFlagDiffers, Severity::kWarning,
           fmt::format("compression is on for some members, but off for {}", LabelIn(health_, member)),
-          "Members without compression reach their quota sooner. Set --compression on all members. "
-          "etcd cannot compress, so with etcd members the uncompressed data must fit into the quota.",
+          fmt::format(
+              "Members without compression reach their quota sooner. Restart them with {}. "
+              "etcd cannot compress, so with etcd members the uncompressed data must fit into the quota.",
+              SettingFor(member.profile(), "compression", "true")),
           member.id);
     }
+  }
+
+  void Archive() {
+    const auto may_archive = [](const MemberHealth& member) {
+      if (member.versions && member.versions->kvorum.empty()) return false;  // etcd
+      return member.answers &&
+             !(member.report && member.report->vitals && member.report->vitals->lacks_archive);
+    };
+    if (health_.settings.Number(settings::kArchive) == 0 || std::ranges::any_of(health_.members, may_archive))
+      return;
+    Add(Code::kArchiveStopped, Severity::kCritical,
+        "the cluster had an archive, but no running member writes one, so new changes are not backed up",
+        fmt::format("To continue the archive, restart the members with {}.\n"
+                    "If the archive is no longer wanted, run `kvorumctl settings reset archive`.",
+                    SettingFor(health_, "archive")));
   }
 
   void Releases() {

@@ -72,6 +72,8 @@ void Encode(const Vitals& vitals, kvorumpb::Vitals& encoded) {
   encoded.set_is_v2_open(vitals.is_v2_open);
   encoded.set_compresses(vitals.compresses);
   encoded.set_is_archive_failing(vitals.is_archive_failing);
+  encoded.set_is_archive_cut_short(vitals.is_archive_cut_short);
+  encoded.set_lacks_archive(vitals.lacks_archive);
   encoded.set_archive_lag(vitals.archive_lag);
   for (const auto& [kind, certificate] : vitals.certificates) {
     kvorumpb::Vitals::Certificate& added = *encoded.add_certificates();
@@ -95,6 +97,8 @@ Vitals Decode(const kvorumpb::Vitals& encoded) {
                 .is_v2_open = encoded.is_v2_open(),
                 .compresses = encoded.compresses(),
                 .is_archive_failing = encoded.is_archive_failing(),
+                .is_archive_cut_short = encoded.is_archive_cut_short(),
+                .lacks_archive = encoded.lacks_archive(),
                 .archive_lag = encoded.archive_lag()};
   for (const auto& certificate : encoded.certificates())
     vitals.certificates[certificate.kind()] = {certificate.seconds_left(), certificate.lifetime_seconds()};
@@ -164,6 +168,7 @@ kvorumpb::Profile EncodeProfile(const Profile& profile) {
   encoded.set_quota_bytes(profile.quota_bytes);
   encoded.set_is_after_0_2(profile.is_after_0_2);
   for (const std::string& name : profile.absent_flags) encoded.add_absent_flags(name);
+  encoded.set_config_file(ToUtf8(profile.config_file));
   return encoded;
 }
 
@@ -179,7 +184,8 @@ Profile DecodeProfile(const kvorumpb::Profile& encoded) {
                                                                            : encoded.retention(),
           .quota_bytes = encoded.quota_bytes(),
           .is_after_0_2 = encoded.is_after_0_2(),
-          .absent_flags = {encoded.absent_flags().begin(), encoded.absent_flags().end()}};
+          .absent_flags = {encoded.absent_flags().begin(), encoded.absent_flags().end()},
+          .config_file = encoded.config_file()};
 }
 
 kvorumpb::MemberReport EncodeReport(const MemberHealth& member) {

@@ -5,6 +5,7 @@
 #include <tuple>
 #include <vector>
 
+#include "base/manual.h"
 #include "fmt/format.h"
 #include "fmt/ranges.h"
 
@@ -170,15 +171,21 @@ std::string DescribeOutage(const ClusterHealth& health) {
       observer == nullptr ? "the queried member" : observer->label(), list);
 }
 
+std::string AdviceOnConflict() {
+  return fmt::format("Both sides keep their data. Choose the side to keep, as {} describes.",
+                     InManual("Resolve a split brain", "guide/disaster-recovery.md"));
+}
+
 std::string AdviceOn(Service service) {
   if (service == Service::kNoLeader)
     return "Wait for the election. If that fails, check the network between the members.";
   return fmt::format(
       "Restart the failed members with their existing data directories, and check the network between the "
-      "members. Only if {}, see \"Disaster recovery\" in the manual (--force-new-cluster).",
+      "members. Only if {}, start one member with the setting force-new-cluster: see {}.",
       service == Service::kDown
           ? "a quorum of voters cannot be brought back"
-          : "you have confirmed that the other voters' machines or data are gone for good");
+          : "you have confirmed that the other voters' machines or data are gone for good",
+      InManual("Disaster recovery", "guide/disaster-recovery.md"));
 }
 
 std::string DescribeTolerance(int failures) {
@@ -192,7 +199,7 @@ std::string Summary(const ClusterHealth& health) {
   });
   if (reporter == health.members.end()) return DescribeService(health);
   return fmt::format("{} {} reports a {}. {}", DescribeService(health), reporter->label(),
-                     reporter->report->conflicts.front(), kAdviceOnConflict);
+                     reporter->report->conflicts.front(), AdviceOnConflict());
 }
 
 bool IsBetterView(const ClusterHealth& a, const ClusterHealth& b) {

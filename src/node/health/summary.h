@@ -40,9 +40,7 @@ std::string_view NameOf(ClusterHealth::Service service);
 /// Why the cluster is unavailable, as far as that is known; completes "The cluster ...".
 /// REQUIRES: health.service() != kAvailable
 std::string DescribeOutage(const ClusterHealth& health);
-inline constexpr std::string_view kAdviceOnConflict =
-    "Both sides keep their data. Choose the side to keep, as \"Resolve a split brain\" in the manual "
-    "describes.";
+std::string AdviceOnConflict();
 
 /// The remedy for an unavailable cluster.
 std::string AdviceOn(ClusterHealth::Service service);

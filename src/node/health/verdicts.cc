@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "node/health/problems.h"
+#include "node/health/setting_advice.h"
 
 namespace kvorum::health {
 namespace {
@@ -104,7 +105,8 @@ std::string WhyNoPause(const ClusterHealth& health) {
     if (!supports_pause)
       return member.label() +
              " would ignore a pause: the member runs etcd or Kvorum 0.1, or has not started. Upgrade all "
-             "members first, then pause autopilot, and only then add --join";
+             "members first, then pause autopilot, and only then add " +
+             SettingFor(health, "join");
   }
   return "";
 }

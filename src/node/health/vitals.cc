@@ -18,6 +18,7 @@ constexpr std::string_view kImportedBytes = "kvorum_server_imported_database_byt
 constexpr std::string_view kV2Open = "kvorum_v2_open";
 constexpr std::string_view kCompresses = "kvorum_database_compresses";
 constexpr std::string_view kArchiveFailing = "kvorum_archive_failing";
+constexpr std::string_view kArchiveCutShort = "kvorum_archive_cut_short";
 constexpr std::string_view kArchiveLag = "kvorum_archive_lag_seconds";
 constexpr std::string_view kExpiry = "kvorum_certificate_expiry_timestamp_seconds";
 constexpr std::string_view kLifetime = "kvorum_certificate_lifetime_seconds";
@@ -25,7 +26,7 @@ constexpr std::string_view kRefusedConnections = "kvorum_connections_refused_tot
 constexpr std::string_view kAll[] = {kLifetime, kRefusedConnections, kSyncs,          kCommits,
                                      kRefused,  kOpenFiles,          kMaxFiles,       kAwaitsRepair,
                                      kV2Open,   kCompresses,         kArchiveFailing, kArchiveLag,
-                                     kExpiry,   kKeepsFiles,         kImportedBytes};
+                                     kExpiry,   kKeepsFiles,         kImportedBytes,  kArchiveCutShort};
 
 // With fewer observations, a single slow one would decide.
 constexpr double kEnoughForMean = 5;
@@ -56,6 +57,8 @@ Vitals ReadVitals(const Samples& now, const Samples* before, WallTime time) {
                 .is_v2_open = now.Sum(kV2Open) > 0,
                 .compresses = now.Sum(kCompresses) > 0,
                 .is_archive_failing = now.Sum(kArchiveFailing) > 0,
+                .is_archive_cut_short = now.Sum(kArchiveCutShort) > 0,
+                .lacks_archive = !now.Has(kArchiveLag),
                 .archive_lag = now.Sum(kArchiveLag)};
   // The buckets double in size, so this is the lower bound of the bucket.
   if (recent(kSyncs, "_count") >= kEnoughForP99)

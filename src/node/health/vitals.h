@@ -37,7 +37,9 @@ struct Vitals {
   bool is_v2_open = false;
   bool compresses = false;
   bool is_archive_failing = false;
-  double archive_lag = 0;  ///< in seconds
+  bool is_archive_cut_short = false;
+  bool lacks_archive = false;  ///< false from earlier releases, which do not report this
+  double archive_lag = 0;      ///< in seconds
   struct Certificate {
     int64_t seconds_left = 0;
     int64_t lifetime_seconds = 0;  ///< 0 if unknown

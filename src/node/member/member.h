@@ -6,6 +6,7 @@
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
+#include "consensus/raft/raw_node.h"
 #include "consensus/raft/storage.h"
 #include "consensus/replication/acked_indexes.h"
 #include "consensus/replication/confirmations.h"
@@ -123,6 +124,8 @@ class Member {
   }
   virtual MemberStatus status() const = 0;
   virtual Condition condition() const = 0;
+  /// See replication::RaftLoop::GetStatus.
+  virtual void GetRaftStatus(absl::AnyInvocable<void(absl::StatusOr<raft::Status>)> done) = 0;
   /// Empty unless it leads in `term`.
   virtual replication::Confirmations::All confirmations(uint64_t /*term*/) const { return {}; }
   /// The same as in the status, but cheaper.

@@ -18,13 +18,13 @@ constexpr std::chrono::milliseconds kRetryInterval(50);
 raft::NodeId NodeOf(MemberId id) { return raft::NodeId(id.value()); }
 
 /// A learner may vote when it has nine tenths of what the leader has.
-absl::Status CheckReady(const replication::RaftLoop::MatchIndexes& indexes, MemberId id, MemberId local) {
-  const auto learner = indexes.find(NodeOf(id));
-  const auto leader = indexes.find(NodeOf(local));
-  if (learner == indexes.end()) return MemberNotFoundError();
-  if (leader == indexes.end()) return NotLeaderError();
-  const auto has = static_cast<double>(learner->second.value());
-  const auto all = static_cast<double>(leader->second.value());
+absl::Status CheckReady(const raft::Status& status, MemberId id) {
+  const auto learner = status.progress.find(NodeOf(id));
+  const auto leader = status.progress.find(status.id);
+  if (leader == status.progress.end()) return NotLeaderError();
+  if (learner == status.progress.end()) return MemberNotFoundError();
+  const auto has = static_cast<double>(learner->second.match.value());
+  const auto all = static_cast<double>(leader->second.match.value());
   return has < all * 0.9 ? LearnerNotReadyError() : absl::OkStatus();
 }
 
@@ -200,9 +200,9 @@ void MemberChanges::Promote(MemberId id, MonotonicTime deadline, Done done) {
 }
 
 void MemberChanges::CheckPromotion(MemberId id, absl::AnyInvocable<void(absl::Status)> done) {
-  loop_->GetMatchIndexes([this, id, done = std::move(done)](const auto& indexes) mutable {
-    if (!indexes.ok()) return done(indexes.status());
-    const absl::Status ready = CheckReady(*indexes, id, cluster_->local());
+  loop_->GetStatus([this, id, done = std::move(done)](const auto& status) mutable {
+    if (!status.ok()) return done(status.status());
+    const absl::Status ready = CheckReady(*status, id);
     done(ready.ok() ? CheckPromote(id) : ready);
   });
 }

@@ -44,6 +44,9 @@ class MemberImpl final : public Member {
   const MemberOptions& options() const override { return options_; }
   MemberStatus status() const override;
   Condition condition() const override;
+  void GetRaftStatus(absl::AnyInvocable<void(absl::StatusOr<raft::Status>)> done) override {
+    loop_->GetStatus(std::move(done));
+  }
   replication::Confirmations::All confirmations(uint64_t term) const override {
     return loop_->confirmations().Current(raft::Term(term));
   }

@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "base/manual.h"
 #include "base/planted_bug.h"
 #include "base/status.h"
 #include "fmt/format.h"
@@ -108,8 +109,8 @@ absl::StatusOr<Verdict> JudgeRecovery(const health::ClusterHealth& health, std::
   }
   if (tally.best_copy < tally.highest.min_log_end)
     return absl::UnavailableError(
-        "no running member has all the data; if no such member comes back, see \"Disaster recovery\" in the "
-        "manual for --force-new-cluster");
+        "no running member has all the data; if no such member comes back, use --force-new-cluster: see " +
+        InManual("Disaster recovery", "guide/disaster-recovery.md"));
   if (lists != nullptr) KVORUM_RETURN_IF_ERROR(CheckVoters(health, *lists, tally.highest.min_log_end));
   return Verdict{tally.highest};
 }

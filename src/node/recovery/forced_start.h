@@ -14,8 +14,12 @@ namespace kvorum::recovery {
 /// the history is its own parent.
 identity::HistoryId ForcedHistory(const identity::HistoryId& old, bool removes_members, uint64_t unused_id);
 
-/// Whether a forced start began `other` from `own`. That is evidence only if `other` is the history of a
-/// fellow member, and was reported under that member's ID at that member's peer URL.
+/// Whether two forced histories differ at most by forced starts that removed nobody, as with a leftover flag.
+/// Such a start keeps the lower half of the ID.
+bool IsSameForcedStart(uint64_t history, uint64_t other);
+
+/// Whether a forced start began `other` from `own`. That is evidence only if `other` was reported at a fellow
+/// member's peer URL, under that member's ID or under one that the forced cluster has added since.
 bool IsForcedFrom(const identity::HistoryId& own, const identity::HistoryId& other);
 
 /// What a starting member has found at the addresses of the other members.

@@ -1,8 +1,10 @@
 #include "node/recovery/identity_record.h"
 
 #include <algorithm>
+#include <functional>
 
 #include "base/check.h"
+#include "node/recovery/forced_start.h"
 
 namespace kvorum::recovery {
 namespace {
@@ -28,7 +30,7 @@ bool Peers::has_voter() const {
 }
 
 bool IdentityRecord::HasServedBeside(uint64_t forced_history) const {
-  return std::ranges::count(served_beside, forced_history) != 0;
+  return std::ranges::any_of(served_beside, std::bind_front(&IsSameForcedStart, forced_history));
 }
 
 void IdentityRecord::ServeBeside(uint64_t forced_history) {

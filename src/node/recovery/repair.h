@@ -56,7 +56,7 @@ Repair WithVerdict(Repair repair, const Verdict& verdict);
 enum class OldFiles : uint8_t {
   kKept,  ///< until the next repair
   kRemoved,
-  kMismatched,  ///< intact, but outvoted in a hash comparison: kept until an operator removes them
+  kMismatched,  ///< intact, but outvoted or forced out: kept until an operator removes them
 };
 /// What happens to the files that the repair replaces.
 OldFiles JudgeOldFiles(const Repair& repair);

@@ -4,6 +4,7 @@
 #include <set>
 #include <string>
 
+#include "base/manual.h"
 #include "base/status.h"
 #include "fmt/format.h"
 #include "fmt/ranges.h"
@@ -63,8 +64,8 @@ absl::Status CheckUnappliedChanges(const health::ClusterHealth& health, raft::In
     if (member.report->log->membership_index <= applied.value()) continue;
     return absl::UnavailableError(fmt::format(
         "{} may not have applied the latest membership change yet; start all other members, including new "
-        "ones, or if quorum is permanently lost, see \"Disaster recovery\" in the manual",
-        member.label()));
+        "ones, or if quorum is permanently lost, see {}",
+        member.label(), InManual("Disaster recovery", "guide/disaster-recovery.md")));
   }
   return absl::OkStatus();
 }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/manual.h"
 #include "base/status.h"
 #include "consensus/raft/codec.h"
 #include "fmt/format.h"
@@ -131,7 +132,8 @@ absl::Status ForceNewCluster(const Options& options, backend::Backend& backend, 
   KVORUM_LOG(
       *options.wal.logger, kWarn,
       "recent writes may be missing, even if they were acknowledged: the forced cluster continues from "
-      "this member's data alone. See \"Disaster recovery\" in the manual",
+      "this member's data alone. See " +
+          InManual("Disaster recovery", "guide/disaster-recovery.md"),
       {"last-kept-index", commit.value()});
   return absl::OkStatus();
 }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/manual.h"
 #include "fmt/format.h"
 #include "node/recovery/forced_start.h"
 #include "operations/bootstrap/repair_facts.h"
@@ -11,15 +12,17 @@ namespace {
 
 using member::Greeting;
 
-/// A member that responds under its own ID, at its own address, with a history that was forced from this
-/// member's. `url` is that address.
+/// A member whose history was forced from this member's: a fellow at its own address, or a member that the
+/// forced cluster has added at a fellow's address. `url` is that address.
 const Greeting* FindForcedMember(const StartContext& start, const Addresses& fellows, std::string& url) {
   const auto is_forced_at = [&](const Greeting& peer, const std::string& asked) {
     url = asked;
-    const auto fellow = fellows.find(peer.id);
+    const bool is_new = peer.id != start.record.id && !fellows.contains(peer.id);
     return peer.cluster == start.record.cluster &&
-           recovery::IsForcedFrom(start.record.history, peer.history) && fellow != fellows.end() &&
-           std::ranges::count(fellow->second, asked) != 0;
+           recovery::IsForcedFrom(start.record.history, peer.history) &&
+           std::ranges::any_of(fellows, [&](const auto& fellow) {
+             return (is_new || fellow.first == peer.id) && std::ranges::count(fellow.second, asked) != 0;
+           });
   };
   for (const Greeting& peer : start.heard.probed) {
     if (is_forced_at(peer, peer.url())) return &peer;
@@ -110,9 +113,10 @@ std::optional<Plan> YieldToForcedStart(StartContext& start) {
   if (forced != nullptr) record.YieldToForced(forced->id, url);
   if (verdict == recovery::ForcedOutVerdict::kRefuse)
     return start.Do(Plan::Action::kRefuse, DescribeForcedOut(record, start.local.record_path));
-  const std::string why =
-      fmt::format("member {:x} at {} was started with --force-new-cluster, which has removed this member",
-                  record.yielded_to.value(), record.yielded_to_url);
+  const std::string why = fmt::format(
+      "member {:x} at {} belongs to a cluster that was started with --force-new-cluster, which has removed "
+      "this member",
+      record.yielded_to.value(), record.yielded_to_url);
   if (verdict == recovery::ForcedOutVerdict::kWait || leader == nullptr) {
     return start.Wait(
         fmt::format("to rejoin as a new member, and keeping the files in place until then: {}{}{}", why,
@@ -125,9 +129,9 @@ std::optional<Plan> YieldToForcedStart(StartContext& start) {
             start.local.record_path));
   }
   start.own.history = leader->history;
-  return start.Leave(why +
-                     ". The old files are kept in member/*/damaged. If the forced start was a mistake, see "
-                     "\"Disaster recovery\" in the manual");
+  return start.Leave(
+      why + ". The old files are kept in member/*/damaged/mismatch. If the forced start was a mistake, see " +
+      InManual("Disaster recovery", "guide/disaster-recovery.md"));
 }
 
 }  // namespace kvorum::bootstrap

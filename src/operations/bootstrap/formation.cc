@@ -20,6 +20,7 @@
 // a majority of an earlier proposal is gone, because that majority may have served. Unlisted members contact
 // the listed machines, which wait for such contact before they agree. An earlier cluster goes undetected only
 // if every listed machine is emptied, no member gets through, and there is no archive.
+#include "base/manual.h"
 
 namespace kvorum::bootstrap {
 namespace {
@@ -78,7 +79,8 @@ std::optional<Plan> Join(StartContext& start, const Greeting& holder) {
                     "cluster is bootstrapped",
                     record.cluster.value(), holder.url()),
         "If quorum is permanently lost, start one member that has the data with "
-        "--force-new-cluster; see \"Disaster recovery\" in the manual");
+        "--force-new-cluster; see " +
+            InManual("Disaster recovery", "guide/disaster-recovery.md"));
   }
   return start.Wait(fmt::format("to be admitted to cluster {:x} by {}{}{}", record.cluster.value(),
                                 leader->url(), leader->objection.empty() ? "" : ": ", leader->objection));

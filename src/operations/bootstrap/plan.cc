@@ -4,6 +4,7 @@
 #include <array>
 #include <iterator>
 
+#include "base/manual.h"
 #include "base/planted_bug.h"
 #include "fmt/format.h"
 #include "operations/bootstrap/forced_out.h"
@@ -196,8 +197,8 @@ std::optional<Plan> RejoinAsNewMember(StartContext& start) {
   if (!start.local.has_log && !start.record.repair.is_under_way() && start.record.stage == Stage::kMember)
     return LeaveOnceLeaderExists(
         start, "this member's WAL is missing",
-        "If quorum is lost, use --force-new-cluster on another member or restore a backup; see "
-        "\"Disaster recovery\" in the manual");
+        "If quorum is lost, use --force-new-cluster on another member or restore a backup; see " +
+            InManual("Disaster recovery", "guide/disaster-recovery.md"));
   return std::nullopt;
 }
 
@@ -380,7 +381,8 @@ std::string DescribeYielding(MemberId leader) {
 
 std::string DescribeForcedOut(const IdentityRecord& record, const std::string& record_path) {
   return fmt::format(
-      "history conflict: member {:x} at {} was started with --force-new-cluster, which has removed this "
+      "history conflict: member {:x} at {} belongs to a cluster that was started with --force-new-cluster, "
+      "which has removed this "
       "member, and the old cluster has no working quorum. This member does not serve, and keeps its files. "
       "To rejoin, move the data directory away, and add this machine as a new member. If the forced start "
       "was a mistake, stop the forced cluster, remove {} and the same file of the other old members, "

@@ -366,7 +366,8 @@ absl::Status AwaitRemovalOfMismatchedFiles(Env& env, const Layout& layout) {
   KVORUM_ASSIGN_OR_RETURN(const bool has_files, HasMismatchedFiles(env, layout));
   if (!has_files) return absl::OkStatus();
   return WaitingError(
-      "for an operator, because the files of an earlier hash mismatch are still there. Move the directories "
+      "for an operator, because the files of an earlier hash mismatch or forced start are still there. Move "
+      "the directories "
       "damaged/mismatch out of the directories backend, snap and wal");
 }
 

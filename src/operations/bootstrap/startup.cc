@@ -182,7 +182,7 @@ class Iteration {
     const bool is_mismatch = before.repair.is_mismatch && before.repair.stage <= Repair::Stage::kDecided;
     if (plan.record.stage == IdentityRecord::Stage::kLeaving &&
         before.stage != IdentityRecord::Stage::kLeaving) {
-      if (is_mismatch && before.repair.stage == Repair::Stage::kDetected)
+      if (is_mismatch ? before.repair.stage == Repair::Stage::kDetected : plan.record.is_forced_out)
         KVORUM_RETURN_IF_ERROR(AwaitRemovalOfMismatchedFiles(env, prepared_.layout));
       KVORUM_RETURN_IF_ERROR(RemoveAside(env, prepared_.layout));
       // The forced history uses the same revisions for other writes.
@@ -190,9 +190,13 @@ class Iteration {
         KVORUM_RETURN_IF_ERROR(env.RemoveTree(prepared_.layout.member_dir + "/moments"));
     }
     const bool was_other_member = before.stage == IdentityRecord::Stage::kLeaving || join_ == nullptr;
+    // A forced-out member may have the only copy of acknowledged writes, so only an operator removes its
+    // files.
+    const bool is_intact =
+        is_mismatch || (before.is_forced_out && before.stage == IdentityRecord::Stage::kLeaving);
     if (plan.action == Action::kTakeNewId && was_other_member && (local_.has_log || local_.has_database))
       KVORUM_RETURN_IF_ERROR(
-          SetAside(env, prepared_.layout, is_mismatch ? OldFiles::kMismatched : OldFiles::kKept));
+          SetAside(env, prepared_.layout, is_intact ? OldFiles::kMismatched : OldFiles::kKept));
     if (plan.record != before)
       KVORUM_RETURN_IF_ERROR(
           prepared_.record->Update([&plan](IdentityRecord& record) { record = plan.record; }));

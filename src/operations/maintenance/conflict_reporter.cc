@@ -80,7 +80,7 @@ void ConflictReporter::Publish() {
     if (now < entry.next_log) continue;
     entry.next_log = now + kLogInterval;
     KVORUM_LOG(logger_, kError, "history conflict", {"conflict", reported.back()},
-               {"advice", health::kAdviceOnConflict});
+               {"advice", health::AdviceOnConflict()});
   }
   member_.health().SetConflicts(std::move(reported));
 }
@@ -106,8 +106,12 @@ void ConflictReporter::OnReport(const Key& key, Entry& entry, const health::Repo
   // The machine has rejoined under a new ID.
   if (is_fellow && key.first != MemberId(0) && key.first != report.id && history == member_.history_id())
     return void(entries_.erase(key));
-  entry.forced_history =
-      is_fellow && recovery::IsForcedFrom(member_.history_id(), history) ? history.value : 0;
+  const auto is_replaced_there = [&](const cluster::Member& old) {
+    return old.id != member_.id() && fellow.id != report.id &&
+           std::ranges::count(old.peer_urls, key.second) != 0;
+  };
+  const bool counts = is_fellow || std::ranges::any_of(member_.cluster().members(), is_replaced_there);
+  entry.forced_history = counts && recovery::IsForcedFrom(member_.history_id(), history) ? history.value : 0;
   if (entry.forced_history == 0 || HasServedBeside(history.value)) return;
   WatchLeader();
   const MonotonicTime now = executor_.clock().Now();
@@ -136,7 +140,8 @@ void ConflictReporter::OnReport(const Key& key, Entry& entry, const health::Repo
 }
 
 bool ConflictReporter::HasServedBeside(uint64_t forced_history) const {
-  return std::ranges::count(record_.served_beside, forced_history) != 0;
+  return std::ranges::any_of(record_.served_beside,
+                             std::bind_front(&recovery::IsSameForcedStart, forced_history));
 }
 
 void ConflictReporter::WatchLeader() {

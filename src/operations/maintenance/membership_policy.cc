@@ -8,6 +8,7 @@
 #include "fmt/format.h"
 #include "fmt/ranges.h"
 #include "node/health/risks.h"
+#include "node/health/setting_advice.h"
 
 namespace kvorum::maintenance {
 namespace {
@@ -270,7 +271,8 @@ std::string WhyManual(const health::ClusterHealth& health) {
     if (!abilities.contains(cluster::kAutopilot)) others.push_back(member.label());
   }
   if (others.empty()) return "waiting for the members to agree on their capabilities";
-  return fmt::format("waiting for {} to run Kvorum with --join", fmt::join(others, ", "));
+  return fmt::format("waiting for {} to run Kvorum with {}", fmt::join(others, ", "),
+                     health::SettingFor(health, "join"));
 }
 
 Decision DecideMembership(const Situation& situation) {

@@ -6,6 +6,7 @@
 
 #include "fmt/format.h"
 #include "node/health/cluster_settings.h"
+#include "node/health/setting_advice.h"
 
 namespace kvorum::maintenance {
 namespace {
@@ -112,8 +113,8 @@ std::string SpaceKeeper::Warning(const health::ClusterHealth& health) const {
     const int64_t quota = member.report ? member.report->quota_bytes : 0;
     if (quota > 0 && quota < space_.quota && PercentOf(member.report->database_bytes_in_use, quota) >= 80)
       return member.label() +
-             " has a smaller quota than most voters and is running out of space: raise its "
-             "--quota-backend-bytes";
+             " has a smaller quota than most voters and is running out of space: raise its " +
+             health::SettingFor(member.profile(), settings::kQuota);
   }
   if (space_.live && space_.IsLiveDataLarge()) {
     return fmt::format("live data takes {}% of the quota: delete keys, or raise quota-backend-bytes",
@@ -121,7 +122,7 @@ std::string SpaceKeeper::Warning(const health::ClusterHealth& health) const {
   }
   const int64_t percent = PercentOf(space_.in_use, space_.quota);
   if (percent < 80 || (space_.may_compact && !space_.held)) return "";
-  std::string_view cause = "nothing is compacted: most voters lack --auto-maintenance, or have not reported";
+  std::string_view cause = "nothing is compacted: most voters lack auto-maintenance, or have not reported";
   if (space_.may_compact) {
     cause = "a running rollback or export is blocking compaction";
   } else if (member_.database().IsCompactedByKubernetes()) {

@@ -26,9 +26,9 @@ FileWatch::FileWatch(const Options& options, const Parts& parts, bootstrap::Layo
       awaits_repair_(parts.metrics->NewGauge(
           "kvorum_server_awaits_repair",
           "Whether a data file is corrupt or missing while the member keeps running.")),
-      keeps_files_(parts.metrics->NewGauge(
-          "kvorum_server_keeps_mismatched_files",
-          "Whether the member keeps intact files that lost a hash comparison, for an operator to examine.")),
+      keeps_files_(parts.metrics->NewGauge("kvorum_server_keeps_mismatched_files",
+                                           "Whether the member keeps intact files from before a hash "
+                                           "mismatch or a forced start, for an operator.")),
       imported_bytes_(parts.metrics->NewGauge(
           "kvorum_server_imported_database_bytes",
           "Size of etcd's database file, which the member has imported and no longer needs.")),

@@ -41,10 +41,10 @@ absl::Status Assembly::Open(const bootstrap::Options& bootstrap, bootstrap::Prep
 
 void Assembly::OnFatal(absl::Status status) {
   if (replication::IsConflict(status)) {
-    status = Tagged(StatusTag::kConflict,
-                    absl::FailedPreconditionError(absl::StrCat(status.message(), ". This member has ",
-                                                               member::DescribeData(*member_), ". ",
-                                                               std::string(health::kAdviceOnConflict))));
+    status =
+        Tagged(StatusTag::kConflict, absl::FailedPreconditionError(absl::StrCat(
+                                         status.message(), ". This member has ",
+                                         member::DescribeData(*member_), ". ", health::AdviceOnConflict())));
   }
   if (!absl::IsDataLoss(status)) return owner_.on_fatal(std::move(status));
   repair_->Report(replication::IsForgotten(status) ? Cause::kLog : Cause::kDatabase, status,

@@ -168,7 +168,10 @@ void MeetForced(Model& model, const World& world, size_t i, size_t other, bool i
     return;
   const cluster::Member* const fellow = model[machine.disk.log].Find(forced.id);
   const std::string url = Model::UrlOf(static_cast<int>(other) + 1);
-  if (fellow == nullptr || std::ranges::count(fellow->peer_urls, url) == 0) return;
+  const auto is_there = [&](const cluster::Member& old) {
+    return (fellow == nullptr || old.id == fellow->id) && std::ranges::count(old.peer_urls, url) != 0;
+  };
+  if (std::ranges::none_of(model[machine.disk.log].members, is_there)) return;
   World next = world;
   IdentityRecord record = model.RecordOf(machine);
   const bool serves = record.HasServedBeside(forced.history.value) || Serves(model, world, i);

@@ -145,6 +145,10 @@ TEST_P(ForcedScenario, NoRestartEndsAClusterThatHasServedBesideTheForcedMember) 
   };
   for (Node* node : site.others()) node->Kill(/*power_cut=*/true);
   ASSERT_NO_FATAL_FAILURE(expect_old_side());
+  // The flag is left over, so the forced member draws another history ID.
+  for (Node* node : site.others()) node->Kill(/*power_cut=*/true);
+  site.Force();
+  ASSERT_NO_FATAL_FAILURE(expect_old_side());
   // The forced member is away until the conflict is no longer reported, and returns while there is no quorum.
   site.forced().Kill(false);
   site.scene.Let(20 * kSecond);
@@ -180,6 +184,21 @@ TEST_P(ForcedScenario, TheOldMembersGoOnOnceTheForcedStartIsUndone) {
 }
 
 INSTANTIATE_TEST_SUITE_P(Join, ForcedScenario, ::testing::Bool());
+
+TEST(ForcedScenarioWithJoin, AMemberOfTheForcedClusterStopsOldMembersWhileTheForcedOneIsDown) {
+  Recovery site(/*uses_join=*/true, 5);
+  const auto is_voter = [](Node* node) { return node->member()->status().role == cluster::Role::kVoter; };
+  std::vector<Node*> old = site.others();
+  // The standby rejoins, and the two voters that stay away are a quorum of the old history.
+  Node& rejoined = **std::ranges::find_if_not(old, is_voter);
+  std::erase(old, &rejoined);
+  site.ForceAfterOutage();
+  site.PassAsOneCluster({&rejoined}, 50 * kSecond);
+  ASSERT_EQ(site.scene.Get(rejoined, "side"), "forced");
+  site.forced().Kill(/*power_cut=*/true);
+  site.PassAsOneCluster(old, 20 * kSecond);
+  for (Node* node : old) EXPECT_TRUE(node->SavedRecord().is_forced_out || node->ready()) << node->name();
+}
 
 TEST(ForcedScenarioWithoutJoin, AMemberThatWasCutOffRejoinsItsWorkingQuorum) {
   Recovery site(/*uses_join=*/false, 5);

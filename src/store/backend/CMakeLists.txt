@@ -16,6 +16,7 @@ kvorum_library(backend
     live_pages.cc
     lmdb_backend.cc
     lmdb_env.cc
+    lmdb_version.cc
     lmdb_view.cc
     salvage_walker.cc
     memory_backend.cc

@@ -5,6 +5,7 @@
 #include <deque>
 #include <iterator>
 
+#include "base/record_room.h"
 #include "base/status.h"
 
 namespace kvorum::reads {
@@ -110,6 +111,7 @@ absl::StatusOr<KeyTree::Usage> KeyTree::Measure(std::string_view prefix, std::st
       for (size_t i = 0; found.ok() && i < found->records.size(); ++i) {
         name_bytes += names[i].size();
         AddSize(prefix, names[i], found->SizeOf(i), &usage);
+        usage.stored_bytes += RoomFor(std::ssize(found->records[i]));
       }
     }
     return status.ok();

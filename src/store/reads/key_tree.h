@@ -58,6 +58,7 @@ class KeyTree {
     Size all;
     std::vector<Size> prefixes;  ///< the largest ones one level down, and the first and the last one
     std::string next;            ///< see Page::next
+    int64_t stored_bytes = 0;    ///< what all these keys take in the database
   };
   /// Sums the record sizes of one page of keys under `prefix`, starting at `from`, without reading values.
   /// During concurrent writes, a size may be attributed to a neighbouring key. Errors: as Recent.

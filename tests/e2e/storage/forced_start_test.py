@@ -108,7 +108,7 @@ def test_members_with_join_rejoin_and_can_go_back_to_the_files_that_they_kept():
         for member in old:
             aside = Path(member.directory).rename(member.directory + ".forced")
             for name in ("backend", *ETCDS_DIRECTORIES):
-                shutil.copytree(aside / "member" / name / "damaged", Path(member.directory, "member", name))
+                shutil.copytree(aside / "member" / name / "damaged/mismatch", Path(member.directory, "member", name))
         fleet.boot(*old).boot(forced).settles()
         assert [member.client().get("k") for member in fleet.members] == ["old"] * 3
 

@@ -75,7 +75,7 @@ def test_a_forced_member_and_its_old_cluster_both_report_the_conflict(new_cluste
     for command in (["endpoint", "health"], ["doctor"]):
         wait_until(lambda command=command: f"{forced.endpoint} has history" in both.run(*command, status=1), f"{command} names both sides")
     wait_until(lambda: both.run("status", status=None).count("Through ") == 2, "status shows both sides")
-    assert len(json.loads(both.run("status", "-w", "json"))["other_histories"]) == 1
+    assert len(json.loads(both.run("status", "-w", "json", status=1))["other_histories"]) == 1
     Tool(others, members.folder).run("endpoint", "health", *cluster.LONG_TIMEOUTS)
     for member in others:
         member.terminate()

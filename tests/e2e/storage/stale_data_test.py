@@ -152,7 +152,7 @@ def test_losing_the_only_source_of_a_resync_is_reported_as_quorum_loss():
         leader.kill()
         members.proxies.lost = {}
         said = wait_until(lambda: "has lost quorum" in (said := tool.run("status", status=None)) and said, "status knows")
-        assert f"{resyncing.name} is resyncing" in said and "--force-new-cluster" in said, said
+        assert f"{resyncing.name} is resyncing" in said and "force-new-cluster" in said, said
         for member in (resyncing, lagging):
             member.terminate()
         lagging.flags.append("--force-new-cluster")

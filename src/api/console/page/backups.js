@@ -1,9 +1,9 @@
 // Backups: the archive, and snapshot downloads.
 
 import { ApiError, fromBase64, toBytes } from './api.js';
-import { button, commandLine, download, fill, h, icon, toast, toastError } from './dom.js';
+import { button, commandLine, download, fill, h, icon, toast, toastError, visibleText } from './dom.js';
 import { clock, duration, shellWord, size } from './format.js';
-import { refreshSession, state } from './live.js';
+import { configFile, refreshSession, state } from './live.js';
 import { t } from './text.js';
 
 const REFRESH_MS = 5000;
@@ -38,7 +38,8 @@ export class Backups {
     if (!archive) {
       fill(this.archive, h('h2', {}, t('Archive')),
         h('p', {}, t('This member has no archive. An archive keeps every committed change outside the cluster, so that you can restore any point in time.')),
-        commandLine('kvorum … --archive /var/lib/kvorum/archive', t('A directory, or s3://BUCKET/PREFIX')));
+        configFile() && h('p', {}, t('Add this line to {file} on every member, and restart the members:', { file: visibleText(configFile()) })),
+        commandLine(configFile() ? 'archive: /var/lib/kvorum/archive' : 'kvorum … --archive /var/lib/kvorum/archive', t('A directory, or s3://BUCKET/PREFIX')));
       return;
     }
     const seconds = Number(lag ?? 0);

@@ -172,7 +172,7 @@ function alarmNotice(alarm) {
 }
 
 const notice = (title, text, lang) => h('div', { class: 'notice warning', role: 'alert', lang }, icon('warning'),
-  h('div', {}, h('p', {}, h('strong', {}, visibleText(title))), h('p', {}, visibleText(text))));
+  h('div', {}, h('p', {}, h('strong', {}, visibleText(title))), text.split('\n').map((line) => h('p', {}, visibleText(line)))));
 
 /** Other parts of the page show these problems, in the user's language. */
 const SHOWN_ELSEWHERE = ['quorum-lost', 'no-leader', 'low-tolerance', 'member-unreachable', 'nospace-alarm', 'corrupt-alarm', 'paused', 'v2-open'];

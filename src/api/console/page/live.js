@@ -28,6 +28,12 @@ const emit = (name, detail) => live.dispatchEvent(new CustomEvent(name, { detail
 
 const decode = (change) => ({ ...change, key: fromBase64(change.key), revision: Number(change.revision) });
 
+/** The configuration file of `member`, or of any member. Members that have one ignore flags. */
+export const configFile = (member) => (member ? [member] : state.members ?? []).map(({ report }) => report?.profile?.config_file).find(Boolean);
+
+/** A setting as the member accepts it: a flag, or a line of its configuration file. */
+export const setting = (name, value, member) => (configFile(member) ? `${name}: ${value}` : `--${name}${value === 'true' ? '' : `=${value}`}`);
+
 /** Whether to use serializable reads, which work without a leader. */
 export const isSerializable = () => state.members === null || !leader();
 

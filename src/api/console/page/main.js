@@ -1,9 +1,9 @@
 // The frame of the page: login, routing and keyboard shortcuts.
 
 import { forgetLogin, login, logIn } from './api.js';
-import { button, field, fill, h, icon, openDialog, openMenu, toastError, submitButton } from './dom.js';
+import { button, field, fill, h, icon, openDialog, openMenu, submitButton, toastError, visibleText } from './dom.js';
 import { Keys } from './keys.js';
-import { hasLostMajority, leader, live, refreshSession, start, state, stop } from './live.js';
+import { configFile, hasLostMajority, leader, live, refreshSession, setting, start, state, stop } from './live.js';
 import { majorityTitle } from './majority.js';
 import { language, languages, setLanguage, t } from './text.js';
 
@@ -98,7 +98,8 @@ function renderBanner() {
   }
   if (state.reachable) {
     return fill(banner, icon('warning'),
-      h('span', {}, t('The v2 API needs no login: anybody can read and write its keys. Start the members with --enable-v2=false, or enable its own authentication and restrict its role guest.')));
+      h('span', {}, t('The v2 API needs no login: anybody can read and write its keys. Start the members with {setting}, or enable its own authentication and restrict its role guest.',
+        { setting: configFile() ? `"${setting('enable-v2', 'false')}" (${visibleText(configFile())})` : setting('enable-v2', 'false') })));
   }
   const others = (state.members ?? []).filter((member) => member.report && member.name !== state.session.member_name)
     .flatMap((member) => (member.clientURLs ?? []).slice(0, 1).map((url) => h('a', { href: `${url}/console/${location.hash}` }, member.name)));

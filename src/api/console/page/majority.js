@@ -2,7 +2,7 @@
 
 import { commandLine, h, icon, visibleText } from './dom.js';
 import { hexId, number, shellWord } from './format.js';
-import { state } from './live.js';
+import { configFile, setting, state } from './live.js';
 import { t } from './text.js';
 
 const nameOf = (member) => visibleText(member.name) || hexId(member.ID);
@@ -13,6 +13,10 @@ function newest(voters) {
   const whole = voters.filter(({ answers, report }) => answers && report && !report.log?.is_refilling && !report.log?.is_waiting);
   return whole.sort((a, b) => reach(b)[0] - reach(a)[0] || reach(b)[1] - reach(a)[1])[0];
 }
+
+const forceText = (member) => (configFile(member)
+  ? t('{name} has the newest data. Add this line to {file}, start the member, and then remove the line:', { name: nameOf(member), file: visibleText(configFile(member)) })
+  : t('{name} has the newest data. Start it once with this flag added, and after that as usual:', { name: nameOf(member) }));
 
 export const majorityTitle = () => (state.service === 'down' ? t('The cluster has lost quorum') : t('The cluster may have lost quorum'));
 
@@ -37,8 +41,8 @@ export function lostMajority() {
         commandLine(`kvorumctl endpoint status -w table --endpoints ${shellWord(endpoints.join(','))}`, t('Ask each member'))),
       step(t('Only if they are permanently lost: force a new cluster'),
         h('p', {}, t('The last writes may be lost. Stop all members, and make sure that the lost ones never start again.')),
-        h('p', {}, best ? t('{name} has the newest data. Start it once with this flag added, and after that as usual:', { name: nameOf(best) })
-          : t('No reachable member has complete data. Restore a backup.')),
-        best && commandLine('--force-new-cluster', t('Never leave this flag in a configuration file')),
+        best && h('p', {}, t('Copy the data directory of {name} to a safe place.', { name: nameOf(best) })),
+        h('p', {}, best ? forceText(best) : t('No reachable member has complete data. Restore a backup.')),
+        best && commandLine(setting('force-new-cluster', 'true', best), t('Never leave this flag in a configuration file')),
         h('p', {}, t('Then add new members here, each with an empty data directory.')))));
 }

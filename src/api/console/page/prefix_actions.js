@@ -129,7 +129,7 @@ async function carryOut(prefix, { revision, steps }, result) {
   const room = Number((await hold(revision, 'BEGUN')).room_bytes ?? Infinity);
   // If an undo filled the database, the history needed for the remaining steps would soon be compacted.
   if (steps.reduce((sum, { pair }) => sum + storedBytesOf(pair), 0) > Math.max(room, TXN_BYTES)) {
-    throw new Error(t('The database has no room for these keys. Raise --quota-backend-bytes.'));
+    throw new Error(t('The database has no room for these keys. Raise the setting quota-backend-bytes.'));
   }
   const attempt = async (some) =>
     (await call('kv/txn', { compare: some.map(({ guard }) => guard), success: some.map(({ operation }) => operation) })).succeeded;

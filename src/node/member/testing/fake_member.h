@@ -121,6 +121,16 @@ class FakeMember final : public Member, Writes, Leases, Membership, Database {
     absl::MutexLock lock(&mutex_);
     return {.stall = stall_};
   }
+  void GetRaftStatus(absl::AnyInvocable<void(absl::StatusOr<raft::Status>)> done) override {
+    const MemberStatus now = status();
+    raft::Status raft{.id = raft::NodeId(id_.value()),
+                      .hard_state = {.term = raft::Term(now.term),
+                                     .vote = raft::NodeId(now.vote),
+                                     .commit = raft::Index(now.committed_index)},
+                      .soft_state = {.lead = raft::NodeId(now.leader.value()), .role = now.raft_role},
+                      .applied = raft::Index(now.applied_index)};
+    done(std::move(raft));
+  }
   void SetStall(health::Stall stall) {
     absl::MutexLock lock(&mutex_);
     stall_ = stall;

@@ -16,6 +16,9 @@ ArchiveState::ArchiveState(const Clock* clock, metrics::Registry* metrics)
   metrics->NewGaugeCallback("kvorum_archive_failing",
                             "Whether the archive cannot be reached, or its newest state cannot be restored.",
                             [this] { return status().restorable ? 0.0 : 1.0; });
+  metrics->NewGaugeCallback("kvorum_archive_cut_short",
+                            "Whether the size limit leaves less history than the retention period.",
+                            [this] { return is_cut_short_.load() ? 1.0 : 0.0; });
   const auto time = [this](int64_t Range::*field) {
     return [this, field] { return static_cast<double>(status().restorable.value_or(Range()).*field); };
   };

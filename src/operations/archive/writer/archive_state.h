@@ -31,12 +31,15 @@ class ArchiveState {
     behind_since_.store(time ? time->time_since_epoch().count() : 0);
   }
   void SetRange(std::optional<member::ArchiveStatus::Range> range);
+  /// Sets whether the size limit leaves less history than wanted. Returns the previous value.
+  bool ExchangeCutShort(bool is_cut_short) { return is_cut_short_.exchange(is_cut_short); }
   void SetError(const absl::Status& status);
 
  private:
   const Clock& clock_;
   metrics::Counter& failures_;
   std::atomic<uint64_t> position_{0};
+  std::atomic<bool> is_cut_short_{false};
   std::atomic<int64_t> behind_since_{0};  ///< in ticks of the monotonic clock; 0 if not behind
 
   mutable absl::Mutex mutex_;

@@ -1,6 +1,7 @@
 #include "operations/archive/writer/own_timeline.h"
 
 #include <algorithm>
+#include <cmath>
 #include <utility>
 #include <vector>
 
@@ -23,6 +24,19 @@ constexpr uint64_t kScrubBytes = uint64_t{2} << 20;
 constexpr int kMaxComparedPieces = 4;
 /// Even a tiny size limit causes no base backup for less log than this.
 constexpr uint64_t kMinLogBytesPerBase = uint64_t{1} << 20;
+/// Without a retention period, the size limit is expected to leave this much history.
+constexpr std::chrono::hours kMinHistory(1);
+
+/// How much log to write between two base backups, so that pruning leaves as much history as possible. With n
+/// backups within the limit, the log of n - 1 intervals is left, which is most for n = sqrt(limit / base).
+uint64_t LogBytesPerBase(uint64_t base_bytes, uint64_t limit) {
+  constexpr double kMaxBases = 8;  // more would add little history
+  const double best = std::sqrt(static_cast<double>(limit) / static_cast<double>(base_bytes + 1));
+  const uint64_t share = limit / static_cast<uint64_t>(std::clamp(std::round(best), 2.0, kMaxBases));
+  if (share >= base_bytes + base_bytes / 4) return std::max(share - base_bytes, kMinLogBytesPerBase);
+  // The next backup will replace all history, so it waits until the limit is reached.
+  return std::max({limit - std::min(limit, base_bytes), base_bytes, kMinLogBytesPerBase});
+}
 
 }  // namespace
 
@@ -98,6 +112,14 @@ void OwnTimeline::UpdateRange() {
 void OwnTimeline::Publish() {
   const kvorumpb::TimelineHead& head = timeline_.head;
   if (!head.has_from()) return state_.SetRange(std::nullopt);
+  const nanoseconds wanted = options_.keep > nanoseconds(0) ? options_.keep : kMinHistory;
+  const bool is_cut_short = options_.keep_bytes > 0 && options_.keep_bytes <= head.cutting_limit_bytes() &&
+                            head.from().unix_ms() > options_.now_ms() - Milliseconds(wanted);
+  if (!state_.ExchangeCutShort(is_cut_short) && is_cut_short) {
+    KVORUM_LOG(*options_.logger, kWarn, "the size limit of the archive has removed recent history",
+               {"archive-keep-bytes", options_.keep_bytes}, {"wanted-history", wanted},
+               {"restorable-from-revision", head.from().revision()});
+  }
   const int64_t to_ms = head.complete_unix_ms() != 0 ? head.complete_unix_ms()
                                                      : std::max(end_.at.unix_ms, head.from().unix_ms());
   state_.SetRange({{.from_revision = head.from().revision(),
@@ -172,9 +194,7 @@ bool OwnTimeline::WantsBaseToFit() const {
   for (const LogPiece& piece : catalog.log) {
     if (piece.last.index > std::max(newest.at.index, upkeep_.written_base)) log_bytes += piece.bytes;
   }
-  if (log_bytes < std::max(newest.bytes, kMinLogBytesPerBase)) return false;
-  // A backup that is large for the limit displaces much history, so it waits until the limit is reached.
-  return newest.bytes <= limit / 4 ? log_bytes >= limit / 4 : newest.bytes + log_bytes > limit;
+  return log_bytes >= LogBytesPerBase(newest.bytes, limit);
 }
 
 Link OwnTimeline::LinkOf(const member::StateCopy& copy) {

@@ -138,11 +138,13 @@ class Pruner {
     KVORUM_RETURN_IF_ERROR(FinishRemoving(listed));
     while (usable->bases.size() > 1) {
       const BaseBackup next = usable->bases[1];
-      if (!IsTooOld(std::max(usable->bases[0].at.unix_ms, next.at.unix_ms)) && !IsTooLarge()) break;
+      const bool is_too_old = IsTooOld(std::max(usable->bases[0].at.unix_ms, next.at.unix_ms));
+      if (!is_too_old && !IsTooLarge()) break;
       KVORUM_ASSIGN_OR_RETURN(const bool is_good,
                               listed->Has(next.folder) ? VerifyBase(timeline, next) : false);
       if (!is_good) break;
       KVORUM_RETURN_IF_ERROR(RemoveBefore(listed, &next));
+      timeline->head.set_cutting_limit_bytes(is_too_old ? 0 : retention_.keep_bytes);
       usable->bases.erase(usable->bases.begin());
       std::erase_if(usable->log,
                     [&next](const LogPiece& piece) { return piece.last.index <= next.at.index; });

@@ -1,0 +1,21 @@
+#include "node/health/setting_advice.h"
+
+#include <algorithm>
+
+#include "fmt/format.h"
+
+namespace kvorum::health {
+
+std::string SettingFor(const Profile& member, std::string_view name, std::string_view value) {
+  if (member.config_file.empty()) return fmt::format("--{}{}{}", name, value.empty() ? "" : "=", value);
+  return fmt::format("`{}{}{}` in the configuration file {}", name, value.empty() ? "" : ": ", value,
+                     member.config_file);
+}
+
+std::string SettingFor(const ClusterHealth& health, std::string_view name, std::string_view value) {
+  const auto has_file = [](const MemberHealth& member) { return !member.profile().config_file.empty(); };
+  const auto found = std::ranges::find_if(health.members, has_file);
+  return SettingFor(found == health.members.end() ? Profile() : found->profile(), name, value);
+}
+
+}  // namespace kvorum::health
