@@ -8,7 +8,7 @@ set(KVORUM_USES_base_testing "base")
 set(KVORUM_USES_compression "base")
 
 # floor 1, ground row: know nothing but base and compression
-set(KVORUM_USES_raft "base;compression")
+set(KVORUM_USES_raft "base")
 set(KVORUM_USES_backend "base;compression")
 set(KVORUM_USES_admission "base")
 set(KVORUM_USES_identity "base")
@@ -35,7 +35,7 @@ set(KVORUM_USES_discovery "base;config;http;grpc;dns")
 # floor 2
 set(KVORUM_USES_health "base;settings;identity;cluster")
 set(KVORUM_USES_recovery "base;identity;raft;cluster;health")
-set(KVORUM_USES_replication "base;identity;raft;wal;recovery")
+set(KVORUM_USES_replication "base;raft;wal")
 set(KVORUM_USES_apply "base;settings;identity;raft;backend;mvcc;v2store;lease;auth;cluster")
 set(KVORUM_USES_reads "base;backend;mvcc;auth;apply")
 set(KVORUM_USES_member "base;compression;settings;identity;raft;replication;wal;snap;backend;mvcc;v2store;lease;auth;cluster;health;apply;reads;recovery")

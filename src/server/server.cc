@@ -100,10 +100,10 @@ absl::Status Server::OpenParts() {
       Assembly::Owner{.logger = host_.logger,
                       .metrics = &metrics_,
                       .on_fatal = host_.on_fatal,
-                      .on_damage = host_.on_reopen,
+                      .on_corruption = host_.on_corruption,
                       .on_removed = host_.on_removed,
                       .on_serving = [this](bool serving) { apis_->SetServing(serving); },
-                      .on_displaced = host_.on_reopen,
+                      .on_displaced = host_.on_displaced,
                       .stage_times = tracing_ == nullptr ? nullptr : &tracing_->stage_times});
   KVORUM_RETURN_IF_ERROR(assembly_->Open(bootstrap, std::move(prepared)));
   if (!root_password.empty()) {

@@ -36,8 +36,10 @@ struct Host {
   std::function<void(bool is_restart)> on_prepared;
   /// The member was removed from its cluster, so the server should be closed.
   std::function<void()> on_removed;
-  /// See on_damage and on_displaced of Assembly::Owner. A reopened server repairs itself, or rejoins.
-  std::function<void(bool can_stop)> on_reopen;
+  /// See Assembly::Owner. The server repairs itself when it is opened again.
+  std::function<void(bool can_stop)> on_corruption;
+  /// See Assembly::Owner. The server rejoins when it is opened again.
+  std::function<void(bool can_stop)> on_displaced;
   /// Storage has failed, so nothing may be acknowledged any more.
   std::function<void(const absl::Status&)> on_fatal;
 };

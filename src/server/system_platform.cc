@@ -60,7 +60,7 @@ absl::StatusOr<backend::Backend*> SystemPlatform::OpenBackend(const bootstrap::P
   options.lock_in_memory = config_.memory_mlock;
   options.logger = parts_.logger;
   options.metrics = parts_.metrics;
-  options.on_damage = std::move(hooks.on_damage);
+  options.on_corruption = std::move(hooks.on_corruption);
   options.on_failure = std::move(hooks.on_failure);
 
   KVORUM_ASSIGN_OR_RETURN(backend_, backend::OpenLmdbBackend(std::move(options)));

@@ -239,7 +239,7 @@ absl::Status Node::Open(bootstrap::Prepared prepared) {
       server::Assembly::Owner{.logger = &logger_,
                               .metrics = metrics_.get(),
                               .on_fatal = [this](absl::Status status) { fatal_ = std::move(status); },
-                              .on_damage =
+                              .on_corruption =
                                   [this](bool can_stop) {
                                     damaged_ = true;
                                     Reopen(can_stop);
@@ -297,7 +297,7 @@ absl::StatusOr<backend::Backend*> Node::OpenBackend(const bootstrap::Prepared& p
   if (options_.wrap_database) wrapped_ = options_.wrap_database(backend_.get());
   database_ = std::make_unique<RecordingBackend>(wrapped_ != nullptr ? wrapped_.get() : backend_.get(),
                                                  tap_.recorder(), id_, &durable_, &rotten_,
-                                                 std::move(hooks.on_damage));
+                                                 std::move(hooks.on_corruption));
   return database_.get();
 }
 

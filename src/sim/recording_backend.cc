@@ -54,7 +54,7 @@ class RecordingBackend::View final : public backend::ReadView {
   }
   absl::Status Damaged() const {
     absl::Status damage = absl::DataLossError("the checksum of a record does not fit");
-    backend_.ReportDamage(damage);
+    backend_.ReportCorruption(damage);
     return damage;
   }
 

@@ -18,13 +18,13 @@ class RecordingBackend final : public backend::Backend {
   /// All borrowed. `durable` is kept at the position up to which the database has everything on its disk.
   /// `rotten` is the key of a record whose checksum does not fit, until it is deleted or replaced.
   RecordingBackend(backend::Backend* inner, Recorder* recorder, MemberId member, uint64_t* durable,
-                   std::string* rotten, std::function<void(const absl::Status&)> on_damage)
+                   std::string* rotten, std::function<void(const absl::Status&)> on_corruption)
       : inner_(*inner),
         recorder_(*recorder),
         member_(member),
         durable_(*durable),
         rotten_(*rotten),
-        on_damage_(std::move(on_damage)) {}
+        on_corruption_(std::move(on_corruption)) {}
 
   /// What is written before this is part of the start, and no entry.
   void BeginRecording() {
@@ -48,7 +48,7 @@ class RecordingBackend final : public backend::Backend {
   void Replace(std::unique_ptr<backend::ReadView> content, backend::AppliedPosition position,
                absl::AnyInvocable<void(absl::Status)> done) override;
 
-  void ReportDamage(const absl::Status& damage) override { on_damage_(damage); }
+  void ReportCorruption(const absl::Status& damage) override { on_corruption_(damage); }
   bool HasRoom() const override { return inner_.HasRoom(); }
   std::unique_ptr<backend::ReadView> NewReadView() override;
   void LogReaches(uint64_t index) override { inner_.LogReaches(index); }
@@ -73,7 +73,7 @@ class RecordingBackend final : public backend::Backend {
   const MemberId member_;
   uint64_t& durable_;
   std::string& rotten_;
-  const std::function<void(const absl::Status&)> on_damage_;
+  const std::function<void(const absl::Status&)> on_corruption_;
   uint64_t hash_ = kNothing;  // of what the entry that is being applied wrote
   bool recording_ = false;
   bool in_entry_ = false;

@@ -7,6 +7,7 @@
 
 #include "base/bytes.h"
 #include "base/compression/dictionary.h"
+#include "base/entry_attachment.h"
 
 namespace kvorum::compression {
 
@@ -32,9 +33,11 @@ struct CompressedValue {
   }
 };
 
-/// The values of one entry, in order. There is at least one, and all have the same dictionary.
-using CompressedValues = std::vector<CompressedValue>;
+using CompressedValues = EntryAttachment;
 /// Travels beside the entry's plain bytes. Null if no value is compressed.
-using SharedValues = std::shared_ptr<const CompressedValues>;
+using SharedValues = SharedAttachment;
 
 }  // namespace kvorum::compression
+
+/// The values of one entry, in order. There is at least one, and all have the same dictionary.
+struct kvorum::EntryAttachment : std::vector<compression::CompressedValue> {};

@@ -69,11 +69,11 @@ std::string FileAt(uintptr_t address) {
 
 }  // namespace
 
-void ReportBusErrors(Logger* logger, std::function<void(const absl::Status&)> on_damage) {
+void ReportBusErrors(Logger* logger, std::function<void(const absl::Status&)> on_corruption) {
   int ends[2];
   KVORUM_CHECK(pipe2(ends, O_CLOEXEC) == 0, "pipe2: {}", errno);
   fault_pipe = ends[1];
-  std::thread([logger, on_damage = std::move(on_damage), fd = ends[0]] {
+  std::thread([logger, on_corruption = std::move(on_corruption), fd = ends[0]] {
     Fault fault;
     while (read(fd, &fault, sizeof(fault)) != static_cast<ssize_t>(sizeof(fault))) {
     }
@@ -83,9 +83,9 @@ void ReportBusErrors(Logger* logger, std::function<void(const absl::Status&)> on
                                                  "a page of {} cannot be read or written: the disk is "
                                                  "failing or full, or the file was truncated",
                                                  file);
-    if (on_damage && (fault.inside_lmdb || file.ends_with(backend::kDataFile)))
-      on_damage(fault.is_disk_error ? Tagged(StatusTag::kUnreadable, absl::DataLossError(error))
-                                    : absl::DataLossError(error));
+    if (on_corruption && (fault.inside_lmdb || file.ends_with(backend::kDataFile)))
+      on_corruption(fault.is_disk_error ? Tagged(StatusTag::kUnreadable, absl::DataLossError(error))
+                                        : absl::DataLossError(error));
     KVORUM_LOG(*logger, kFatal, "storage failed", {"error", error});
     _exit(1);
   }).detach();

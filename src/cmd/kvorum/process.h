@@ -66,8 +66,8 @@ absl::StatusOr<int> FilesForClients(ProcessKind kind, uint64_t io_threads = 0);
 
 /// Lets a bus error (a page of a mapped file that the disk cannot give, or take) end the process with a fatal
 /// line that names the file, and status 1. The same for a crash inside LMDB. If the database is to blame,
-/// `on_damage` is called first. Called once; `logger` lives as long as the process.
-void ReportBusErrors(Logger* logger, std::function<void(const absl::Status&)> on_damage = nullptr);
+/// `on_corruption` is called first. Called once; `logger` lives as long as the process.
+void ReportBusErrors(Logger* logger, std::function<void(const absl::Status&)> on_corruption = nullptr);
 
 /// Sends a state, as "WATCHDOG=1", to a service manager that listens (systemd, Type=notify).
 void NotifyServiceManager(std::string_view state);

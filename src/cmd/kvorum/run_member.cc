@@ -95,7 +95,8 @@ class MemberProcess {
                         LogStarting(config_, is_restart, logger_);
                       },
                   .on_removed = AskToStop,
-                  .on_reopen = [this](bool can_stop) { Reopen(can_stop); },
+                  .on_corruption = [this](bool can_stop) { Reopen(can_stop); },
+                  .on_displaced = [this](bool can_stop) { Reopen(can_stop); },
                   .on_fatal = [this](const absl::Status& failure) { DieOf(failure); }});
   }
 

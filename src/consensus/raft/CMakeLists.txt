@@ -3,7 +3,7 @@ kvorum_library(raft
     codec.cc config.cc errors.cc membership.cc progress.cc quorum.cc raft.cc raft_election.cc raft_follower.cc
     raft_leader.cc raft_log.cc raft_membership.cc raw_node.cc read_index.cc storage.cc types.cc
     unstable_log.cc
-  USES base compression
+  USES base
   TESTS
     codec_test.cc progress_test.cc quorum_test.cc raft_paper_test.cc raft_safety_test.cc raw_node_test.cc
     storage_test.cc unstable_log_test.cc

@@ -102,7 +102,7 @@ absl::Status MemoryStorage::Compact(Index index) {
   const size_t dropped = index - offset;
   for (size_t i = 0; i <= dropped; ++i) {
     entries_[front_ + i].data = Bytes();
-    entries_[front_ + i].compressed = nullptr;
+    entries_[front_ + i].attachment = nullptr;
   }
   front_ += dropped;
   entries_[front_].type = EntryType::kNormal;

@@ -10,7 +10,7 @@
 
 #include "base/boxed.h"
 #include "base/bytes.h"
-#include "base/compression/compressed_value.h"
+#include "base/entry_attachment.h"
 #include "base/strong_int.h"
 
 namespace kvorum::raft {
@@ -48,7 +48,7 @@ struct Entry {
   Bytes data;  ///< null where the wire form has no data field
   /// Another representation of the values in `data`, for the WAL, the peers and the database. Raft only
   /// carries it along, and it may get lost. Whoever changes `data`, other than by a prefix, must reset it.
-  compression::SharedValues compressed{};
+  SharedAttachment attachment{};
 
   bool operator==(const Entry& other) const {
     return type == other.type && term == other.term && index == other.index && data == other.data;

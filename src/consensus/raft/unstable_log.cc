@@ -69,7 +69,7 @@ void UnstableLog::StableTo(Index index, Term term) {
   }
   for (Index i = offset_; i <= index; i = i + 1) {
     entries_[stable_].data = Bytes();
-    entries_[stable_++].compressed = nullptr;
+    entries_[stable_++].attachment = nullptr;
   }
   if (2 * stable_ >= entries_.size()) {
     entries_.erase(entries_.begin(), entries_.begin() + static_cast<ptrdiff_t>(std::exchange(stable_, 0)));

@@ -22,7 +22,7 @@ kvorum_library(replication
     state_publisher.cc
     succession.cc
     wal_feed.cc
-  USES base identity raft wal recovery
+  USES base raft wal
   TESTS
     commit_notices_test.cc
     inbox_test.cc

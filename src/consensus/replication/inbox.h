@@ -19,7 +19,7 @@ struct Proposal {
   MonotonicTime deadline;
   /// If set, the proposal is dropped unless this member leads in that term.
   std::optional<raft::Term> as_leader_of;
-  compression::SharedValues compressed{};  ///< of `entry`
+  SharedAttachment attachment{};  ///< of `entry`
 };
 
 /// A kProp with one change of the membership, from this member or forwarded by another.

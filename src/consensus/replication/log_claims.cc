@@ -35,11 +35,9 @@ raft::Index ReachedAccordingTo(const Core& core, const raft::Message& message) {
   return acknowledges && message.term == core.LedTerm() ? message.index : AckedIndexes::Reached(message);
 }
 
-}  // namespace
-
-std::optional<LogClaim> FindClaim(const Core& core, const OnlyVoter& only_voter,
-                                  const raft::Message& message) {
-  using recovery::Claim;
+std::optional<LogClaim> FindEvidence(const Core& core, const OnlyVoter& only_voter,
+                                     const raft::Message& message) {
+  using Kind = LogClaim::Kind;
   const raft::Raft& raft = core.node().raft();
   const raft::RaftLog& log = raft.log();
   const bool sender_leads = raft::IsFromLeader(message.type);
@@ -47,27 +45,36 @@ std::optional<LogClaim> FindClaim(const Core& core, const OnlyVoter& only_voter,
   // The only voter can raise the term alone, so a higher local term does not disprove another leader.
   const bool is_rival = sender_leads && core.IsOnlyVoter() && !raft.IsRefilling();
   if (only_voter.Contradicts(message))
-    return LogClaim{.kind = Claim::kOtherVoters,
+    return LogClaim{.kind = Kind::kOtherVoters,
                     .evidence = "the other member leads from a copy of the time when it was the only voter"};
   if (const raft::Index had = ReachedAccordingTo(core, message);
       had > log.LastIndex() && !(raft.IsRefilling() && had <= raft.min_log_end().index)) {
     return LogClaim{
-        .kind = Claim::kLogWasLonger,
+        .kind = Kind::kLogWasLonger,
         .is_from_leader = is_current || is_rival,
         .evidence = fmt::format("the Raft log ends at index {}, but member {:x} has seen it reach index {}",
                                 log.LastIndex(), message.from, had)};
   }
   // An only voter that merely lags will soon apply the entries that add the other voters.
   if (is_rival)
-    return LogClaim{.kind = Claim::kOtherVoters,
+    return LogClaim{.kind = Kind::kOtherVoters,
                     .evidence = "the other member leads, although this member is the only voter"};
   const std::optional<raft::Index> index =
       is_current && message.type == raft::MessageType::kApp ? FindDifference(log, message) : std::nullopt;
   if (!index) return std::nullopt;
-  return LogClaim{.kind = Claim::kEntriesDiffer,
+  return LogClaim{.kind = Kind::kEntriesDiffer,
                   .is_from_leader = true,
                   .evidence = fmt::format("the leader, {:x}, does not have this member's committed entry {}",
                                           message.from, *index)};
+}
+
+}  // namespace
+
+std::optional<LogClaim> FindClaim(const Core& core, const OnlyVoter& only_voter,
+                                  const raft::Message& message) {
+  std::optional<LogClaim> claim = FindEvidence(core, only_voter, message);
+  if (claim) claim->is_against_only_voter = core.IsOnlyVoter() && !core.node().raft().IsRefilling();
+  return claim;
 }
 
 raft::Message DenialOf(const raft::Message& acknowledgement) {

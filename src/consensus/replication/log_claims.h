@@ -1,19 +1,25 @@
 #pragma once
 
+#include <cstdint>
 #include <optional>
 #include <string>
 
 #include "consensus/replication/core.h"
 #include "consensus/replication/only_voter.h"
-#include "node/recovery/claims.h"
 
 namespace kvorum::replication {
 
 /// Evidence in a Raft message that the sender's log and this member's log cannot both be right.
 struct LogClaim {
-  recovery::Claim kind = recovery::Claim::kLogWasLonger;
+  enum class Kind : uint8_t {
+    kLogWasLonger,   ///< the sender has seen this member's log reach further
+    kEntriesDiffer,  ///< the leader does not have an entry that this member has committed
+    kOtherVoters,    ///< the two disagree about who votes, although one of them leads
+  };
+  Kind kind = Kind::kLogWasLonger;
   bool is_from_leader = false;
   std::string evidence{};
+  bool is_against_only_voter = false;
 };
 
 /// Nothing for the messages of a healthy cluster.

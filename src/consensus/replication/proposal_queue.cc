@@ -112,7 +112,7 @@ void ProposalQueue::ProposeEntries() {
     for (const Proposal& proposal : proposals_) {
       if (!batch.empty() && bytes + proposal.entry.size() > core_.limits().batch_bytes) break;
       bytes += proposal.entry.size();
-      batch.push_back({.data = proposal.entry, .compressed = proposal.compressed});
+      batch.push_back({.data = proposal.entry, .attachment = proposal.attachment});
     }
     const auto end = proposals_.begin() + std::ssize(batch);
     // Refused during a leadership transfer. A later turn tries again.

@@ -40,7 +40,7 @@ RaftLoop::RaftLoop(std::unique_ptr<Core> core, std::unique_ptr<raft::MemoryStora
             .clock = &ports.executor->clock(),
             .logger = ports.logger,
             .stage_times = ports.stage_times,
-            .on_failure = [this](const absl::Status& status) { Fail(status); }},
+            .on_failure = ports.on_failure},
            std::move(log), options),
       proposals_(core_.get(), ports.state_machine, ports.waiters, ports.transport, &ports.executor->clock(),
                  options.request_timeout()),
@@ -86,12 +86,6 @@ void RaftLoop::Stop(absl::AnyInvocable<void()> done) {
     reads_.Stop();
     done();
   });
-}
-
-void RaftLoop::Fail(const absl::Status& status) {
-  if (ports_.state->failed.exchange(true)) return;
-  KVORUM_LOG(*ports_.logger, kError, "the member cannot continue", {"error", status.ToString()});
-  if (ports_.on_fatal) ports_.on_fatal(status);
 }
 
 void RaftLoop::Propose(std::span<Proposal> proposals) {
@@ -264,14 +258,8 @@ void RaftLoop::Step(raft::Message&& message) {
 }
 
 void RaftLoop::OnClaim(const LogClaim& claim, raft::Message&& message) {
-  const recovery::Reaction reaction = recovery::JudgeClaim(
-      claim.kind, {.is_in_quorum = ports_.state->FollowsWorkingLeader(),
-                   .is_only_voter = core_->IsOnlyVoter() && !core_->node().raft().IsRefilling(),
-                   .is_restored = ports_.state->is_restored.load(),
-                   .is_backed_by_leader = claim.is_from_leader});
-  if (reaction == recovery::Reaction::kResync) return Fail(ForgottenError(claim.evidence));
-  if (ports_.on_conflict) ports_.on_conflict(message, claim.evidence);
-  if (reaction == recovery::Reaction::kStop) return Fail(ConflictError(claim.evidence));
+  ports_.on_claim(claim, message);
+  if (failed()) return;
   // The leader keeps probing such a follower, which lets the follower find the conflict and stop serving.
   if (message.type == raft::MessageType::kHeartbeatResp) return outbox_.Deliver(std::move(message));
   if (message.type == raft::MessageType::kAppResp) outbox_.Deliver(DenialOf(message));

@@ -44,10 +44,12 @@ class RaftLoop {
     Random* random = nullptr;
     Logger* logger = nullptr;
     metrics::Registry* metrics = nullptr;
-    StageTimes* stage_times = nullptr;           ///< may be null
-    std::function<void(absl::Status)> on_fatal;  ///< see Fail; may be null
-    /// Reports another member's conflicting claim (recovery/claims.h). May be null.
-    std::function<void(const raft::Message& message, std::string evidence)> on_conflict = nullptr;
+    StageTimes* stage_times = nullptr;  ///< may be null
+    /// A write to the WAL or to a snapshot file has failed. Must set SharedState::failed.
+    std::function<void(const absl::Status&)> on_failure;
+    /// `message` contradicts this member's log. Runs on the Raft thread, and sets SharedState::failed if the
+    /// member must not go on.
+    std::function<void(const LogClaim& claim, const raft::Message& message)> on_claim;
   };
   static absl::StatusOr<std::unique_ptr<RaftLoop>> Create(const Core::Setup& setup,
                                                           std::unique_ptr<raft::MemoryStorage> log,
@@ -57,8 +59,6 @@ class RaftLoop {
   void Start();
   /// `done` runs on the Raft thread.
   void Stop(absl::AnyInvocable<void()> done);
-  /// Reports a fatal error. Nothing is acknowledged any more, and `on_fatal` is called once.
-  void Fail(const absl::Status& status);
 
   // For clients.
 

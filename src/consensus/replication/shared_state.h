@@ -41,7 +41,6 @@ struct SharedState {
   std::atomic<uint64_t> applied_term{0};
   /// The term of the last applied empty entry, with which a leader starts a term.
   std::atomic<uint64_t> applied_leader_term{0};
-  std::atomic<bool> is_restored{false};  ///< see recovery::Position
 
   // Set by any thread on a fatal error; never reset.
   std::atomic<bool> failed{false};

@@ -24,7 +24,7 @@ class CompressedLog : public WalFixture {
       const uint64_t seed = 1 + index / 35;
       auto [plain, values] = EntryOf({Text(seed, 3000 + index)}, DictionaryOf(seed));
       written_.push_back(
-          {.term = raft::Term(1), .index = raft::Index(index), .data = plain, .compressed = values});
+          {.term = raft::Term(1), .index = raft::Index(index), .data = plain, .attachment = values});
       const Batch batch{.hard_state = State(1, 7, std::min(index, kLast - 5)),
                         .entries = {&written_.back(), 1},
                         .compresses = true};
@@ -45,8 +45,8 @@ TEST_F(CompressedLog, EachSegmentHasItsDictionaries) {
   EXPECT_GT(Purge(env_, "wal", 1).value().size(), 2u);
   const Recovered recovered = Reopen(Snap(kSnapshot, 1));
   ASSERT_TRUE(recovered.entries == written_);
-  EXPECT_TRUE(recovered.entries.back().compressed->front().frame ==
-              written_.back().compressed->front().frame);
+  EXPECT_TRUE(recovered.entries.back().attachment->front().frame ==
+              written_.back().attachment->front().frame);
 }
 
 TEST_F(CompressedLog, ReadsOnDemandAndCountsPlainBytes) {
@@ -60,7 +60,7 @@ TEST_F(CompressedLog, ReadsOnDemandAndCountsPlainBytes) {
 TEST_F(CompressedLog, ACorruptDictionaryIsCorruption) {
   Fill();
   const std::string path = PathOf("wal", SelectSegments(Segments(), raft::Index(kSnapshot))->front().name);
-  const size_t at = env_.Get(path).find(written_.front().compressed->front().dictionary->content());
+  const size_t at = env_.Get(path).find(written_.front().attachment->front().dictionary->content());
   ASSERT_NE(at, std::string::npos);
   env_.Flip(path, at + 100, 1);
   EXPECT_TRUE(absl::IsDataLoss(ReadOnly("wal", Snap(kSnapshot, 1), options_).status()));
@@ -87,7 +87,7 @@ TEST_F(CompressedLog, RewritingKeepsTheVoteAndAllEntriesWhereverThePowerIsCut) {
     ASSERT_EQ(recovered.hard_state, State(1, 7, kLast - 5)) << round;
   }
   ASSERT_EQ(Segments().size(), 1u);
-  for (const raft::Entry& entry : Reopen(Snap(kSnapshot, 1)).entries) EXPECT_EQ(entry.compressed, nullptr);
+  for (const raft::Entry& entry : Reopen(Snap(kSnapshot, 1)).entries) EXPECT_EQ(entry.attachment, nullptr);
 }
 
 }  // namespace

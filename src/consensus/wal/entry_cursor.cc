@@ -28,7 +28,7 @@ absl::StatusOr<std::optional<raft::Entry>> EntryCursor::Take(std::string_view re
   if (compression::IsCompressedEntry(entry.data.view())) {
     // Even an entry that is not needed may bring a dictionary.
     KVORUM_ASSIGN_OR_RETURN(const compression::EncodedEntry encoded, decoder_.Open(entry.data.view()));
-    if (is_next) KVORUM_RETURN_IF_ERROR(encoded.Decompress(&entry.data, &entry.compressed));
+    if (is_next) KVORUM_RETURN_IF_ERROR(encoded.Decompress(&entry.data, &entry.attachment));
   }
   if (!is_next) return std::nullopt;
   ++next_;

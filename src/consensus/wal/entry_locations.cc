@@ -42,7 +42,7 @@ absl::StatusOr<std::vector<raft::Entry>> EntryLocations::Read(Env& env, raft::In
     if (compression::IsCompressedEntry(entry->data.view())) {
       KVORUM_ASSIGN_OR_RETURN(const auto encoded, compression::EncodedEntry::Reopen(
                                                       entry->data.view(), dictionaries[frame.dictionary]));
-      if (const absl::Status read = encoded.Decompress(&entry->data, &entry->compressed); !read.ok()) {
+      if (const absl::Status read = encoded.Decompress(&entry->data, &entry->attachment); !read.ok()) {
         return absl::DataLossError(fmt::format("wal: {}: in file '{}' at position: {}",
                                                std::string(read.message()), path, frame.offset));
       }

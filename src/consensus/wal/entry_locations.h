@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "base/compression/dictionary.h"
 #include "base/env.h"
 #include "consensus/raft/types.h"
 

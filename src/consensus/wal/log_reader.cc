@@ -118,7 +118,7 @@ class Collector {
     frame.dictionary = static_cast<uint32_t>(std::ranges::find(known, encoded.dictionary) - known.begin());
     if (frame.dictionary == known.size()) known.push_back(encoded.dictionary);
     frame.bytes = encoded.plain_bytes;
-    return data_ == EntryData::kLoad ? encoded.Decompress(&entry.data, &entry.compressed) : absl::OkStatus();
+    return data_ == EntryData::kLoad ? encoded.Decompress(&entry.data, &entry.attachment) : absl::OkStatus();
   }
 
   void KeepEntries(size_t count) {

@@ -20,7 +20,7 @@ absl::StatusOr<std::vector<raft::Entry>> StoredLog::Entries(raft::Index low, raf
   for (size_t i = 0; i < read->size(); ++i) {
     if (!entries[i].data.is_null()) continue;
     entries[i].data = std::move((*read)[i].data);
-    entries[i].compressed = std::move((*read)[i].compressed);
+    entries[i].attachment = std::move((*read)[i].attachment);
   }
   return entries;
 }

@@ -208,8 +208,8 @@ bool WalImpl::AddBatch(const Batch& batch) {
   for (const raft::Entry& entry : batch.entries) {
     KVORUM_CHECK(entry.index <= last_index_ + 1, "entry {} after {}", entry.index, last_index_);
     MarkSync();
-    if (batch.compresses && entry.compressed != nullptr) {
-      encoder_.AddEntryWith(entry, compressed_.Encode(entry.data.view(), *entry.compressed));
+    if (batch.compresses && entry.attachment != nullptr) {
+      encoder_.AddEntryWith(entry, compressed_.Encode(entry.data.view(), *entry.attachment));
     } else {
       encoder_.AddEntry(entry);
     }

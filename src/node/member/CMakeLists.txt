@@ -27,7 +27,7 @@ kvorum_library(member
     v2_gate.cc
     value_compressor.cc
     writes.cc
-  USES base compression raft replication wal snap backend mvcc v2store lease auth cluster health apply reads
+  USES base compression raft replication wal snap backend mvcc v2store lease auth cluster health recovery apply reads
   LIBS kvorum_proto
   TESTS
     byte_limits_test.cc

@@ -7,6 +7,7 @@
 #include "base/planted_bug.h"
 #include "base/status.h"
 #include "node/member/errors.h"
+#include "node/member/failure.h"
 #include "store/apply/entry_view.h"
 #include "store/apply/quick_entry.h"
 #include "store/cluster/v2_store_json.h"
@@ -110,7 +111,7 @@ bool ApplyLoop::ApplyNow(const std::vector<raft::Entry>& entries) {
         answers_.clear();
         return false;
       }
-      if (entry.compressed != nullptr) parts_.compression->OnCompressedEntry();
+      if (entry.attachment != nullptr) parts_.compression->OnCompressedEntry();
       parts_.shared->applied_term.store(entry.term.value(), std::memory_order_relaxed);
       parts_.shared->applied.store(entry.index.value(), std::memory_order_release);
     }
@@ -138,7 +139,8 @@ absl::Status ApplyLoop::ApplyEntry(const raft::Entry& entry) {
   };
   absl::StatusOr<apply::EntryApplier::Outcome> applied = entries_.Apply(entry, is_awaited);
   if (!applied.ok()) {
-    loop_->Fail(applied.status());  // before `request` is destroyed: this thread must not answer the caller
+    // Before `request` is destroyed, because this thread must not answer the caller.
+    StopOnError(*parts_.shared, ports_, applied.status());
     return applied.status();
   }
   apply::EntryApplier::Outcome& outcome = *applied;
@@ -208,9 +210,10 @@ void ApplyLoop::WithData(SnapshotPoint point, absl::AnyInvocable<void(SnapshotPo
                                     point = std::move(point), done = std::move(done)]() mutable {
     const std::string json = view->ToJson();
     if (json.size() > kMaxSnapshotDataBytes) {
-      return loop_->Fail(absl::ResourceExhaustedError(
-          fmt::format("the keys of the v2 API take {} bytes in a snapshot, but the limit is {}", json.size(),
-                      kMaxSnapshotDataBytes)));
+      return StopOnError(*parts_.shared, ports_,
+                         absl::ResourceExhaustedError(fmt::format(
+                             "the keys of the v2 API take {} bytes in a snapshot, but the limit is {}",
+                             json.size(), kMaxSnapshotDataBytes)));
     }
     point.data = Bytes::Copy(json);
     ports_.apply_executor->Post(
@@ -315,7 +318,7 @@ void ApplyLoop::Save(SnapshotPoint point) {
   // The database must be durable up to the snapshot before the WAL drops the earlier entries.
   ports_.backend->Commit([this, point = std::move(point)](const absl::Status& status) mutable {
     if (!status.ok()) {
-      loop_->Fail(status);
+      StopOnError(*parts_.shared, ports_, status);
       return;
     }
     const uint64_t index = point.index.value();
@@ -346,7 +349,7 @@ void ApplyLoop::InstallNext() {
   }
   parts_.installer->Run(
       std::move(installations_.front().snapshot), [this, index](const absl::Status& status) {
-        if (!status.ok()) return loop_->Fail(status);
+        if (!status.ok()) return StopOnError(*parts_.shared, ports_, status);
         if (ports_.history != nullptr) {
           ports_.history->OnInstalled(
               {.term = raft::Term(ports_.backend->applied().term), .index = raft::Index(index)},

@@ -8,6 +8,7 @@
 #include "base/wire.h"
 #include "consensus/raft/raft.h"
 #include "consensus/replication/recent_entries.h"
+#include "node/member/failure.h"
 #include "node/member/observation.h"
 
 namespace kvorum::member {
@@ -172,10 +173,9 @@ absl::Status MemberImpl::OpenLoop(StartState start) {
     setup.founders.push_back(
         {.id = raft::NodeId(founder.id.value()), .context = Bytes::Copy(cluster::ToJson(founder))});
   }
-  const auto on_conflict = [this](const raft::Message& message, std::string evidence) {
-    Conflict conflict{.other = MemberId(message.from.value()), .evidence = std::move(evidence)};
-    if (raft::IsFromLeader(message.type)) conflict.leader_history.emplace();
-    peer_gate_->OnConflict(std::move(conflict));
+  const auto on_failure = [this](const absl::Status& error) { StopOnError(*shared_, ports_, error); };
+  const auto on_claim = [this](const replication::LogClaim& claim, const raft::Message& message) {
+    peer_gate_->OnClaim(claim, message);
   };
   KVORUM_ASSIGN_OR_RETURN(loop_, replication::RaftLoop::Create(setup, std::move(recent.log), options_,
                                                                {.executor = ports_.raft_executor,
@@ -190,8 +190,8 @@ absl::Status MemberImpl::OpenLoop(StartState start) {
                                                                 .logger = ports_.logger,
                                                                 .metrics = metrics_.registry(),
                                                                 .stage_times = ports_.stage_times,
-                                                                .on_fatal = ports_.on_fatal,
-                                                                .on_conflict = on_conflict}));
+                                                                .on_failure = on_failure,
+                                                                .on_claim = on_claim}));
   apply_loop_->Connect(loop_.get());
   proposer_.Connect(loop_.get());
   reads_ = std::make_unique<ConfirmedReads>(&state_, loop_.get(), shared_.get(), &options_, ports_.clock);

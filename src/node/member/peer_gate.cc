@@ -3,10 +3,21 @@
 #include <utility>
 
 #include "base/planted_bug.h"
+#include "consensus/replication/errors.h"
+#include "node/member/failure.h"
 #include "node/recovery/claims.h"
 #include "store/apply/errors.h"
 
 namespace kvorum::member {
+namespace {
+
+recovery::Claim ClaimOf(replication::LogClaim::Kind kind) {
+  using Kind = replication::LogClaim::Kind;
+  if (kind == Kind::kLogWasLonger) return recovery::Claim::kLogWasLonger;
+  return kind == Kind::kEntriesDiffer ? recovery::Claim::kEntriesDiffer : recovery::Claim::kOtherVoters;
+}
+
+}  // namespace
 
 void PeerGate::Receive(raft::Message message) {
   // Snapshots arrive with a database, through ReceiveSnapshot.
@@ -59,6 +70,21 @@ void PeerGate::OnRefused(const Refusal& refusal) {
   OnConflict({.other = MemberId(refusal.remote.value()), .evidence = std::string(kClaimsRemoval)});
 }
 
+void PeerGate::OnClaim(const replication::LogClaim& claim, const raft::Message& message) {
+  const recovery::Reaction reaction =
+      recovery::JudgeClaim(ClaimOf(claim.kind), {.is_in_quorum = shared_.FollowsWorkingLeader(),
+                                                 .is_only_voter = claim.is_against_only_voter,
+                                                 .is_restored = shared_.is_restored.load(),
+                                                 .is_backed_by_leader = claim.is_from_leader});
+  if (reaction == recovery::Reaction::kResync)
+    return StopOnError(shared_, ports_, replication::ForgottenError(claim.evidence));
+  Conflict conflict{.other = MemberId(message.from.value()), .evidence = claim.evidence};
+  if (raft::IsFromLeader(message.type)) conflict.leader_history.emplace();
+  OnConflict(std::move(conflict));
+  if (reaction == recovery::Reaction::kStop)
+    StopOnError(shared_, ports_, replication::ConflictError(claim.evidence));
+}
+
 void PeerGate::OnConflict(Conflict conflict) {
   if (ports_.on_conflict) ports_.on_conflict(std::move(conflict));
 }
@@ -72,7 +98,7 @@ void PeerGate::OnRemoved() {
   if (ports_.on_removed) {
     ports_.on_removed();
   } else {
-    loop_.Fail(status);
+    StopOnError(shared_, ports_, status);
   }
 }
 

@@ -11,12 +11,12 @@
 
 namespace kvorum::member {
 
-/// Passes Raft messages to the RaftLoop, except those from removed members, and detects this member's own
-/// removal. Thread-safe.
+/// Passes Raft messages to the RaftLoop, except those from removed members, and acts on what other members
+/// claim about this one (recovery/claims.h). Thread-safe.
 class PeerGate final : public PeerReceiver {
  public:
   /// Borrows everything.
-  PeerGate(apply::State* state, replication::RaftLoop* loop, Proposer* proposer, const SharedState* shared,
+  PeerGate(apply::State* state, replication::RaftLoop* loop, Proposer* proposer, SharedState* shared,
            std::chrono::nanoseconds election_timeout, bool checks_acked_indexes, const Ports* ports)
       : state_(*state),
         loop_(*loop),
@@ -28,6 +28,8 @@ class PeerGate final : public PeerReceiver {
 
   /// Calls Ports::on_removed, once, unless the member is stopping anyway.
   void OnRemoved();
+  /// See replication::RaftLoop::Ports.
+  void OnClaim(const replication::LogClaim& claim, const raft::Message& message);
   void Stop() { stopping_.store(true); }
 
   void Receive(raft::Message message) override;
@@ -44,7 +46,7 @@ class PeerGate final : public PeerReceiver {
   apply::State& state_;
   replication::RaftLoop& loop_;
   Proposer& proposer_;
-  const SharedState& shared_;
+  SharedState& shared_;
   const std::chrono::nanoseconds election_timeout_;
   const bool checks_acked_indexes_;
   const Ports& ports_;

@@ -176,6 +176,8 @@ struct Ports {
   /// The log, a snapshot or the database failed: nothing is acknowledged any more and the process has to
   /// stop. Called once, from any thread, without locks; must return at once.
   std::function<void(absl::Status)> on_fatal;
+  /// Called instead of `on_fatal` if the member's data is corrupt or lost, which a repair can fix.
+  std::function<void(const absl::Status&)> on_corruption;
   /// This member was removed from the cluster for good and has said so in the log: the process has to end,
   /// with exit status 0. Called once, from any thread, without locks; must return at once. Null: as on_fatal.
   std::function<void()> on_removed;

@@ -90,7 +90,7 @@ void Proposer::ProposeAll(std::span<Proposal> proposals) {
     entries.push_back({.id = replication::ProposalId(proposal.id.value()),
                        .entry = std::move(proposal.entry),
                        .deadline = deadline,
-                       .compressed = std::move(compressed)});
+                       .attachment = std::move(compressed)});
   }
   if (!entries.empty()) loop_->Propose(std::span(entries.data(), entries.size()));
 }

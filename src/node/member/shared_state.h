@@ -13,6 +13,7 @@ namespace kvorum::member {
 struct SharedState : replication::SharedState {
   std::atomic<bool> installing{false};         ///< a snapshot; written by SnapshotInstaller
   std::atomic<health::Integrity> integrity{};  ///< see Member::SetIntegrity
+  std::atomic<bool> is_restored{false};        ///< see recovery::Position
   std::atomic<bool> wants_snapshot{false};     ///< see Member::RequestSnapshot
   /// The bytes of the proposals that somebody waits for, but for what PendingRequests has not told yet.
   std::atomic<int64_t> pending_bytes{0};

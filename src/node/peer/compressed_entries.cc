@@ -7,7 +7,7 @@ namespace kvorum::peer {
 
 void CompressEntries(raft::Message& message, compression::EntryEncoder& encoder) {
   for (raft::Entry& entry : message.entries) {
-    if (entry.compressed != nullptr) entry.data = encoder.Encode(entry.data.view(), *entry.compressed);
+    if (entry.attachment != nullptr) entry.data = encoder.Encode(entry.data.view(), *entry.attachment);
   }
 }
 
@@ -22,7 +22,7 @@ absl::Status DecompressEntries(raft::Message& message, compression::EntryDecoder
     plain_bytes += encoded.plain_bytes;
     if (plain_bytes > kMaxStreamMessageBytes)
       return absl::InvalidArgumentError("rafthttp: error limit exceeded");
-    KVORUM_RETURN_IF_ERROR(encoded.Decompress(&entry.data, &entry.compressed));
+    KVORUM_RETURN_IF_ERROR(encoded.Decompress(&entry.data, &entry.attachment));
   }
   return absl::OkStatus();
 }

@@ -78,14 +78,14 @@ TEST(TransportOverSockets, CompressedValuesKeepTheirFrames) {
     raft::Entry& entry = sent.emplace_back(App(1, 2, i)).entries.front();
     const auto made = entries::EntryOf({entries::Text(i / 10, 3000)}, entries::DictionaryOf(i / 10));
     entry.data = made.plain;
-    if (i % 3 != 0) entry.compressed = made.values;
+    if (i % 3 != 0) entry.attachment = made.values;
     one.Send(sent.back());
   }
   ASSERT_TRUE(two.receiver.AwaitMessages(sent.size()));
   const std::vector<Message> received = two.receiver.messages();
   ASSERT_TRUE(received == sent);
   for (size_t i = 0; i < sent.size(); ++i)
-    EXPECT_EQ(received[i].entries.front().compressed != nullptr, i % 3 != 0) << i;
+    EXPECT_EQ(received[i].entries.front().attachment != nullptr, i % 3 != 0) << i;
 }
 
 class TransportTest : public ::testing::Test {

@@ -51,7 +51,7 @@ class Maintenance {
   void SetDefragmenting(bool under_way);
   /// For tasks that need more than the member's interfaces.
   Scheduler& scheduler() { return scheduler_; }
-  void NoteConflict(member::Conflict conflict) { conflicts_.Note(std::move(conflict)); }
+  ConflictReporter& conflicts() { return conflicts_; }
   /// See JoinHandshakes::Answer. REQUIRES: Ports::handshakes
   member::Greeting Answer(const member::Greeting& other) { return handshakes_->Answer(other); }
 

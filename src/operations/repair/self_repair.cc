@@ -70,7 +70,7 @@ void SelfRepair::Report(Cause cause, const absl::Status& corruption, bool can_st
     corruption_recorded_ = bootstrap::RecordCorruption(bootstrap_, *record_, cause, corruption);
   const absl::Status recorded = *corruption_recorded_;
   lock.Release();
-  if (recorded.ok()) return owner_.on_damage(can_stop);
+  if (recorded.ok()) return owner_.on_corruption(can_stop);
   owner_.on_fatal(absl::InternalError(
       absl::StrCat(corruption.message(), "; cannot start a repair: ", recorded.message())));
 }

@@ -22,7 +22,7 @@ class SelfRepair {
   /// See server::Assembly::Owner.
   struct Owner {
     std::function<void(absl::Status)> on_fatal;
-    std::function<void(bool can_stop)> on_damage;
+    std::function<void(bool can_stop)> on_corruption;
   };
   /// Borrows `bootstrap`. Only Report may be called before Watch.
   SelfRepair(const Options& options, const bootstrap::Options* bootstrap, const bootstrap::Prepared& prepared,

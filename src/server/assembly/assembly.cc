@@ -25,8 +25,9 @@ absl::Status Assembly::Open(const bootstrap::Options& bootstrap, bootstrap::Prep
   bootstrap_.calls = nullptr;  // valid only during the start
   record_ = prepared.record;
   bootstraps_alone_ = prepared.start.bootstrap_members.size() == 1;
-  repair_ = std::make_unique<repair::SelfRepair>(
-      options_.repair, &bootstrap_, prepared, repair::SelfRepair::Owner{owner_.on_fatal, owner_.on_damage});
+  repair_ =
+      std::make_unique<repair::SelfRepair>(options_.repair, &bootstrap_, prepared,
+                                           repair::SelfRepair::Owner{owner_.on_fatal, owner_.on_corruption});
   platform_.Hold(std::move(prepared.lock));
   absl::Status status = OpenParts(std::move(prepared));
   was_just_restored_.store(status.ok() && member_->history_id().is_pending());
@@ -46,8 +47,11 @@ void Assembly::OnFatal(absl::Status status) {
                                          status.message(), ". This member has ",
                                          member::DescribeData(*member_), ". ", health::AdviceOnConflict())));
   }
-  if (!absl::IsDataLoss(status)) return owner_.on_fatal(std::move(status));
-  repair_->Report(replication::IsForgotten(status) ? Cause::kLog : Cause::kDatabase, status,
+  owner_.on_fatal(std::move(status));
+}
+
+void Assembly::OnCorruption(const absl::Status& corruption) {
+  repair_->Report(replication::IsForgotten(corruption) ? Cause::kLog : Cause::kDatabase, corruption,
                   /*can_stop=*/false);
 }
 
@@ -61,7 +65,7 @@ void Assembly::OnConflict(member::Conflict conflict) {
            .has_had_peers = cluster.members().size() > 1 || !cluster.removed().empty(),
            .has_served_restore = !member_->history_id().source.empty() && !was_just_restored_.load()}) &&
       recovery::YieldsTo(member_->history_id(), *conflict.leader_history);
-  if (!yields) return maintenance_->NoteConflict(std::move(conflict));
+  if (!yields) return maintenance_->conflicts().Note(std::move(conflict));
   // This write blocks the Raft thread, which must not acknowledge anything more.
   absl::Status status = record_->Update([&conflict](recovery::IdentityRecord& record) {
     record.yielded_to = conflict.other;
@@ -138,16 +142,20 @@ absl::Status Assembly::OpenParts(bootstrap::Prepared prepared) {
                       .metrics = owner_.metrics,
                       .stage_times = owner_.stage_times,
                       .on_fatal = std::bind_front(&Assembly::OnFatal, this),
+                      .on_corruption = std::bind_front(&Assembly::OnCorruption, this),
                       .on_removed = [this] { OnRemoved(); },
                       .on_copy = [this](uint64_t index) { return repair_->RecordCopy(index); },
                       .on_conflict = std::bind_front(&Assembly::OnConflict, this)};
   const absl::StatusOr<backend::Backend*> backend = platform_.OpenBackend(
-      prepared, {.on_damage =
+      prepared, {.on_corruption =
                      [this](const absl::Status& corruption) {
                        if (!IsPlanted(PlantedBug::kDamageUnreported))
                          repair_->Report(Cause::kDatabase, corruption, /*can_stop=*/true);
                      },
-                 .on_failure = ports.on_fatal});
+                 .on_failure =
+                     [this](const absl::Status& error) {
+                       absl::IsDataLoss(error) ? OnCorruption(error) : OnFatal(error);
+                     }});
   if (CallsForRepair(backend.status()) && !bootstrap_.force_new_cluster)
     repair_->Report(Cause::kDatabase, backend.status(), /*can_stop=*/false);
   KVORUM_ASSIGN_OR_RETURN(ports.backend, backend);

@@ -43,12 +43,12 @@ class Assembly {
     /// The member's data is corrupt or lost, and the next start will do a repair. Unless `can_stop`, the
     /// owner must drop the member as in a crash. A call with `can_stop` may be followed by one without. May
     /// be called from inside Open.
-    std::function<void(bool can_stop)> on_damage;
+    std::function<void(bool can_stop)> on_corruption;
     std::function<void()> on_removed;                  ///< see member::Ports
     std::function<void(bool serving)> on_serving;      ///< see maintenance::Maintenance::Ports
     std::function<void(int64_t revision)> on_compact;  ///< likewise
     /// Replaces `on_removed` with --join, and is also called for a clone and a forced-out member. The next
-    /// start decides what to do. `can_stop` is as for `on_damage`.
+    /// start decides what to do. `can_stop` is as for `on_corruption`.
     std::function<void(bool can_stop)> on_displaced = nullptr;
     replication::StageTimes* stage_times = nullptr;  ///< with tracing
   };
@@ -78,6 +78,7 @@ class Assembly {
   /// The free disk space that the database does not need for a copy. Thread-safe.
   uint64_t FreeWalBytes() const;
   void OnFatal(absl::Status status);
+  void OnCorruption(const absl::Status& corruption);
   void OnConflict(member::Conflict conflict);
   void OnForcedOut(MemberId forced, const std::string& url);
   void OnServedBeside(uint64_t forced_history);

@@ -31,7 +31,7 @@ class Platform {
   };
   /// See backend::LmdbOptions.
   struct BackendHooks {
-    std::function<void(const absl::Status&)> on_damage;
+    std::function<void(const absl::Status&)> on_corruption;
     std::function<void(absl::Status)> on_failure;
   };
 

@@ -21,7 +21,7 @@ absl::StatusOr<EntryApplier::Outcome> EntryApplier::Apply(const raft::Entry& ent
   if (entry.type != raft::EntryType::kNormal) {
     outcome = ApplyConfChange(entry, is_awaited);
   } else if (!entry.data.empty()) {
-    if (entry.compressed != nullptr) backend.compression().Offer(entry.data, entry.compressed);
+    if (entry.attachment != nullptr) backend.compression().Offer(entry.data, entry.attachment);
     outcome = ApplyNormal(entry, is_awaited);
   }
   // A failed entry must not count as applied. Without EndEntry, the database takes no more writes.

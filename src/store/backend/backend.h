@@ -185,7 +185,7 @@ class Backend {
 
   /// A record is missing or wrong, which only the caller could know. What a view finds itself, it reports
   /// itself. Thread-safe.
-  virtual void ReportDamage(const absl::Status& /*damage*/) {}
+  virtual void ReportCorruption(const absl::Status& /*damage*/) {}
 
   /// Thread-safe; as of the last commit, plus what waits in the buffer.
   virtual Sizes sizes() const = 0;

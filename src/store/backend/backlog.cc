@@ -223,8 +223,8 @@ void Backlog::RotateIfDue() {
   gate_.store(kIdle);
 }
 
-void Backlog::ReportDamage(const absl::Status& corruption) {
-  if (options_.on_damage) options_.on_damage(corruption);
+void Backlog::ReportCorruption(const absl::Status& corruption) {
+  if (options_.on_corruption) options_.on_corruption(corruption);
 }
 
 std::shared_ptr<LmdbEnv> Backlog::env() const {

@@ -52,7 +52,7 @@ class Backlog final : private ViewOwner {
   void LogReaches(uint64_t index) ABSL_LOCKS_EXCLUDED(mutex_);
   AppliedPosition applied() const;
   void Commit(Done done) ABSL_LOCKS_EXCLUDED(mutex_);
-  void ReportDamage(const absl::Status& corruption) override;
+  void ReportCorruption(const absl::Status& corruption) override;
 
   // Thread-safe.
 

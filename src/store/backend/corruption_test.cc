@@ -31,7 +31,7 @@ class DamageTest : public ::testing::Test {
     auto opened = OpenLmdbBackend({.directory = directory_.path(),
                                    .map_size_bytes = 256 << 20,
                                    .durable_at_close = true,
-                                   .on_damage = [this](const absl::Status&) { ++reports_; }});
+                                   .on_corruption = [this](const absl::Status&) { ++reports_; }});
     if (opened.ok()) backend_.swap(*opened);
     return opened.status();
   }

@@ -112,7 +112,7 @@ class LmdbBackend final : public Backend {
   void LogReaches(uint64_t index) override { backlog_.LogReaches(index); }
   AppliedPosition applied() const override { return backlog_.applied(); }
   void Commit(Done done) override { backlog_.Commit(std::move(done)); }
-  void ReportDamage(const absl::Status& damage) override { backlog_.ReportDamage(damage); }
+  void ReportCorruption(const absl::Status& damage) override { backlog_.ReportCorruption(damage); }
 
   std::optional<MonotonicTime> committing_since() const override { return committer_.committing_since(); }
   Sizes sizes() const override { return committer_.sizes(); }

@@ -48,7 +48,7 @@ struct LmdbOptions {
   Logger* logger = &NullLogger();        ///< borrowed
   metrics::Registry* metrics = nullptr;  ///< borrowed; may be null
   /// A read has met damage. Called on any thread, each time; may be null.
-  std::function<void(const absl::Status&)> on_damage;
+  std::function<void(const absl::Status&)> on_corruption;
   /// A commit failed: nothing more will become durable and the process has to stop. Called once.
   std::function<void(absl::Status)> on_failure;
 };

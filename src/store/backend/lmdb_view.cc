@@ -62,7 +62,7 @@ absl::StatusOr<std::optional<Located>> LmdbView::Locate(Bucket bucket, std::stri
 }
 
 absl::Status LmdbView::Noted(absl::Status status) {
-  if (absl::IsDataLoss(status)) owner_.ReportDamage(status);
+  if (absl::IsDataLoss(status)) owner_.ReportCorruption(status);
   return status;
 }
 

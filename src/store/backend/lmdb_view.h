@@ -27,7 +27,7 @@ class ViewOwner {
   virtual ~ViewOwner() = default;
   /// The view has let go of everything by then. Any thread.
   virtual void ViewClosed(const DatabaseState* state) = 0;
-  virtual void ReportDamage(const absl::Status& damage) = 0;
+  virtual void ReportCorruption(const absl::Status& damage) = 0;
 };
 
 /// A view of the buffers and LMDB as of one change.

@@ -11,7 +11,7 @@ namespace {
 using Records = std::vector<std::pair<std::string, std::string>>;
 
 struct NoOwner final : ViewOwner {
-  void ReportDamage(const absl::Status& damage) override { ADD_FAILURE() << damage; }
+  void ReportCorruption(const absl::Status& damage) override { ADD_FAILURE() << damage; }
   void ViewClosed(const DatabaseState*) override {}
 };
 

@@ -130,7 +130,7 @@ void Rewriter::PostDefragmentation() {
     } else {
       KVORUM_LOG(*options_.logger, kError, "failed to defragment", {"path", options_.directory},
                  {"error", status.ToString()});
-      if (absl::IsDataLoss(status)) backlog_.ReportDamage(status);
+      if (absl::IsDataLoss(status)) backlog_.ReportCorruption(status);
     }
     {
       absl::MutexLock lock(&mutex_);

@@ -24,7 +24,7 @@ constexpr size_t kRevisionBytesPerRead = 4 << 20;
 absl::Status ReportMissing(backend::Backend& backend, int64_t revision) {
   absl::Status damage =
       absl::DataLossError(fmt::format("a record of revision {} or before is missing", revision));
-  backend.ReportDamage(damage);
+  backend.ReportCorruption(damage);
   return damage;
 }
 

@@ -85,6 +85,7 @@ class World {
               .logger = &NullLogger(),
               .metrics = &registry_,
               .on_fatal = [this](absl::Status status) { fatal_ = std::move(status); },
+              .on_corruption = [this](const absl::Status& status) { fatal_ = status; },
               .on_removed = [this] { removed_ = true; }};
     ready_ = false;
     StartState start{.id = id_, .cluster_id = kClusterId, .log = disk_.Recover()};
