@@ -8,7 +8,7 @@
 #include "base/log.h"
 #include "base/metrics.h"
 #include "base/periodic.h"
-#include "node/health/health_poller.h"
+#include "node/health/notice_board.h"
 #include "node/health/problems.h"
 #include "node/health/samples.h"
 
@@ -19,10 +19,10 @@ namespace kvorum::server {
 class VitalsMonitor {
  public:
   /// Borrows everything, and starts at once. `executor` must have stopped before the monitor is destroyed.
-  VitalsMonitor(const metrics::Registry* metrics, health::HealthPoller* health, Executor* executor,
+  VitalsMonitor(const metrics::Registry* metrics, health::NoticeBoard* notices, Executor* executor,
                 Logger* logger)
       : metrics_(*metrics),
-        health_(*health),
+        notices_(*notices),
         executor_(*executor),
         logger_(*logger),
         timer_(executor, kInterval, [this] { Measure(); }) {
@@ -39,7 +39,7 @@ class VitalsMonitor {
     const health::Samples now(metrics_.Text(health::VitalMetrics()));
     health::Vitals vitals = history_.Add(now, executor_.clock().Now(), executor_.clock().WallNow());
     for (const auto& [kind, certificate] : vitals.certificates) WarnOfExpiry(kind, certificate);
-    health_.SetVitals(std::move(vitals));
+    notices_.SetVitals(std::move(vitals));
   }
 
   /// Logs the problem when its text changes, which happens once a day.
@@ -51,7 +51,7 @@ class VitalsMonitor {
   }
 
   const metrics::Registry& metrics_;
-  health::HealthPoller& health_;
+  health::NoticeBoard& notices_;
   Executor& executor_;
   Logger& logger_;
   // Owned by the executor.

@@ -5,6 +5,7 @@ kvorum_library(health COLD
     cluster_settings.cc
     health_poller.cc
     member_problems.cc
+    notice_board.cc
     problems.cc
     report_format.cc
     risks.cc

@@ -235,6 +235,8 @@ struct ClusterHealth {
     /// The observer knows no leader, but knew one within the last election timeout.
     bool is_electing = false;
     std::optional<std::chrono::nanoseconds> leading_for;
+    /// The observer has been ready since its start. A standby stays ready when a voter fails later.
+    bool has_been_ready = false;
   };
   Local local;
 

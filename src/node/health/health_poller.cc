@@ -37,21 +37,11 @@ ClusterHealth HealthPoller::Current() const {
   absl::MutexLock lock(&mutex_);
   AddAnswers(health);
   AddProgress(health);
-  for (const auto& [topic, text] : activities_) {
-    if (health.local.leading_for && !text.empty()) own.activities.push_back(text);
-  }
-  own.revision_ages = revision_ages_;
-  own.conflicts = conflicts_;
-  own.disks = disks_;
-  own.vitals = vitals_;
-  own.reclaims_space = health.local.leading_for && reclaims_space_.load();
   own.profile.is_after_0_2 = true;
   for (const MemberHealth& other : health.members) {
     if (!other.answers && !other.is_outdated && !other.connected_for) own.unreached.push_back(other.id);
   }
-  // A standby stays ready when a voter fails later.
-  own.awaits_vote = !has_been_ready_ && MayBeNeededAsVoter(health);
-  has_been_ready_ = has_been_ready_ || (!own.awaits_vote && !own.is_starting);
+  own.awaits_vote = !health.local.has_been_ready && MayBeNeededAsVoter(health);
   for (MemberHealth& member : health.members) {
     if (member.id == health.local.id && member.report) member.report = own;
   }
@@ -128,6 +118,7 @@ void HealthPoller::Record(const cluster::Member& member, const PollInfo& poll, A
   peer.error = answer.versions.status();
   peer.report = std::move(answer.report);
   if (peer.report.ok()) peer.profile = peer.report->profile;
+  if (peer.report.ok() && on_report_) on_report_(member.id, *peer.report);
   if (answer.versions.ok()) {
     peer.last_answered = poll.number;
     peer.versions = *std::move(answer.versions);
@@ -165,31 +156,6 @@ void HealthPoller::Refresh(absl::AnyInvocable<void(ClusterHealth)> done) {
           Poll(kInteractiveTimeout, leader, [this, done = std::move(done)]() mutable { done(Current()); });
         });
   });
-}
-
-void HealthPoller::SetActivity(Topic topic, std::string text) {
-  absl::MutexLock lock(&mutex_);
-  activities_[topic] = std::move(text);
-}
-
-void HealthPoller::SetRevisionAges(RevisionAges ages) {
-  absl::MutexLock lock(&mutex_);
-  revision_ages_ = std::move(ages);
-}
-
-void HealthPoller::SetConflicts(std::vector<std::string> conflicts) {
-  absl::MutexLock lock(&mutex_);
-  conflicts_ = std::move(conflicts);
-}
-
-void HealthPoller::SetDisks(const Disks& disks) {
-  absl::MutexLock lock(&mutex_);
-  disks_ = disks;
-}
-
-void HealthPoller::SetVitals(Vitals vitals) {
-  absl::MutexLock lock(&mutex_);
-  vitals_ = std::move(vitals);
 }
 
 void HealthPoller::Start() {

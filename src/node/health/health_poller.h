@@ -38,6 +38,9 @@ class HealthPoller {
   /// `listener` runs on the executor when a periodic poll is sent, and soon after the responses arrive.
   /// REQUIRES: Start has not been called
   void OnPolled(std::function<void()> listener) { listener_ = std::move(listener); }
+  /// `listener` gets each report of another member as received, in order. Runs on any thread, and must not
+  /// call the poller. REQUIRES: Start has not been called
+  void OnReport(std::function<void(MemberId, const Report&)> listener) { on_report_ = std::move(listener); }
   void Start();
   /// Stops the periodic polls.
   void Stop() { running_.store(false); }
@@ -56,15 +59,6 @@ class HealthPoller {
   void PollSoon();
   /// Like PollSoon, and marks all earlier responses as outdated.
   void OnChange();
-
-  /// Sets one of Report::activities, which are reported while this member leads. An empty text clears it.
-  enum class Topic : uint8_t { kMembers, kSpace };
-  void SetActivity(Topic topic, std::string text);
-  void SetRevisionAges(RevisionAges ages);
-  void SetConflicts(std::vector<std::string> conflicts);
-  void SetDisks(const Disks& disks);
-  void SetVitals(Vitals vitals);
-  void SetReclaimsSpace(bool reclaims_space) { reclaims_space_.store(reclaims_space); }
 
  private:
   struct PollInfo {
@@ -98,21 +92,15 @@ class HealthPoller {
 
   const Ports ports_;
   std::function<void()> listener_;
+  std::function<void(MemberId, const Report&)> on_report_;
   std::atomic<bool> running_{false};
   std::atomic<bool> wanted_soon_{false};
-  std::atomic<bool> reclaims_space_{false};
   std::atomic<uint64_t> answer_count_{0};
 
   mutable absl::Mutex mutex_;
   uint64_t polls_ ABSL_GUARDED_BY(mutex_) = 0;
   uint64_t changed_at_ ABSL_GUARDED_BY(mutex_) = 0;  // the last poll before the last OnChange
   std::map<MemberId, PeerState> peers_ ABSL_GUARDED_BY(mutex_);
-  std::map<Topic, std::string> activities_ ABSL_GUARDED_BY(mutex_);
-  RevisionAges revision_ages_ ABSL_GUARDED_BY(mutex_);
-  std::vector<std::string> conflicts_ ABSL_GUARDED_BY(mutex_);
-  Disks disks_ ABSL_GUARDED_BY(mutex_);
-  std::optional<Vitals> vitals_ ABSL_GUARDED_BY(mutex_);
-  mutable bool has_been_ready_ ABSL_GUARDED_BY(mutex_) = false;
 
   // Owned by the executor.
   std::set<MemberId> in_flight_;  // members with a periodic poll in flight

@@ -11,6 +11,7 @@
 #include "consensus/replication/acked_indexes.h"
 #include "consensus/replication/confirmations.h"
 #include "node/health/health_poller.h"
+#include "node/health/notice_board.h"
 #include "node/member/database.h"
 #include "node/member/leases.h"
 #include "node/member/membership.h"
@@ -97,19 +98,20 @@ class Member {
   virtual Membership& membership() = 0;
   virtual Database& database() = 0;
   virtual health::HealthPoller& health() = 0;
+  virtual health::NoticeBoard& notices() = 0;
   /// For the transport.
   virtual PeerReceiver& peers() = 0;
   /// See replication::AckedIndexes.
-  virtual void SetAckedIndexes(replication::AckedIndexes::Map /*acked*/) {}
+  virtual void SetAckedIndexes(replication::AckedIndexes::Map acked) = 0;
   /// See replication/only_voter.h.
-  virtual void SetOnlyVoterSince(raft::Index /*index*/) {}
+  virtual void SetOnlyVoterSince(raft::Index index) = 0;
   /// For its report. It sends no snapshot while it is disputed, and takes no write from a client while it is
   /// doomed.
-  virtual void SetIntegrity(health::Integrity /*integrity*/) {}
+  virtual void SetIntegrity(health::Integrity integrity) = 0;
   /// Writes a snapshot file soon, whether one is due or not.
-  virtual void RequestSnapshot() {}
+  virtual void RequestSnapshot() = 0;
   /// See AddressBook.
-  virtual void LearnAddress(MemberId /*id*/, const std::vector<std::string>& /*peer_urls*/) {}
+  virtual void LearnAddress(MemberId id, const std::vector<std::string>& peer_urls) = 0;
 
   // The state, for reading.
 
@@ -117,7 +119,7 @@ class Member {
   MemberId id() const { return cluster().local(); }
   ClusterId cluster_id() const { return cluster().id(); }
   /// The ID that this member shows to its peers.
-  virtual identity::HistoryId history_id() const { return {}; }
+  virtual identity::HistoryId history_id() const = 0;
   /// Whether it answers all requests, which a mere learner does not.
   bool serves() const {
     return cluster().local_role() == cluster::Role::kVoter || options().serves_as_learner;
@@ -127,11 +129,11 @@ class Member {
   /// See replication::RaftLoop::GetStatus.
   virtual void GetRaftStatus(absl::AnyInvocable<void(absl::StatusOr<raft::Status>)> done) = 0;
   /// Empty unless it leads in `term`.
-  virtual replication::Confirmations::All confirmations(uint64_t /*term*/) const { return {}; }
+  virtual replication::Confirmations::All confirmations(uint64_t term) const = 0;
   /// The same as in the status, but cheaper.
-  virtual uint64_t applied_index() const { return status().applied_index; }
+  virtual uint64_t applied_index() const = 0;
   /// Likewise.
-  virtual MemberId leader() const { return status().leader; }
+  virtual MemberId leader() const = 0;
   int64_t current_revision() { return reads().current_revision(); }
   virtual const cluster::Cluster& cluster() const = 0;
   virtual std::vector<apply::Alarm> alarms() const = 0;  ///< by member, then type
@@ -145,7 +147,7 @@ class Member {
 
  private:
   friend class Inspect;
-  virtual void CheckReplication() {}
+  virtual void CheckReplication() = 0;
 };
 
 }  // namespace kvorum::member

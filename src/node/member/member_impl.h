@@ -67,6 +67,7 @@ class MemberImpl final : public Member {
   Membership& membership() override { return changes_; }
   Database& database() override { return *database_; }
   health::HealthPoller& health() override { return health_; }
+  health::NoticeBoard& notices() override { return notices_; }
   PeerReceiver& peers() override { return *peer_gate_; }
 
   v2store::Store& v2_store() override { return state_.v2().store(); }
@@ -104,6 +105,7 @@ class MemberImpl final : public Member {
   CompressionSwitch compression_{&ports_, options_.allows_compression};
   StateObserver observer_;
   apply::State state_;
+  health::NoticeBoard notices_;
   health::HealthPoller health_;
   V2Gate v2_gate_{&state_.cluster(), &health_};
   PendingRequests requests_{options_, ports_, shared_.get(), &health_, &metrics_};

@@ -78,6 +78,7 @@ health::ClusterHealth Observe(Member& member, const PeerTransport* transport, co
   const cluster::Cluster& cluster = member.cluster();
   health::ClusterHealth health;
   health.local = ObserveLocal(member, now);
+  member.notices().AddTo(health.local);
   health.version = cluster.version();
   health.settings = health.local.report.settings = cluster.settings();
   health.local.report.profile.quota_bytes = std::max(member.options().quota_bytes, settings::kUnlimited);

@@ -36,8 +36,8 @@ void Autopilot::Run(Scheduler::Done done) {
   if (handshakes_ == nullptr || health.local.report.is_starting) decision.step.reset();
   if (handshakes_ != nullptr && decision.waits_for.empty()) decision.waits_for = handshakes_->Warning();
   if (!decision.step) decision.step = DecideLeader(situation);
-  member_.health().SetActivity(health::HealthPoller::Topic::kMembers,
-                               decision.step ? Describe(*decision.step) : decision.waits_for);
+  member_.notices().SetActivity(health::NoticeBoard::Topic::kMembers,
+                                decision.step ? Describe(*decision.step) : decision.waits_for);
   const std::optional<Intent> intent = std::exchange(intent_, std::nullopt);
   if (!decision.step) return done();
   const Step& step = *decision.step;

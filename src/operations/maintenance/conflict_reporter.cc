@@ -68,7 +68,7 @@ void ConflictReporter::Publish() {
   const auto is_undecided = [this](const auto& item) {
     return item.second.forced_history != 0 && !HasServedBeside(item.second.forced_history);
   };
-  if (std::ranges::any_of(entries_, is_undecided)) return member_.health().SetConflicts({});
+  if (std::ranges::any_of(entries_, is_undecided)) return member_.notices().SetConflicts({});
   std::vector<std::string> reported;
   for (auto& [key, entry] : entries_) {
     const bool has_lasted = entry.last_seen >= entry.first_seen + kMinConflictTimeouts * timeout;
@@ -82,7 +82,7 @@ void ConflictReporter::Publish() {
     KVORUM_LOG(logger_, kError, "history conflict", {"conflict", reported.back()},
                {"advice", health::AdviceOnConflict()});
   }
-  member_.health().SetConflicts(std::move(reported));
+  member_.notices().SetConflicts(std::move(reported));
 }
 
 void ConflictReporter::FetchReport(const Key& key, Entry& entry) {

@@ -170,6 +170,7 @@ void Maintenance::SetDefragmenting(bool under_way) {
 }
 
 void Maintenance::UpdateServing(const health::ClusterHealth& now) {
+  if (!now.local.report.awaits_vote && !now.local.report.is_starting) member_.notices().MarkReady();
   if (!ready_ || stopped_) return;
   serving_.Update(defragmenting_ ? "the database is being defragmented" : health::WhyNotServing(now));
 }
@@ -187,7 +188,7 @@ bool Maintenance::SampleRevision(const health::ClusterHealth& health) {
 }
 
 void Maintenance::PublishAges() {
-  member_.health().SetRevisionAges(compaction_.Ages(ports_.executor->clock().Now()));
+  member_.notices().SetRevisionAges(compaction_.Ages(ports_.executor->clock().Now()));
 }
 
 // ---- On the leader.

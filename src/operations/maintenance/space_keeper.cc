@@ -52,10 +52,10 @@ void SpaceKeeper::Tick(const health::ClusterHealth& health) {
     Lead(health);
   } else {
     space_ = {.may_compact = false};
-    member_.health().SetActivity(health::HealthPoller::Topic::kSpace, "");
+    member_.notices().SetActivity(health::NoticeBoard::Topic::kSpace, "");
   }
-  member_.health().SetReclaimsSpace(space_.may_compact && !space_.is_paused && !space_.held &&
-                                    !space_.IsLiveDataLarge());
+  member_.notices().SetReclaimsSpace(space_.may_compact && !space_.is_paused && !space_.held &&
+                                     !space_.IsLiveDataLarge());
   if (live_bytes_ != nullptr) live_bytes_->Set(space_.live.value_or(0));
 }
 
@@ -105,7 +105,7 @@ void SpaceKeeper::Lead(const health::ClusterHealth& health) {
     if (!text.empty()) activity = text;
   }
   if (space_.has_alarm) activity.insert(0, activity.empty() ? "writes are refused" : "writes are refused; ");
-  member_.health().SetActivity(health::HealthPoller::Topic::kSpace, std::move(activity));
+  member_.notices().SetActivity(health::NoticeBoard::Topic::kSpace, std::move(activity));
 }
 
 std::string SpaceKeeper::Warning(const health::ClusterHealth& health) const {

@@ -22,7 +22,26 @@ PeerMemory::PeerMemory(const Parts& parts, bootstrap::IdentityFile* record,
              .history = record->Get().history,
              .revision_ages = record->Get().revision_ages},
       saved_(known_) {
+  member_.health().OnReport([this](MemberId id, const health::Report& report) { OnReport(id, report); });
   UpdateMember();
+}
+
+void PeerMemory::OnReport(MemberId id, const health::Report& report) {
+  if (!report.log) return;
+  const absl::MutexLock lock(&mutex_);
+  reported_[id] = {.index = report.log->acked_index, .repairs = report.repair.count};
+}
+
+void PeerMemory::AddAckedIndexes(Peers& peers) {
+  const absl::MutexLock lock(&mutex_);
+  for (const auto& [id, acked] : std::exchange(reported_, {})) {
+    const auto found = peers.others.find(id);
+    if (found == peers.others.end()) continue;
+    Peers::Peer& peer = found->second;
+    if (acked.repairs > peer.repairs) peer.acked_index = 0;
+    peer.repairs = std::max(peer.repairs, acked.repairs);
+    peer.acked_index = std::max(peer.acked_index, acked.index);
+  }
 }
 
 uint64_t PeerMemory::OnlyVoterSince(const Peers& peers) const {
@@ -53,11 +72,8 @@ void PeerMemory::Update() {
     Peers::Peer& peer = peers.others[member.id] = before.others[member.id];
     peer.urls = member.peer_urls;
     peer.votes = member.votes();
-    if (!member.report || !member.report->log) continue;
-    if (member.report->repair.count > peer.repairs) peer.acked_index = 0;
-    peer.repairs = std::max(peer.repairs, member.report->repair.count);
-    peer.acked_index = std::max(peer.acked_index, member.report->log->acked_index);
   }
+  AddAckedIndexes(peers);
   if (peers.has_voter()) {
     peers.applied_index = health.local.report.applied_index;
   } else {

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <atomic>
+#include <map>
 #include <optional>
 
 #include "absl/synchronization/mutex.h"
@@ -18,7 +19,7 @@ class PeerMemory {
   /// Borrows `record`.
   PeerMemory(const Parts& parts, bootstrap::IdentityFile* record, std::chrono::nanoseconds save_interval);
 
-  /// Reads the current cluster health.
+  /// Reads the membership, and the acked indexes that the peers have reported.
   void Update();
   /// Saves the current state on the background thread.
   void Flush();
@@ -35,6 +36,14 @@ class PeerMemory {
     bool operator==(const Known&) const = default;
   };
 
+  struct Acked {
+    uint64_t index = 0;
+    uint64_t repairs = 0;  ///< a repair invalidates the earlier indexes
+  };
+
+  /// Thread-safe.
+  void OnReport(MemberId id, const health::Report& report);
+  void AddAckedIndexes(recovery::Peers& peers);
   /// Returns 0 if a removal has invalidated the index.
   uint64_t OnlyVoterSince(const recovery::Peers& peers) const;
   void UpdateMember();
@@ -50,6 +59,7 @@ class PeerMemory {
   Known known_;
   mutable absl::Mutex mutex_;
   Known saved_ ABSL_GUARDED_BY(mutex_);
+  std::map<MemberId, Acked> reported_ ABSL_GUARDED_BY(mutex_);  // since the last Update
   MonotonicTime next_save_;
   std::atomic<bool> is_writing_{false};
 };

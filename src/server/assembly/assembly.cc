@@ -223,7 +223,7 @@ void Assembly::WatchFreeDisk() {
       // A WAL at its full size still creates the next segment before it removes the oldest.
       disks.wal_growth_bytes = std::max<int64_t>(disks.wal_growth_bytes, wal::kSegmentSizeBytes);
     }
-    member_->health().SetDisks(disks);
+    member_->notices().SetDisks(disks);
   };
   measure();
   scheduler.Every(

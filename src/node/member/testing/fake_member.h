@@ -116,7 +116,17 @@ class FakeMember final : public Member, Writes, Leases, Membership, Database {
   Membership& membership() override { return *this; }
   Database& database() override { return *this; }
   health::HealthPoller& health() override { return health_; }
+  health::NoticeBoard& notices() override { return notices_; }
   PeerReceiver& peers() override { std::abort(); }
+  void SetAckedIndexes(replication::AckedIndexes::Map) override {}
+  void SetOnlyVoterSince(raft::Index) override {}
+  void SetIntegrity(health::Integrity) override {}
+  void RequestSnapshot() override {}
+  void LearnAddress(MemberId, const std::vector<std::string>&) override {}
+  identity::HistoryId history_id() const override { return {}; }
+  replication::Confirmations::All confirmations(uint64_t) const override { return {}; }
+  uint64_t applied_index() const override { return status().applied_index; }
+  MemberId leader() const override { return status().leader; }
   member::Condition condition() const override {
     absl::MutexLock lock(&mutex_);
     return {.stall = stall_};
@@ -235,6 +245,8 @@ class FakeMember final : public Member, Writes, Leases, Membership, Database {
   std::vector<apply::Alarm> alarms() const override { return alarm_list; }
 
  private:
+  void CheckReplication() override {}
+
   class FakeReads final : public Reads {
    public:
     explicit FakeReads(FakeMember* member)
@@ -297,6 +309,7 @@ class FakeMember final : public Member, Writes, Leases, Membership, Database {
   member::MemberStatus state_ ABSL_GUARDED_BY(mutex_);
   health::Stall stall_ ABSL_GUARDED_BY(mutex_);
   std::string last_proposal_ ABSL_GUARDED_BY(mutex_);
+  health::NoticeBoard notices_;
   ThreadExecutor background_{"fake-catch-up"};
   ThreadExecutor executor_{"fake-member"};
   health::HealthPoller health_{

@@ -1,0 +1,55 @@
+#include "node/health/notice_board.h"
+
+#include <utility>
+
+namespace kvorum::health {
+
+void NoticeBoard::SetActivity(Topic topic, std::string text) {
+  const absl::MutexLock lock(&mutex_);
+  activities_[topic] = std::move(text);
+}
+
+void NoticeBoard::SetRevisionAges(RevisionAges ages) {
+  const absl::MutexLock lock(&mutex_);
+  revision_ages_ = std::move(ages);
+}
+
+void NoticeBoard::SetConflicts(std::vector<std::string> conflicts) {
+  const absl::MutexLock lock(&mutex_);
+  conflicts_ = std::move(conflicts);
+}
+
+void NoticeBoard::SetDisks(const Disks& disks) {
+  const absl::MutexLock lock(&mutex_);
+  disks_ = disks;
+}
+
+void NoticeBoard::SetVitals(Vitals vitals) {
+  const absl::MutexLock lock(&mutex_);
+  vitals_ = std::move(vitals);
+}
+
+void NoticeBoard::SetReclaimsSpace(bool reclaims_space) {
+  const absl::MutexLock lock(&mutex_);
+  reclaims_space_ = reclaims_space;
+}
+
+void NoticeBoard::MarkReady() {
+  const absl::MutexLock lock(&mutex_);
+  has_been_ready_ = true;
+}
+
+void NoticeBoard::AddTo(ClusterHealth::Local& local) const {
+  const absl::MutexLock lock(&mutex_);
+  for (const auto& [topic, text] : activities_) {
+    if (local.leading_for && !text.empty()) local.report.activities.push_back(text);
+  }
+  local.report.revision_ages = revision_ages_;
+  local.report.conflicts = conflicts_;
+  local.report.disks = disks_;
+  local.report.vitals = vitals_;
+  local.report.reclaims_space = local.leading_for && reclaims_space_;
+  local.has_been_ready = has_been_ready_;
+}
+
+}  // namespace kvorum::health
