@@ -1,6 +1,5 @@
 # Functions that make the targets of the house.
 
-include(Floors)
 include(Tests)
 
 # Headers that nearly every file uses, compiled once.
@@ -62,6 +61,15 @@ function(kvorum_make_groups)
 endfunction()
 cmake_language(DEFER CALL kvorum_make_groups)
 
+# Adds the folders directly below the current one that define targets.
+function(kvorum_add_folders)
+  file(GLOB lists CONFIGURE_DEPENDS */CMakeLists.txt)
+  foreach(list ${lists})
+    get_filename_component(folder ${list} DIRECTORY)
+    add_subdirectory(${folder})
+  endforeach()
+endfunction()
+
 # kvorum_library(NAME SRCS… USES folders… LIBS system libraries… TESTS foo_test.cc… TEST_LIBS … [UNSANITIZED] [SLOW] [COLD])
 # The library of one folder of src/ (target kvorum_NAME), and one program with the tests beside it (NAME_test). Where it is
 # UNSANITIZED, the build with the address sanitizer leaves out the tests, and the library too unless something else needs it.
@@ -69,11 +77,6 @@ cmake_language(DEFER CALL kvorum_make_groups)
 # COLD is what no request of a client passes: with -O1 it is compiled in two thirds of the time.
 function(kvorum_library name)
   cmake_parse_arguments(ARG "UNSANITIZED;SLOW;COLD" "" "SRCS;USES;LIBS;TESTS;TEST_LIBS" ${ARGN})
-  foreach(use ${ARG_USES})
-    if(NOT use IN_LIST KVORUM_USES_${name})
-      message(FATAL_ERROR "src/${name} may not use src/${use}: see cmake/Floors.cmake")
-    endif()
-  endforeach()
   list(TRANSFORM ARG_USES PREPEND kvorum_)
   add_library(kvorum_${name} STATIC ${ARG_SRCS})
   if(TARGET kvorum_member_pch AND ARG_USES MATCHES "kvorum_(member|server|bootstrap)(;|$)")

@@ -75,3 +75,7 @@ if(KVORUM_SANITIZE STREQUAL "thread")
   target_sources(kvorum_base PRIVATE tsan_mutex.cc)
   target_link_libraries(kvorum_base PUBLIC ${CMAKE_DL_LIBS})
 endif()
+
+if(NOT KVORUM_CLIENT_ONLY)
+  kvorum_add_folders()
+endif()

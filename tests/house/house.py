@@ -10,6 +10,7 @@ import re
 import sys
 
 import checkout
+import layers
 import references
 
 CODE = (".cc", ".h")
@@ -118,6 +119,8 @@ STYLE_RULES = [
            lambda path: production(path) and not path.startswith("src/sim/"), keep_literals=True),
     banned(r'#include\s+"node/member/inspect\.h"', "the store past its gate is banned, use Reads::Open",
            lambda path: production(path) and not path.startswith("src/sim/"), keep_literals=True),
+    banned(r'#include\s+"base/compression/', "compression in Raft is banned, use base/entry_attachment.h",
+           lambda path: starts(path, ("src/consensus/raft/", "src/consensus/replication/")), keep_literals=True),
     banned(r"\bstrcpy\s*\(|\bstrcat\s*\(|\bsprintf\s*\(|\bgets\s*\(", "an unbounded copy is banned, use std::string",
            production),
 ]
@@ -164,42 +167,12 @@ def header_rule(path, text):
 TEXT_RULES = STYLE_RULES + PURE_RULES + [length_rule, layout_rule, header_rule]
 
 
-def read_floors(text):
-    """Which folder may use which, from cmake/Floors.cmake: {"wal": {"base", "raft"}, …}."""
-    floors = {}
-    for name, uses in re.findall(r'set\(KVORUM_USES_(\w+)\s+"([^"]*)"\)', text):
-        floors[name] = {use for use in uses.split(";") if use}
-    return floors
-
-
-def folder_of(path):
-    """The folder of src/ that a path inside it is in, as Floors.cmake names it; None for the top."""
-    parts = path.split("/")
-    if len(parts) < 2:
-        return None
-    if parts[0] in ("api", "cmd", "proxy", "server") and len(parts) > 2:
-        return f"{parts[0]}_{parts[1]}"
-    return parts[0]
-
-
-def include_rule(floors):
-    def rule(path, text):
-        if not path.startswith("src/") or not path.endswith(CODE):
-            return
-        folder = folder_of(path[len("src/"):])
-        allowed = floors.get(folder)
-        if allowed is None:
-            yield 1, f"a folder that is not in cmake/Floors.cmake is banned, use a line for {folder} there"
-            return
-        for number, line in enumerate(text.split("\n"), 1):
-            match = re.match(r'\s*#\s*include\s+"([^"]+)"', line)
-            if not match:
-                continue
-            used = folder_of(match.group(1))
-            if used in floors and used != folder and used not in allowed:
-                yield number, f"{folder}/ including {used}/ is banned, use what cmake/Floors.cmake allows"
-
-    return rule
+def check_layers(root):
+    inside = {str(path.relative_to(root / "src")): path for path in sources(root) if root / "src" in path.parents}
+    texts = {name: path.read_text(errors="replace") for name, path in inside.items() if name.endswith(CODE)}
+    libraries = {name.removesuffix("/CMakeLists.txt") for name in inside if name.endswith("/CMakeLists.txt")}
+    source_map = inside["README.md"].read_text() if "README.md" in inside else ""
+    return layers.check_includes(layers.read_groups(source_map), libraries, texts)
 
 
 def check_readmes(root):
@@ -251,11 +224,11 @@ def check_text(path, text, rules):
 
 
 def check_repository(root):
-    rules = TEXT_RULES + [include_rule(read_floors((root / "cmake/Floors.cmake").read_text())),
-                          references.reference_rule(references.Tree(root))]
+    rules = TEXT_RULES + [references.reference_rule(references.Tree(root))]
     problems = []
     for path in sources(root):
         problems += check_text(str(path.relative_to(root)), path.read_text(errors="replace"), rules)
+    problems += check_layers(root)
     return problems + list(check_readmes(root)) + list(check_registered(root)) + list(check_portable_names(root))
 
 

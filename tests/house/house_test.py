@@ -6,14 +6,12 @@ import tempfile
 import unittest
 
 import house
+import layers
 import references
-
-FLOORS = house.read_floors('set(KVORUM_USES_base "")\nset(KVORUM_USES_raft "base")\nset(KVORUM_USES_wal "base;raft")\n'
-                           'set(KVORUM_USES_api_v3\n    "base;wal")\n')
 
 
 def problems(path, text):
-    return house.check_text(path, text, house.TEXT_RULES + [house.include_rule(FLOORS)])
+    return house.check_text(path, text, house.TEXT_RULES)
 
 
 class StyleRules(unittest.TestCase):
@@ -67,7 +65,7 @@ class StyleRules(unittest.TestCase):
         self.assert_banned("src/wal/x_test.cc", "TEST(A, DISABLED_B) {", "skipped")
 
     def test_edges_may_catch_and_programs_may_print(self):
-        found = house.check_text("src/config/config_file.cc", "} catch (const E& e) {\n", house.TEXT_RULES)
+        found = house.check_text("src/base/config/config_file.cc", "} catch (const E& e) {\n", house.TEXT_RULES)
         self.assertEqual(found, [])
         self.assertEqual(house.check_text("src/cmd/kvorum/main.cc", "std::cout << x;\n", house.TEXT_RULES), [])
 
@@ -90,33 +88,29 @@ class PureRules(unittest.TestCase):
         for code in ["#include <thread>", "#include <sys/socket.h>", "auto t = std::chrono::steady_clock::now();",
                      "Use(SystemClock());", "std::thread t;", "PosixEnv().Exists(x);"]:
             with self.subTest(code=code):
-                self.assertEqual(len(problems("src/raft/x.cc", code + "\n")), 1)
+                self.assertEqual(len(problems("src/consensus/raft/x.cc", code + "\n")), 1)
                 self.assertEqual(problems("src/wal/x.cc", code + "\n"), [])
-                self.assertEqual(problems("src/raft/x_test.cc", code + "\n"), [])
+                self.assertEqual(problems("src/consensus/raft/x_test.cc", code + "\n"), [])
 
 
-class IncludeRule(unittest.TestCase):
-    def test_the_list_is_read(self):
-        self.assertEqual(FLOORS["wal"], {"base", "raft"})
-        self.assertEqual(FLOORS["api_v3"], {"base", "wal"})
+class Layers(unittest.TestCase):
+    GROUPS = layers.read_groups("| [low](low/) | x | | y |\n| [mid](mid/) | x | low | y |\n| [top](top/) | x | mid | y |\n")
 
-    def test_only_lower_floors(self):
-        self.assertEqual(problems("src/wal/x.cc", '#include "raft/x.h"\n#include "wal/y.h"\n#include <raft/z>\n'), [])
-        found = problems("src/raft/x.cc", '#include "wal/x.h"\n')
-        self.assertEqual(len(found), 1)
-        self.assertIn("raft/ including wal/", found[0])
-        self.assertEqual(len(problems("src/raft/x_test.cc", '#include "wal/x.h"\n')), 1)
+    def found(self, includes):
+        texts = {"low/x.h": "", "top/a/x.h": "", "top/b/x.h": ""}
+        texts |= {path: f'#include "{header}"\n' for path, header in includes.items()}
+        return list(layers.check_includes(self.GROUPS, {"low", "top", "top/a", "top/b"}, texts))
 
-    def test_nested_folders(self):
-        self.assertEqual(problems("src/api/v3/x.cc", '#include "wal/x.h"\n#include "api/v3/y.h"\n'), [])
-        self.assertEqual(len(problems("src/api/v3/x.cc", '#include "raft/x.h"\n')), 1)
-        self.assertEqual(len(problems("src/wal/x.cc", '#include "api/v3/x.h"\n')), 1)
+    def test_a_group_uses_only_lower_groups(self):
+        self.assertEqual(self.found({"top/a/y.cc": "low/x.h", "low/y.cc": "absl/status/status.h"}), [])
+        self.assertEqual(self.found({"low/y_test.cc": "top/a/x.h"}), ["src/low/y_test.cc:1: src/README.md does not let low use top"])
 
-    def test_a_folder_without_a_line_is_refused(self):
-        self.assertEqual(len(problems("src/new/x.cc", "int x;\n")), 1)
+    def test_a_group_needs_a_row(self):
+        self.assertEqual(len(self.found({"new/x.cc": "low/x.h"})), 1)
 
-    def test_libraries_are_not_ours(self):
-        self.assertEqual(problems("src/raft/x.cc", '#include "absl/status/status.h"\n'), [])
+    def test_folders_have_no_cycles(self):
+        self.assertEqual(self.found({"top/a/y.cc": "top/b/x.h", "top/a/below/y.cc": "top/a/x.h"}), [])
+        self.assertIn("cycle", self.found({"top/a/below/y.cc": "top/b/x.h", "top/b/y.cc": "top/a/x.h"})[0])
 
 
 class Readmes(unittest.TestCase):
@@ -161,7 +155,7 @@ class Untracked(unittest.TestCase):
         folder = tempfile.TemporaryDirectory()
         self.addCleanup(folder.cleanup)
         self.root = pathlib.Path(folder.name)
-        self.write({".gitignore": "/data/\n", "cmake/Floors.cmake": "", "README.md": "`data/member`\n", "data/db": ""})
+        self.write({".gitignore": "/data/\n", "README.md": "`data/member`\n", "data/db": ""})
 
     def write(self, files):
         for path, text in files.items():

@@ -1,0 +1,1 @@
+kvorum_add_folders()
