@@ -31,7 +31,8 @@ class JsonTokenizer {
   struct Options {
     /// The top-level value has depth 1. A value beyond this depth is an error.
     size_t max_depth = SIZE_MAX;
-    /// Decodes the unpaired surrogates DC80 to DCFF as single bytes (docs/formats.md, "Snapshot files").
+    /// Decodes the unpaired surrogates DC80 to DCFF as single bytes (docs/internals/formats.md, "Snapshot
+    /// files").
     bool surrogates_as_bytes = false;
   };
 

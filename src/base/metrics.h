@@ -127,10 +127,9 @@ class Registry {
   Family<Histogram>& NewHistogramFamily(std::string_view name, std::string_view help,
                                         std::vector<std::string> label_names, std::vector<double> bounds);
 
-  /// The Prometheus text exposition format 0.0.4 (docs/reference/metrics.md, "Text format"): families sorted
-  /// by name, labels sorted within a sample, numbers as Go prints them; a labelled family without members is
-  /// left out.
-  /// With `names`, only those families.
+  /// The Prometheus text exposition format 0.0.4 (docs/internals/etcd/metrics.md, "Text format"): families
+  /// sorted by name, labels sorted within a sample, numbers as Go prints them; a labelled family without
+  /// members is left out. With `names`, only those families.
   std::string Text(std::span<const std::string_view> names = {}) const;
 
  private:

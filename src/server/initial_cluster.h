@@ -20,8 +20,8 @@ absl::Status SetFirstMembers(const config::Config& config, http::Loop* loop, Log
 bool FallsBackToProxy(const config::Config& config, const absl::Status& failure);
 
 /// Tells the operator what to do after a failed start, where it was discovery that failed
-/// (docs/reference/proxy-discovery.md, "When discovery fails"); false where it was not, and then nothing is
-/// said.
+/// (docs/internals/etcd/proxy-discovery.md, "When discovery fails"); false where it was not, and then nothing
+/// is said.
 bool ExplainDiscoveryFailure(const config::Config& config, const absl::Status& failure, Logger& logger);
 
 }  // namespace kvorum::server

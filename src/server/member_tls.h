@@ -20,7 +20,7 @@ struct SideTls {
 };
 
 /// What a process that serves clients and knows members encrypts its connections with
-/// (docs/reference/flags.md, "Security").
+/// (docs/internals/etcd/flags.md, "Security").
 struct ProcessTls {
   SideTls clients;  ///< `client`: towards members' client URLs, of a proxy
   SideTls peers;

@@ -39,7 +39,7 @@ class Output : public Logger {
 };
 
 /// Nodes numbered from 1, the messages between them, and for each node a disk and a state machine that glues
-/// the data of all entries together. Nothing moves but by command. Source: docs/reference/raft.md,
+/// the data of all entries together. Nothing moves but by command. Source: docs/internals/etcd/raft.md,
 /// "Interaction scenarios".
 class Cluster {
  public:

@@ -5,7 +5,7 @@
 #include "scenario.h"
 
 // Changes of the membership: commands `simple`, `enter-joint` and `leave-joint`. Source:
-// docs/reference/raft.md, "Conf change scenarios".
+// docs/internals/etcd/raft.md, "Conf change scenarios".
 
 namespace kvorum::scenarios {
 namespace {

@@ -11,7 +11,7 @@
 namespace kvorum::scenarios {
 
 // The form of scenario files: directives, each with its expected output behind a line of four dashes. Source:
-// docs/reference/raft.md, "Scenario files".
+// docs/internals/etcd/raft.md, "Scenario files".
 
 /// `key`, `key=value` or `key=(value, value)`.
 struct Arg {

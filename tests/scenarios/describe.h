@@ -10,7 +10,7 @@
 
 namespace kvorum::scenarios {
 
-// How scenario files show the data of the consensus core. Source: docs/reference/raft.md, "Text forms".
+// How scenario files show the data of the consensus core. Source: docs/internals/etcd/raft.md, "Text forms".
 
 std::string DescribeSoftState(const raft::SoftState& state);
 std::string DescribeHardState(const raft::HardState& state);

@@ -11,7 +11,7 @@
 #include "fmt/format.h"
 #include "scenario.h"
 
-// Nodes that exchange messages. Source: docs/reference/raft.md, "Interaction scenarios".
+// Nodes that exchange messages. Source: docs/internals/etcd/raft.md, "Interaction scenarios".
 
 namespace kvorum::scenarios {
 namespace {

@@ -7,7 +7,7 @@
 #include "fmt/ranges.h"
 #include "scenario.h"
 
-// Majorities: commands `committed` and `vote`. Source: docs/reference/raft.md, "Quorum scenarios".
+// Majorities: commands `committed` and `vote`. Source: docs/internals/etcd/raft.md, "Quorum scenarios".
 
 namespace kvorum::scenarios {
 namespace {

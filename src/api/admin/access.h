@@ -9,8 +9,8 @@
 
 namespace kvorum::api_admin {
 
-/// Whom the client listener answers (docs/reference/http-endpoints.md, "Host check and CORS"): the names it
-/// may be called by, which keeps web pages from reaching it through DNS rebinding, and the origins whose
+/// Whom the client listener answers (docs/internals/etcd/http-endpoints.md, "Host check and CORS"): the names
+/// it may be called by, which keeps web pages from reaching it through DNS rebinding, and the origins whose
 /// scripts may. Immutable.
 class AccessRules {
  public:

@@ -32,7 +32,7 @@ struct HandlerOptions {
   http::Handler* v2 = nullptr;
 };
 
-// Handlers for plain HTTP requests (docs/reference/http-endpoints.md). Thread-safe; each outlives the
+// Handlers for plain HTTP requests (docs/internals/etcd/http-endpoints.md). Thread-safe; each outlives the
 // http::Server that it answers for, and is outlived by what its options borrow.
 
 /// The client listener: /health, /livez, /readyz, /version, /metrics, /debug/vars, /config/local/log and the
@@ -46,7 +46,7 @@ std::unique_ptr<http::Handler> NewMetricsHandler(const HandlerOptions& options);
 std::unique_ptr<http::Handler> NewPeerHandler(const HandlerOptions& options);
 
 /// Adds the process_* and os_fd_* metrics, read when the text is made, and those of versions
-/// (docs/reference/metrics.md, "Server" and "Process").
+/// (docs/internals/etcd/metrics.md, "Server" and "Process").
 void AddProcessMetrics(metrics::Registry* metrics);
 
 }  // namespace kvorum::api_admin

@@ -7,7 +7,7 @@
 
 namespace kvorum::api_admin {
 
-/// /health, /livez and /readyz (docs/reference/http-endpoints.md, "/health" and "/livez and /readyz").
+/// /health, /livez and /readyz (docs/internals/etcd/http-endpoints.md, "/health" and "/livez and /readyz").
 /// Thread-safe; outlives its requests.
 class Health {
  public:

@@ -8,7 +8,7 @@ namespace kvorum::api_admin {
 
 // The pages that are answered at once from what the member shows of itself.
 
-/// /version (docs/reference/http-endpoints.md, "/version").
+/// /version (docs/internals/etcd/http-endpoints.md, "/version").
 /// `release`: what to say of the server; `more`: more fields of the object, each with a comma in front.
 void ServeVersion(member::Member& member, std::string_view release, std::string_view more,
                   const http::Request& request, http::ResponseWriter& writer);

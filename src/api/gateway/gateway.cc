@@ -22,10 +22,9 @@ namespace {
 
 constexpr std::string_view kMetadataPrefix = "grpc-metadata-";
 
-/// Headers of HTTP's own that a call sees with the prefix "grpcgateway-" (docs/reference/v3-api.md, "Headers
-/// through the gateway").
-/// All but "accept", by which a server knows calls of a gateway elsewhere: its certificate is not the
-/// caller's.
+/// Headers of HTTP's own that a call sees with the prefix "grpcgateway-" (docs/internals/etcd/v3-api.md,
+/// "Headers through the gateway"). All but "accept", by which a server knows calls of a gateway elsewhere:
+/// its certificate is not the caller's.
 constexpr std::array<std::string_view, 21> kForwarded = {"accept-charset",
                                                          "accept-language",
                                                          "accept-ranges",

@@ -14,8 +14,8 @@ struct GatewayOptions {
 };
 
 /// The v3 API as JSON over HTTP, `POST /v3/kv/range` and so on, with grpc-gateway's conventions
-/// (docs/reference/v3-api.md, "JSON gateway"). Each request becomes a gRPC call inside the process: checks,
-/// metrics and limits are those of gRPC. Thread-safe.
+/// (docs/internals/etcd/v3-api.md, "JSON gateway"). Each request becomes a gRPC call inside the process:
+/// checks, metrics and limits are those of gRPC. Thread-safe.
 std::unique_ptr<http::Handler> NewGateway(const GatewayOptions& options);
 
 }  // namespace kvorum::api_gateway

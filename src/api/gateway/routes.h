@@ -18,8 +18,8 @@ struct Route {
   bool server_streams = false;
 };
 
-/// Null for a path that is none of the gateway's (docs/reference/v3-api.md, "Services"). Lives for the whole
-/// process.
+/// Null for a path that is none of the gateway's (docs/internals/etcd/v3-api.md, "Services"). Lives for the
+/// whole process.
 const Route* FindRoute(std::string_view path);
 std::vector<std::string> RoutePaths();
 

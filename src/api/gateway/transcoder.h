@@ -11,8 +11,8 @@
 namespace kvorum::api_gateway {
 
 // Between JSON and encoded messages, by Protocol Buffers' JSON mapping with etcd's conventions
-// (docs/reference/v3-api.md, "JSON gateway"): field names as they are declared, zero values left out, unknown
-// fields ignored.
+// (docs/internals/etcd/v3-api.md, "JSON gateway"): field names as they are declared, zero values left out,
+// unknown fields ignored.
 
 /// The encoded message. Empty JSON is the empty message. Errors: InvalidArgument.
 absl::StatusOr<std::string> JsonToMessage(const google::protobuf::Descriptor& type, std::string_view json);
@@ -47,7 +47,7 @@ class JsonSplitter {
 
 /// `{"code":N,"message":"…"}`
 std::string ErrorJson(const absl::Status& status);
-/// The HTTP status of a gRPC code (docs/reference/v3-api.md, "HTTP status codes").
+/// The HTTP status of a gRPC code (docs/internals/etcd/v3-api.md, "HTTP status codes").
 int HttpStatusOf(absl::StatusCode code);
 
 }  // namespace kvorum::api_gateway

@@ -11,7 +11,7 @@
 namespace kvorum::lock {
 
 /// A place in a queue of keys. The owner of the oldest key under "NAME/" holds the lock, or leads. etcd's
-/// clients use the same queues (docs/reference/v3-api.md, "Locks and elections"). Not thread-safe.
+/// clients use the same queues (docs/internals/etcd/v3-api.md, "Locks and elections"). Not thread-safe.
 ///
 /// Calls with the same lease share one key, and an abandoned call may be cancelled long after a retry has
 /// acquired the lock. A key therefore belongs to the last call that wrote the key. Only that call acquires

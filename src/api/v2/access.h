@@ -15,8 +15,8 @@ using auth::Verdict;  // kBusy: 503 with kBusyText
 inline constexpr std::string_view kDeniedText = "Insufficient credentials";
 inline constexpr std::string_view kBusyText = "too many passwords are being checked, try again";
 
-/// Who may do what while v2 auth is on (docs/reference/v2-keys.md, "Permissions"). Reads users and roles from
-/// this member's v2 store. Thread-safe.
+/// Who may do what while v2 auth is on (docs/internals/etcd/v2-keys.md, "Permissions"). Reads users and roles
+/// from this member's v2 store. Thread-safe.
 class AccessControl {
  public:
   virtual ~AccessControl() = default;

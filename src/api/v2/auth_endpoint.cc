@@ -69,7 +69,8 @@ void AppendUserWithRoles(std::string& out, const User& user,
 
 bool IsEmpty(const NameList& list) { return !list || list->empty(); }
 
-/// /v2/auth: who there is, who may do what, and whether that counts (docs/reference/v2-keys.md, "/v2/auth").
+/// /v2/auth: who there is, who may do what, and whether that counts (docs/internals/etcd/v2-keys.md,
+/// "/v2/auth").
 class AuthEndpoint final : public Endpoint {
   using Kind = AuthStore::Kind;
 

@@ -9,7 +9,7 @@
 namespace kvorum::api_v2 {
 
 // Users and roles of the v2 API's auth, in the JSON that the store keeps, clients send and replies show
-// (docs/reference/v2-keys.md, "/v2/auth"). A list may be null, which shows.
+// (docs/internals/etcd/v2-keys.md, "/v2/auth"). A list may be null, which shows.
 
 inline constexpr std::string_view kRoot = "root";
 inline constexpr std::string_view kGuest = "guest";

@@ -13,7 +13,7 @@
 
 namespace kvorum::api_v2 {
 
-/// Changes auth's part of the v2 store through the log (docs/reference/v2-keys.md, "Records of users and
+/// Changes auth's part of the v2 store through the log (docs/internals/etcd/v2-keys.md, "Records of users and
 /// roles"). Thread-safe; every continuation runs once, on the loop that was given, unless that stops before.
 /// Outlives its loops.
 class AuthStore {

@@ -13,7 +13,7 @@
 
 namespace kvorum::api_v2 {
 
-// Where the v2 store has auth's records (docs/reference/v2-keys.md, "Records of users and roles").
+// Where the v2 store has auth's records (docs/internals/etcd/v2-keys.md, "Records of users and roles").
 inline constexpr std::string_view kAuthPath = "/2";
 inline constexpr std::string_view kEnabledPath = "/2/enabled";
 inline constexpr std::string_view kUsersPath = "/2/users";

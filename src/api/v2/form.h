@@ -8,8 +8,8 @@
 
 namespace kvorum::api_v2 {
 
-// How Go's servers read forms: their error texts reach the clients (docs/reference/v2-keys.md, "Forms and
-// queries"). All pure.
+// How Go's servers read forms: their error texts reach the clients (docs/internals/etcd/v2-keys.md, "Forms
+// and queries"). All pure.
 
 /// The media type of a form.
 inline constexpr std::string_view kFormType = "application/x-www-form-urlencoded";

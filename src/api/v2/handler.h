@@ -25,10 +25,10 @@ struct HandlerOptions {
   http::RootCheck check_v3_root = {};
 };
 
-/// Answers everything under /v2 on the client listener (docs/reference/v2-keys.md): /v2/keys, /v2/members,
-/// /v2/stats, /v2/machines, /v2/auth, and /new where there is a discovery service; 404 for the rest. CORS,
-/// OPTIONS and the host check are done before it. Thread-safe; outlives the http::Server that it answers for,
-/// and is outlived by what its options borrow.
+/// Answers everything under /v2 on the client listener (docs/internals/etcd/v2-keys.md): /v2/keys,
+/// /v2/members, /v2/stats, /v2/machines, /v2/auth, and /new where there is a discovery service; 404 for the
+/// rest. CORS, OPTIONS and the host check are done before it. Thread-safe; outlives the http::Server that it
+/// answers for, and is outlived by what its options borrow.
 std::unique_ptr<http::Handler> NewHandler(const HandlerOptions& options);
 
 }  // namespace kvorum::api_v2

@@ -13,8 +13,8 @@
 
 namespace kvorum::api_v2 {
 
-/// The metrics of /v2/keys and of the store behind it (docs/reference/v2-keys.md, "Metrics"). Thread-safe;
-/// outlived by `store` and `registry`, and outlives the making of the registry's text.
+/// The metrics of /v2/keys and of the store behind it (docs/internals/etcd/v2-keys.md, "Metrics").
+/// Thread-safe; outlived by `store` and `registry`, and outlives the making of the registry's text.
 class KeyMetrics {
  public:
   KeyMetrics(metrics::Registry* registry, const v2store::Store* store);

@@ -12,7 +12,7 @@ namespace kvorum::api_v2 {
 /// Where the keys of clients stand in the store.
 inline constexpr std::string_view kClientsRoot = "/1";
 
-/// Answers of /v2/keys: their headers and the form of errors (docs/reference/v2-keys.md, "Headers"
+/// Answers of /v2/keys: their headers and the form of errors (docs/internals/etcd/v2-keys.md, "Headers"
 /// and "Errors"). Thread-safe.
 class KeyReplies {
  public:

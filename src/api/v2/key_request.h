@@ -48,8 +48,8 @@ struct KeyRequest {
 };
 
 /// Reads the parameters, a form's before the query's, and checks all of them, whether or not the method uses
-/// them (docs/reference/v2-keys.md, "Parameters"). The error is of what is wrong first, with index 0. Query
-/// and form are decoded where they stand.
+/// them (docs/internals/etcd/v2-keys.md, "Parameters"). The error is of what is wrong first, with index 0.
+/// Query and form are decoded where they stand.
 std::variant<KeyRequest, v2store::Error> ParseKeyRequest(const KeyRequestText& text);
 
 }  // namespace kvorum::api_v2

@@ -30,7 +30,7 @@ class WatchContext {
   absl::flat_hash_map<http::Loop*, std::shared_ptr<EventDispatcher>> dispatchers_ ABSL_GUARDED_BY(mutex_);
 };
 
-/// One long poll or stream (docs/reference/v2-keys.md, "Watches"). Lives on its connection's loop and is
+/// One long poll or stream (docs/internals/etcd/v2-keys.md, "Watches"). Lives on its connection's loop and is
 /// small: thousands of them wait.
 ///
 /// A stream that begins in the history gets the history's events first, and then goes on; etcd's falls silent

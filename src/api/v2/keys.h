@@ -8,7 +8,7 @@
 
 namespace kvorum::api_v2 {
 
-/// /v2/keys: reads, writes and watches (docs/reference/v2-keys.md). `access` is borrowed.
+/// /v2/keys: reads, writes and watches (docs/internals/etcd/v2-keys.md). `access` is borrowed.
 std::unique_ptr<Endpoint> NewKeysEndpoint(const HandlerOptions& options, AccessControl* access);
 
 }  // namespace kvorum::api_v2

@@ -113,7 +113,7 @@ std::optional<MemberId> ParseId(std::string_view text) {
   return MemberId(id);
 }
 
-/// /v2/members: who is in the cluster (docs/reference/v2-keys.md, "/v2/members").
+/// /v2/members: who is in the cluster (docs/internals/etcd/v2-keys.md, "/v2/members").
 class MembersEndpoint final : public Endpoint {
  public:
   MembersEndpoint(const HandlerOptions& options, AccessControl* access)
@@ -291,7 +291,7 @@ void MembersEndpoint::Remove(const ExchangePtr& exchange, const std::string& res
       });
 }
 
-/// /v2/machines: where clients can be (docs/reference/v2-keys.md, "/v2/machines").
+/// /v2/machines: where clients can be (docs/internals/etcd/v2-keys.md, "/v2/machines").
 class MachinesEndpoint final : public Endpoint {
  public:
   explicit MachinesEndpoint(const HandlerOptions& options) : cluster_(options.member->cluster()) {}

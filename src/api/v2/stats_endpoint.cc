@@ -46,7 +46,7 @@ std::string Time(WallTime time) {
   return text;
 }
 
-/// /v2/stats: what was asked of the store, and what went between members (docs/reference/v2-keys.md,
+/// /v2/stats: what was asked of the store, and what went between members (docs/internals/etcd/v2-keys.md,
 /// "Statistics").
 class StatsEndpoint final : public Endpoint {
  public:

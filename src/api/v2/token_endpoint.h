@@ -21,7 +21,7 @@ inline constexpr size_t kMaxTokens = 10'000;
 inline constexpr int kMaxTokensUnderWay = 64;
 
 /// GET, PUT or POST /new?size=N makes the token of a new cluster in the key space and answers with its URL
-/// (docs/reference/proxy-discovery.md, "The registry"). Whoever may write below kRegistryKey may do so;
+/// (docs/internals/etcd/proxy-discovery.md, "The registry"). Whoever may write below kRegistryKey may do so;
 /// `access` is borrowed.
 std::unique_ptr<Endpoint> NewTokenEndpoint(const HandlerOptions& options, AccessControl* access);
 

@@ -16,7 +16,7 @@ class CallAdmission {
   CallAdmission(member::Member* member, const Gate* gate, UserLimits* user_limits, CallMetrics* call_metrics)
       : member_(*member), gate_(*gate), user_limits_(user_limits), metrics_(*call_metrics) {}
 
-  /// Runs the checks that need no request message, as in docs/reference/v3-api.md, "Order of checks".
+  /// Runs the checks that need no request message, as in docs/internals/etcd/v3-api.md, "Order of checks".
   absl::Status Admit(const grpc::CallInfo& info, grpc::MethodKind kind);
   /// Checks that the caller belongs to `audience` and is within the user's rate limit.
   /// Only needed while authentication is enabled.

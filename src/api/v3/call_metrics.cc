@@ -12,7 +12,7 @@
 namespace kvorum::api_v3 {
 namespace {
 
-constexpr double kRequestStart = 0.001;  // docs/reference/metrics.md, "Server"
+constexpr double kRequestStart = 0.001;  // docs/internals/etcd/metrics.md, "Server"
 constexpr size_t kRequestBuckets = 14;
 constexpr double kRangeStart = 0.0001;
 constexpr size_t kRangeBuckets = 20;
@@ -22,8 +22,8 @@ std::string_view KindName(bool client_streams, bool server_streams) {
   return server_streams ? "server_stream" : "unary";
 }
 
-/// The label `type` of etcd_server_request_duration_seconds (docs/reference/metrics.md, "Label values"), or
-/// empty.
+/// The label `type` of etcd_server_request_duration_seconds (docs/internals/etcd/metrics.md, "Label values"),
+/// or empty.
 std::string_view RequestType(std::string_view method) {
   static constexpr std::pair<std::string_view, std::string_view> kTypes[] = {
       {"Range", "Range"},

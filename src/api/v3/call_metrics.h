@@ -31,7 +31,7 @@ struct MethodStats {
   bool counts_itself = false;
 };
 
-/// etcd's metrics of gRPC calls (docs/reference/metrics.md). Thread-safe.
+/// etcd's metrics of gRPC calls (docs/internals/etcd/metrics.md). Thread-safe.
 class CallMetrics {
  public:
   /// `options.metrics` must outlive this object.
@@ -48,7 +48,7 @@ class CallMetrics {
   }
   void CountFinished(const MethodStats& stats, const grpc::ServerOptions::Finished& finished);
 
-  // Counters of streams that count themselves (docs/reference/metrics.md, "Network").
+  // Counters of streams that count themselves (docs/internals/etcd/metrics.md, "Network").
   metrics::Counter& client_received_bytes() { return client_received_bytes_; }
   metrics::Counter& client_sent_bytes() { return client_sent_bytes_; }
   metrics::Family<metrics::Counter>& stream_failures() { return stream_failures_; }

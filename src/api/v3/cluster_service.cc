@@ -35,7 +35,7 @@ void Fill(const cluster::Member& member, etcdserverpb::Member* out) {
   out->set_islearner(member.role == cluster::Role::kLearner);
 }
 
-/// Cluster.* answers have no revision (docs/reference/v3-api.md, "Response headers").
+/// Cluster.* answers have no revision (docs/internals/etcd/v3-api.md, "Response headers").
 template <typename Response>
 void AnswerWith(Call call, const Members& members, Response response) {
   for (const cluster::Member& member : members) Fill(member, response.add_members());

@@ -27,7 +27,8 @@ Services::Services(const ServicesOptions& options) {
 Services::~Services() = default;
 
 grpc::ServerOptions Services::ServerOptions() {
-  static constexpr size_t kOverheadBytes = 512 << 10;  // docs/reference/v3-api.md, "Limits and keep-alive"
+  // docs/internals/etcd/v3-api.md, "Limits and keep-alive"
+  static constexpr size_t kOverheadBytes = 512 << 10;
   grpc::ServerOptions options;
   options.max_receive_bytes = core_->member().options().max_request_bytes + kOverheadBytes;
   options.admit = [core = core_.get()](const grpc::CallInfo& info, grpc::MethodKind kind) {

@@ -99,7 +99,8 @@ constexpr Row kTable[] = {
     {"etcdserver: cluster has a downgrade job in progress",
      {kFailedPrecondition, "etcdserver: cluster has a downgrade job in progress"}},
     {"etcdserver: request canceled", {kCancelled, "etcdserver: request canceled"}},
-    // The two that lose their declared code on the way (docs/reference/v3-errors.md, "Codes on the wire").
+    // The two that lose their declared code on the way (docs/internals/etcd/v3-errors.md, "Codes on the
+    // wire").
     {"etcdserver: too many requests", {kUnknown, "etcdserver: too many requests"}},
     {"etcdserver: re-configuration failed due to not enough started members",
      {kUnknown, "etcdserver: re-configuration failed due to not enough started members"}},

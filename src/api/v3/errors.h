@@ -7,8 +7,8 @@
 
 namespace kvorum::api_v3 {
 
-// Errors that the API layer itself finds (docs/reference/v3-errors.md, "Errors of the server"), as clients
-// get them.
+// Errors that the API layer itself finds (docs/internals/etcd/v3-errors.md, "Errors of the server"), as
+// clients get them.
 absl::Status KeyNotProvidedError();
 absl::Status ValueProvidedError();
 absl::Status LeaseProvidedError();
@@ -28,8 +28,8 @@ absl::Status InvalidMemberUrlsError();
 absl::Status MalformedRequestError();
 
 /// What a client gets for an error of the member, the store or the leases: looked up by its text in the
-/// tables of docs/reference/v3-errors.md. Texts that are not in it leave as Unknown with the raw text, except
-/// Canceled, DeadlineExceeded, ResourceExhausted and DataLoss, which keep their code. OK stays OK.
+/// tables of docs/internals/etcd/v3-errors.md. Texts that are not in it leave as Unknown with the raw text,
+/// except Canceled, DeadlineExceeded, ResourceExhausted and DataLoss, which keep their code. OK stays OK.
 absl::Status ToClientError(const absl::Status& internal);
 
 /// Go's text of a gRPC error: "rpc error: code = OutOfRange desc = …", as watch responses carry it.

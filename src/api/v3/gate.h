@@ -14,7 +14,8 @@
 
 namespace kvorum::api_v3 {
 
-/// The callers that may use a method while authentication is on (docs/reference/v3-api.md, "Authentication").
+/// The callers that may use a method while authentication is on (docs/internals/etcd/v3-api.md,
+/// "Authentication").
 enum class Audience : uint8_t {
   kAnybody,
   kUsers,           ///< any authenticated user

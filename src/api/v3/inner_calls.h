@@ -30,7 +30,7 @@ using LateResult = std::function<void(const apply::Result&)>;
 /// Returns null unless `info` is an inner call with a LateResult.
 const LateResult* LateResultOf(const grpc::CallInfo& info);
 /// How long the member keeps trying to clean up after an outage has interrupted a lock request
-/// (docs/locks.md).
+/// (docs/guide/clients.md, "Locks and elections").
 inline constexpr std::chrono::minutes kCleanupTime(10);
 
 /// Makes calls to the same server with a caller's credentials. The calls are admitted, limited and applied

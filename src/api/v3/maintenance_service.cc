@@ -16,7 +16,7 @@ void ReplyNow(Call call, uint64_t term, const google::protobuf::MessageLite& bod
   call.Reply(revision, term, body.SerializeAsString());
 }
 
-/// An alarm as Status lists it among the errors (docs/reference/v3-api.md, "Maintenance").
+/// An alarm as Status lists it among the errors (docs/internals/etcd/v3-api.md, "Maintenance").
 std::string AlarmText(const apply::Alarm& alarm) {
   std::string text;
   if (alarm.member != MemberId(0)) text += fmt::format("memberID:{} ", alarm.member);

@@ -111,7 +111,7 @@ TEST_F(ApiV3Maintenance, HashesTheHistory) {
   member_.Put({{"a", "b"}});
   const auto now = Call<etcdserverpb::HashKVResponse>("HashKV", etcdserverpb::HashKVRequest());
   ASSERT_TRUE(now.ok()) << now.status();
-  EXPECT_EQ(now->hash(), 3628877040u);  // docs/reference/v3-api.md, "HashKV"
+  EXPECT_EQ(now->hash(), 3628877040u);  // docs/internals/etcd/v3-api.md, "HashKV"
   EXPECT_EQ(now->hash_revision(), 2);
   EXPECT_EQ(now->compact_revision(), -1);
   EXPECT_EQ(now->header().revision(), 2);

@@ -15,7 +15,7 @@ namespace {
 constexpr uint32_t kMore = 3;
 constexpr uint32_t kCount = 4;
 
-/// gRPC's limit of a message that is sent (docs/reference/v3-api.md, "Limits and keep-alive").
+/// gRPC's limit of a message that is sent (docs/internals/etcd/v3-api.md, "Limits and keep-alive").
 constexpr size_t kMaxSendBytes = INT32_MAX;
 
 /// A response that is copied out of the database while it is sent. A damaged record breaks it off.

@@ -10,7 +10,7 @@ namespace kvorum::api_v3 {
 /// KV.Range.
 void Range(Call call);
 
-/// KV.RangeStream (docs/reference/v3-api.md, "RangeStream").
+/// KV.RangeStream (docs/internals/etcd/v3-api.md, "RangeStream").
 void RegisterRangeStream(Core* core, grpc::Server* server);
 
 /// The fields of a RangeResponse that follow its records.

@@ -14,7 +14,7 @@ namespace {
 
 using enum FieldKind;
 
-// In the order of their numbers (docs/reference/v3-api.md, "Messages").
+// In the order of their numbers (docs/internals/etcd/v3-api.md, "Messages").
 constexpr std::array kRange = {kBytes, kBytes, kInt64, kInt64, kEnum,  kEnum, kBool,
                                kBool,  kBool,  kInt64, kInt64, kInt64, kInt64};
 constexpr std::array kPut = {kBytes, kBytes, kInt64, kBool, kBool, kBool};

@@ -11,9 +11,9 @@
 
 namespace kvorum::api_v3 {
 
-// Reading and checking the requests of KV (docs/reference/v3-api.md, "Range" to "Txn"). The views point into
-// the encoded request, which outlives them. Errors are in the form that clients get; a request that is no
-// Protocol Buffer is MalformedRequestError().
+// Reading and checking the requests of KV (docs/internals/etcd/v3-api.md, "Range" to "Txn"). The views point
+// into the encoded request, which outlives them. Errors are in the form that clients get; a request that is
+// no Protocol Buffer is MalformedRequestError().
 
 /// Errors: malformed, "key is not provided", "invalid sort option".
 absl::StatusOr<apply::RangeRequestView> ParseRange(std::string_view request);

@@ -47,8 +47,8 @@ struct ServicesOptions {
   StartWorker start_worker = &StartThread;
 };
 
-/// The services of etcd's v3 API (docs/reference/v3-api.md): KV, Watch, Lease, Cluster, Maintenance, Auth, as
-/// far as the member can serve them; what is not registered is Unimplemented.
+/// The services of etcd's v3 API (docs/internals/etcd/v3-api.md): KV, Watch, Lease, Cluster, Maintenance,
+/// Auth, as far as the member can serve them; what is not registered is Unimplemented.
 ///
 ///     api_v3::Services services(options);
 ///     grpc::Server server(services.ServerOptions());
@@ -61,8 +61,8 @@ class Services {
   explicit Services(const ServicesOptions& options);
   ~Services();
 
-  /// Message limit, the checks before each call (docs/reference/v3-api.md, "Order of checks") and the metrics
-  /// of calls.
+  /// Message limit, the checks before each call (docs/internals/etcd/v3-api.md, "Order of checks") and the
+  /// metrics of calls.
   grpc::ServerOptions ServerOptions();
   void Register(grpc::Server* server);
   /// For routes outside of these services: takes a token, a client certificate or, by Basic authentication, a

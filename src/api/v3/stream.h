@@ -14,7 +14,7 @@
 namespace kvorum::api_v3 {
 
 /// Cuts a stream whose client sent `hasleader` after three election time-outs in a row without a leader
-/// (docs/reference/v3-api.md, "Metadata"). On the stream's loop only.
+/// (docs/internals/etcd/v3-api.md, "Metadata"). On the stream's loop only.
 class LeaderGuard {
  public:
   /// `lost` may destroy this.

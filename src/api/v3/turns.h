@@ -9,8 +9,8 @@
 
 namespace kvorum::api_v3 {
 
-// How calls wait for their turn (docs/overload.md, "Fairness"). All on the call's loop. A call without a
-// client, on a server without admission, never waits.
+// How calls wait for their turn (docs/internals/architecture.md, "Fairness"). All on the call's loop. A call
+// without a client, on a server without admission, never waits.
 
 using Ticket = admission::Turnstile::Ticket;
 

@@ -137,7 +137,7 @@ absl::Status AddNested(const TxnRequest& txn, Touched* touched) {
   return absl::OkStatus();
 }
 
-/// No key may be put twice, or put and deleted, in one transaction (docs/reference/v3-api.md, "Txn", the
+/// No key may be put twice, or put and deleted, in one transaction (docs/internals/etcd/v3-api.md, "Txn", the
 /// duplicate rules and what they do not detect).
 absl::StatusOr<Touched> CheckDuplicates(const Ops& ops) {
   Touched touched;

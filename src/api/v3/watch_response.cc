@@ -5,7 +5,7 @@
 namespace kvorum::api_v3 {
 namespace {
 
-// Field numbers (docs/reference/v3-api.md, "Messages").
+// Field numbers (docs/internals/etcd/v3-api.md, "Messages").
 constexpr uint32_t kWatchId = 2;
 constexpr uint32_t kCreated = 3;
 constexpr uint32_t kCanceled = 4;

@@ -35,7 +35,7 @@ grpc::Payload EncodeWatchBatch(const ResponseHeader& header, uint64_t term, mvcc
 
 /// The same for a watcher that wants fragments: a response of `limit` encoded bytes or more, with two events
 /// or more, is cut into pieces under it, each of as many events as fit and at least one
-/// (docs/reference/v3-api.md, "Watch").
+/// (docs/internals/etcd/v3-api.md, "Watch").
 std::vector<grpc::Payload> EncodeWatchFragments(const ResponseHeader& header, uint64_t term,
                                                 mvcc::WatchBatch batch, size_t limit);
 

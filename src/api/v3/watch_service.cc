@@ -22,9 +22,9 @@ namespace {
 constexpr std::chrono::milliseconds kProgressRetry(500);
 constexpr int64_t kNoWatchId = -1;
 constexpr size_t kMaxResponseBytes = INT32_MAX - 1024;  // of events
-constexpr size_t kOverheadBytes = 512 << 10;            // docs/reference/v3-api.md, "Limits and keep-alive"
+constexpr size_t kOverheadBytes = 512 << 10;  // docs/internals/etcd/v3-api.md, "Limits and keep-alive"
 
-/// The loop's histograms of what one turn of a stream took (docs/reference/metrics.md, "Debugging").
+/// The loop's histograms of what one turn of a stream took (docs/internals/etcd/metrics.md, "Debugging").
 struct WatchMetrics {
   explicit WatchMetrics(metrics::Registry* registry)
       : watch(Make(registry, "watch_stream_duration_seconds",
@@ -73,8 +73,8 @@ class WatchDirectory {
   std::map<http::Loop*, List> lists_ ABSL_GUARDED_BY(mutex_);  // the lists themselves are their loops'
 };
 
-/// One Watch stream (docs/reference/v3-api.md, "Watch"). The hub says that there is something; it is taken
-/// only while the connection has room for it, so that a client that does not read costs no more than a
+/// One Watch stream (docs/internals/etcd/v3-api.md, "Watch"). The hub says that there is something; it is
+/// taken only while the connection has room for it, so that a client that does not read costs no more than a
 /// position.
 class WatchHandler final : public grpc::StreamHandler {
  public:

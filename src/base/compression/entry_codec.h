@@ -11,8 +11,8 @@
 namespace kvorum::compression {
 
 // The data of a Raft log entry with its values compressed, as WAL segments and peer streams carry it
-// (docs/formats.md, "Compressed entries"). The first entry that uses a dictionary contains that dictionary,
-// so a reader that starts at the beginning of a segment or stream needs nothing else.
+// (docs/internals/formats.md, "Compressed entries"). The first entry that uses a dictionary contains that
+// dictionary, so a reader that starts at the beginning of a segment or stream needs nothing else.
 
 /// Encoder and decoder both remember this many dictionaries.
 inline constexpr size_t kSlots = 4;

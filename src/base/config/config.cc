@@ -30,8 +30,8 @@ std::string_view ValueOf(std::string_view variable) {
   return equals == std::string_view::npos ? "" : variable.substr(equals + 1);
 }
 
-/// Puts the variables that no flag shadows into `settings` (docs/reference/flags.md, "Where settings come
-/// from").
+/// Puts the variables that no flag shadows into `settings` (docs/internals/etcd/flags.md, "Where settings
+/// come from").
 absl::Status ReadEnvironment(const std::vector<std::string>& environment, Settings* settings,
                              std::vector<Note>* notes) {
   std::map<std::string, const Flag*> flags;

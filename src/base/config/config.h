@@ -237,9 +237,9 @@ struct Sources {
   bool is_called_etcd = false;  ///< the program, which then has the defaults of etcd 3.7
 };
 
-/// Brings command line, environment and file together (docs/reference/flags.md, "Where settings come from"
-/// and "Checks at the start"), checks everything, and refuses what belongs to a part that is not built. Reads
-/// nothing but the config file.
+/// Brings command line, environment and file together (docs/internals/etcd/flags.md, "Where settings come
+/// from" and "Checks at the start"), checks everything, and refuses what belongs to a part that is not built.
+/// Reads nothing but the config file.
 Loaded Load(const CommandLine& command_line, const Sources& sources);
 
 /// The members of a text like --initial-cluster with their sorted peer URLs. Errors: InvalidArgument.
@@ -264,7 +264,7 @@ absl::StatusOr<LogRotation> ParseLogRotation(const std::string& json,
 LogLevel LogLevelOf(const Config& config);
 LogFormat LogFormatOf(const Config& config);
 
-/// The checks of docs/reference/flags.md, "Checks at the start", the first failing one's text.
+/// The checks of docs/internals/etcd/flags.md, "Checks at the start", the first failing one's text.
 absl::Status Validate(const Config& config);
 
 }  // namespace kvorum::config

@@ -28,7 +28,7 @@ struct Url {
 /// One URL. Errors: as of ParseUrls.
 absl::StatusOr<Url> ParseUrl(std::string_view text);
 /// A comma-separated list, trimmed, sorted and without doubles. Errors: InvalidArgument with etcd's text
-/// (docs/reference/flags.md, "URLs").
+/// (docs/internals/etcd/flags.md, "URLs").
 absl::StatusOr<std::vector<Url>> ParseUrls(std::string_view text);
 
 /// What people get wrong with URLs, where the text shows it: to be put behind the error; else empty. `text`

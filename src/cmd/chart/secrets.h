@@ -10,7 +10,7 @@
 
 namespace kvorum::chart {
 
-/// The secrets that the Helm chart's values ask for (docs/helm.md, "Secrets").
+/// The secrets that the Helm chart's values ask for (docs/guide/helm.md, "Secrets").
 struct ChartSecrets {
   std::string name;            ///< of the StatefulSet; each secret's name begins with it
   std::string members_domain;  ///< a name in every certificate

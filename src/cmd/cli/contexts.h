@@ -9,7 +9,8 @@
 
 namespace kvorum::cli {
 
-/// Named sets of flags (docs/kvorumctl.md, "Contexts"), each in a private file. Errors come from ExitWith.
+/// Named sets of flags (docs/reference/kvorumctl.md, "Contexts"), each in a private file. Errors come from
+/// ExitWith.
 class Contexts {
  public:
   using Flags = std::map<std::string, std::string, std::less<>>;

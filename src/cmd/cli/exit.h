@@ -7,7 +7,7 @@
 
 namespace kvorum::cli {
 
-/// Exit statuses of etcd's tools (docs/reference/ctl.md, "Exit status").
+/// Exit statuses of etcd's tools (docs/internals/etcd/ctl.md, "Exit status").
 enum ExitStatus : int {
   kExitError = 1,
   kExitBadConnection = 2,

@@ -10,7 +10,7 @@
 
 namespace kvorum::cli {
 
-// How results are printed (docs/reference/ctl.md, "Output formats").
+// How results are printed (docs/internals/etcd/ctl.md, "Output formats").
 
 enum class Format : uint8_t { kSimple, kFields, kJson, kProtobuf, kTable };
 /// Returns nullopt for an unknown name.

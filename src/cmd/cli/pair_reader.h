@@ -20,7 +20,7 @@ struct PairOptions {
 
 using OnPair = absl::FunctionRef<absl::Status(Pair pair, int64_t line)>;
 
-/// Streams the pairs from a file in any format of docs/formats.md, "Exported keys".
+/// Streams the pairs from a file in any format of docs/internals/formats.md, "Exported keys".
 /// Errors: kExitInvalidInput with the line; those of `read` and `on_pair`.
 absl::Status ReadPairs(ReadBytes read, const PairOptions& options, OnPair on_pair);
 

@@ -6,7 +6,7 @@
 
 namespace kvorum::cli {
 
-/// A key in a file (docs/formats.md, "Exported keys").
+/// A key in a file (docs/internals/formats.md, "Exported keys").
 struct Pair {
   std::string key;
   std::string value;

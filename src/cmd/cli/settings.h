@@ -13,7 +13,7 @@
 
 namespace kvorum::cli {
 
-/// etcdctl's flags for every command (docs/reference/ctl.md, "Flags for every command").
+/// etcdctl's flags for every command (docs/internals/etcd/ctl.md, "Flags for every command").
 const std::vector<CommandFlag>& GlobalFlags();
 
 /// Splits a comma-separated list.

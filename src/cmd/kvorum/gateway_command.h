@@ -5,9 +5,9 @@
 
 namespace kvorum::cmd {
 
-/// `kvorum gateway …` (docs/reference/proxy-discovery.md, "TCP gateway"; docs/reference/flags.md, "Gateway
-/// and gRPC proxy"). `arguments`: the whole command line. Runs until a signal ends the process. The exit
-/// status, where it does not run. REQUIRES: BlockSignals was called
+/// `kvorum gateway …` (docs/internals/etcd/proxy-discovery.md, "TCP gateway"; docs/internals/etcd/flags.md,
+/// "Gateway and gRPC proxy"). `arguments`: the whole command line. Runs until a signal ends the process. The
+/// exit status, where it does not run. REQUIRES: BlockSignals was called
 int RunGatewayCommand(const std::vector<std::string>& arguments);
 
 }  // namespace kvorum::cmd

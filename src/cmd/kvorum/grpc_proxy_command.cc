@@ -111,8 +111,8 @@ proxy_grpc::ProxyOptions ReadFlags(FlagReader& flags) {
   return options;
 }
 
-/// Why these flags do not go together, or with this build; empty: they do (docs/reference/proxy-discovery.md,
-/// "Flags that do not go together").
+/// Why these flags do not go together, or with this build; empty: they do
+/// (docs/internals/etcd/proxy-discovery.md, "Flags that do not go together").
 std::string RefusalOf(const proxy_grpc::ProxyOptions& options, const FlagReader& flags) {
   const int64_t ttl = options.resolver_ttl.count();
   if (!options.resolver_prefix.empty() && ttl < 1) return fmt::format("invalid resolver-ttl {}", ttl);

@@ -6,7 +6,7 @@
 
 namespace kvorum::cmd {
 
-/// The flags of `kvorum grpc-proxy start` (docs/reference/flags.md, "Gateway and gRPC proxy").
+/// The flags of `kvorum grpc-proxy start` (docs/internals/etcd/flags.md, "Gateway and gRPC proxy").
 inline constexpr CommandFlag kGrpcProxyFlags[] = {
     {.name = "listen-addr", .default_value = "127.0.0.1:23790"},
     {.name = "discovery-srv", .default_value = ""},

@@ -9,7 +9,7 @@
 
 namespace kvorum::cmd {
 
-/// What the data directory was used for (docs/reference/proxy-discovery.md, "Data directory").
+/// What the data directory was used for (docs/internals/etcd/proxy-discovery.md, "Data directory").
 enum class DataDirKind { kFresh, kMember, kProxy };
 
 /// Warns of what does not belong there. Errors: it has the directories of both; or it cannot be read.
@@ -19,9 +19,10 @@ absl::StatusOr<DataDirKind> IdentifyDataDir(Env& env, const std::string& data_di
 /// of IdentifyDataDir.
 absl::StatusOr<bool> IsProxyMode(const config::Config& config, Env& env, Logger& logger);
 
-/// Runs proxy mode (docs/reference/proxy-discovery.md, "HTTP proxy") until a signal, which ends the process,
-/// or a failed start: the exit status. Serves the client URLs, and the URLs of --listen-metrics-urls; no
-/// member's flags but those of HTTP and gRPC servers, of time limits and of sizes have a meaning here.
+/// Runs proxy mode (docs/internals/etcd/proxy-discovery.md, "HTTP proxy") until a signal, which ends the
+/// process, or a failed start: the exit status. Serves the client URLs, and the URLs of
+/// --listen-metrics-urls; no member's flags but those of HTTP and gRPC servers, of time limits and of sizes
+/// have a meaning here.
 int RunProxy(const config::Config& config, JsonLogger& logger);
 
 }  // namespace kvorum::cmd

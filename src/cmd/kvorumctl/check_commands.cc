@@ -22,7 +22,7 @@ using std::chrono::seconds;
 
 constexpr seconds kDuration(60);
 constexpr seconds kCleanUpTimeout(30);
-// The thresholds for passing (docs/reference/ctl.md, "Load checks").
+// The thresholds for passing (docs/internals/etcd/ctl.md, "Load checks").
 constexpr double kMaxSlowest = 0.5;    // seconds
 constexpr double kMaxDeviation = 0.1;  // seconds
 

@@ -5,7 +5,7 @@
 
 namespace kvorum::ctl {
 
-// What `get`, `put`, `del` and each part of `txn` print (docs/reference/ctl.md, "Keys").
+// What `get`, `put`, `del` and each part of `txn` print (docs/internals/etcd/ctl.md, "Keys").
 
 void PrintSimple(Session& session, const etcdserverpb::RangeResponse& response, bool value_only = false);
 void PrintSimple(Session& session, const etcdserverpb::PutResponse& response);

@@ -10,7 +10,7 @@
 
 namespace kvorum::ctl {
 
-// The lines that `txn` and `watch -i` read (docs/reference/ctl.md, "Keys"). Errors: kExitInvalidInput.
+// The lines that `txn` and `watch -i` read (docs/internals/etcd/ctl.md, "Keys"). Errors: kExitInvalidInput.
 
 /// The words of a line: "in double quotes" with Go's escapes, 'in single quotes' as they are, or up to a
 /// space.

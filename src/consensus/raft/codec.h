@@ -9,9 +9,9 @@
 namespace kvorum::raft {
 
 // The wire form of types.h: message raftpb.* of proto/raft.proto, byte for byte as etcd 3.4 to 3.6 write it
-// (docs/reference/raft.md, "Encoding"): every scalar is written, zero or not, in ascending field order; byte
-// fields and sub-messages only where present. Decoders take both this form and the one that leaves zeros out,
-// packed and unpacked lists, and skip unknown fields. A malformed input is InvalidArgument.
+// (docs/internals/etcd/raft.md, "Encoding"): every scalar is written, zero or not, in ascending field order;
+// byte fields and sub-messages only where present. Decoders take both this form and the one that leaves zeros
+// out, packed and unpacked lists, and skip unknown fields. A malformed input is InvalidArgument.
 
 /// Which release's form to write where they differ.
 enum class WireVersion : uint8_t {

@@ -31,7 +31,7 @@ Message Append() {
           .commit = Index(8)};
 }
 
-// The bytes of docs/reference/raft.md, "Worked bytes".
+// The bytes of docs/internals/etcd/raft.md, "Worked bytes".
 
 TEST(CodecTest, WritesEveryScalarOfAMessage) {
   EXPECT_EQ(Encode36({.type = MessageType::kHeartbeat}),

@@ -52,7 +52,7 @@ struct Config {
   Random* random = nullptr;  ///< borrowed; randomises election timeouts
   Logger* logger = nullptr;  ///< borrowed; null: nothing is logged
 
-  /// Fills in the defaults that zero stands for. Errors: docs/reference/raft.md, "Configuration", in its
+  /// Fills in the defaults that zero stands for. Errors: docs/internals/etcd/raft.md, "Configuration", in its
   /// order.
   absl::Status Validate();
 };

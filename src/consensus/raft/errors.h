@@ -6,7 +6,7 @@
 
 namespace kvorum::raft {
 
-/// What a status of this folder means; the texts are etcd's (docs/reference/raft.md, "Configuration").
+/// What a status of this folder means; the texts are etcd's (docs/internals/etcd/raft.md, "Configuration").
 enum class Error : uint8_t {
   kNone,  ///< OK, or not one of ours
   kProposalDropped,

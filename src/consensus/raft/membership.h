@@ -36,7 +36,7 @@ struct Membership {
 };
 
 /// Makes the memberships that follow from a given one. Pure: nothing changes but through its results.
-/// Source: docs/reference/raft.md, "Applying a change"; thesis chapter 4.
+/// Source: docs/internals/etcd/raft.md, "Applying a change"; thesis chapter 4.
 class MembershipChanger {
  public:
   /// `last_index` is where replication to new members starts; `window` is what their inflights are copied

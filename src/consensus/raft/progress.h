@@ -45,7 +45,7 @@ enum class ProgressState : uint8_t {
 /// "StateProbe" and so on.
 std::string_view ProgressStateName(ProgressState state);
 
-/// What a leader knows of one follower's log. Source: docs/reference/raft.md, "Progress".
+/// What a leader knows of one follower's log. Source: docs/internals/etcd/raft.md, "Progress".
 /// Invariant: match < next
 struct Progress {
   Index match;        ///< known to be on the follower's disk

@@ -32,7 +32,7 @@ inline constexpr std::string_view kLogLost = "LogLost";
 ///
 /// raft.cc has the roles, the clock and the term rules, raft_election.cc elections, raft_follower.cc what a
 /// follower does, raft_leader.cc what a leader does, raft_membership.cc changes of the group. Source: the
-/// Raft paper and thesis, and docs/reference/raft.md for everything that they leave open.
+/// Raft paper and thesis, and docs/internals/etcd/raft.md for everything that they leave open.
 ///
 /// Invariant: a leader's lead is itself; a candidate has voted for itself.
 /// Invariant: lead_transferee and pending reads are a leader's alone.

@@ -15,7 +15,7 @@
 namespace kvorum::raft {
 
 /// The whole log: the stable storage, then the unstable end, with the marks of how far it is committed and
-/// applied. Source: docs/reference/raft.md, "The log".
+/// applied. Source: docs/internals/etcd/raft.md, "The log".
 ///
 /// Invariant: applied() <= applying() <= committed() <= LastIndex()
 class RaftLog {

@@ -18,7 +18,7 @@ namespace kvorum::raft {
 
 class Raft;
 
-/// What the core wants done, and in which order (docs/reference/raft.md, "Ready"):
+/// What the core wants done, and in which order (docs/internals/etcd/raft.md, "Ready"):
 /// 1. `messages` may leave at once, before anything is on disk: none of them promises anything.
 /// 2. `snapshot`, `hard_state` and `entries` go to disk, in this order; durably where `must_sync`.
 /// 3. Then `messages_after_persist` may leave: votes and append acknowledgements.
@@ -53,7 +53,7 @@ struct Status {
 
 /// One member of a Raft group, as a state machine: fed with `Step`, `Tick` and `Propose`, emptied through
 /// `GetReady`. No I/O, no clock, no thread; time is ticks, randomness comes from the config's generator.
-/// Not thread-safe. A broken invariant (docs/reference/raft.md, "Log lines") is a KVORUM_CHECK.
+/// Not thread-safe. A broken invariant (docs/internals/etcd/raft.md, "Log lines") is a KVORUM_CHECK.
 class RawNode {
  public:
   /// Errors: what Config::Validate gives. The storage's content is where the node goes on from.

@@ -15,8 +15,8 @@
 
 namespace kvorum::raft {
 
-// The data of the consensus algorithm. Wire form: codec.h. Source: docs/reference/raft.md, "Messages"; the
-// Raft paper (Ongaro, Ousterhout 2014), figure 2.
+// The data of the consensus algorithm. Wire form: codec.h. Source: docs/internals/etcd/raft.md, "Messages";
+// the Raft paper (Ongaro, Ousterhout 2014), figure 2.
 
 using NodeId = StrongInt<struct NodeIdTag, uint64_t>;
 using Term = StrongInt<struct TermTag, uint64_t>;

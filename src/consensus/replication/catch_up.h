@@ -11,9 +11,9 @@
 
 namespace kvorum::replication {
 
-/// The leader's side of followers that are behind the log in memory (docs/overload.md, "Lagging members").
-/// Decides whether they get entries from the WAL or a snapshot, how much of the WAL is kept for them, and
-/// when writers wait for them. On the Raft thread only.
+/// The leader's side of followers that are behind the log in memory (docs/internals/architecture.md,
+/// "Catching up a lagging member"). Decides whether they get entries from the WAL or a snapshot, how much of
+/// the WAL is kept for them, and when writers wait for them. On the Raft thread only.
 class CatchUp {
  public:
   /// Borrows all. `transport` may be null.

@@ -6,7 +6,7 @@
 
 namespace kvorum::replication {
 
-// The texts are etcd's (docs/reference/v3-errors.md).
+// The texts are etcd's (docs/internals/etcd/v3-errors.md).
 
 inline absl::Status StoppedError() { return absl::UnavailableError("etcdserver: server stopped"); }
 inline absl::Status TimeoutError() { return absl::UnavailableError("etcdserver: request timed out"); }

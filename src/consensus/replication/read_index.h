@@ -11,7 +11,7 @@
 
 namespace kvorum::replication {
 
-/// Confirms linearizable reads (docs/reference/raft.md, "Linearizable reads"), by the shortest way:
+/// Confirms linearizable reads (docs/internals/etcd/raft.md, "Linearizable reads"), by the shortest way:
 ///
 /// | this member is                      | it asks                                          | Raft thread |
 /// | alone                               | nobody (SharedState::ReadsAreConfirmed)          | no          |

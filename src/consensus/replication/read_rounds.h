@@ -21,9 +21,10 @@ struct PendingRead {
   bool is_ahead = false;  ///< the read waits until its entries are previewed, not until they are applied
 };
 
-/// Linearizable reads (docs/reference/raft.md, "Linearizable reads"; docs/reference/apply.md, "Request ids
-/// and limits"): one round with the leader serves every read that was waiting when it started; its answer is
-/// an index, and the reads are confirmed once that was applied. Thread-safe; reads are told without the lock.
+/// Linearizable reads (docs/internals/etcd/raft.md, "Linearizable reads"; docs/internals/etcd/apply.md,
+/// "Request ids and limits"): one round with the leader serves every read that was waiting when it started;
+/// its answer is an index, and the reads are confirmed once that was applied. Thread-safe; reads are told
+/// without the lock.
 class ReadRounds {
  public:
   /// `first_round`: no other member, and no earlier run of this one, may come near it.

@@ -18,8 +18,8 @@ namespace kvorum::replication {
 /// was this leader, which still leads in it now. A leader of a later term would have needed, by t, the vote
 /// of one of the two, and the vote of neither had left. So everything that was acknowledged before t was
 /// committed by this leader or before its term, and lies at or before its commit index once it has committed
-/// an entry of its own term (docs/reference/raft.md, "Linearizable reads"). How long the question was on its
-/// way does not matter.
+/// an entry of its own term (docs/internals/etcd/raft.md, "Linearizable reads"). How long the question was on
+/// its way does not matter.
 ///
 /// Questions without a stamp, those of etcd's members among them, are the core's.
 class ReadWitness {

@@ -15,8 +15,8 @@
 namespace kvorum::snap {
 
 /// The snapshot files of one member: `%016x-%016x.snap` (term, index) in one directory, and beside them the
-/// databases received with snapshots, `%016x.snap.db` (index). Format: docs/formats.md, "Snapshot files". Not
-/// thread-safe.
+/// databases received with snapshots, `%016x.snap.db` (index). Format: docs/internals/formats.md, "Snapshot
+/// files". Not thread-safe.
 class Snapshotter {
  public:
   /// Everything is borrowed; `metrics` may be null.

@@ -47,7 +47,7 @@ class SnapSnapshotter : public ::testing::Test {
 
 constexpr std::string_view kName12 = "0000000000000001-0000000000000002.snap";
 
-// The bytes of docs/formats.md, "Snapshot files".
+// The bytes of docs/internals/formats.md, "Snapshot files".
 TEST(SnapFile, HasTheFormatOfEtcd) {
   const std::string golden = absl::HexStringToBytes("0884e7afb20712120a027b7d120c0a0608020803280010021801");
   EXPECT_EQ(absl::BytesToHexString(EncodeFile(MakeSnapshot(1, 2))), absl::BytesToHexString(golden));

@@ -22,7 +22,8 @@ using Place = RecordReader::Place;
 
 std::string BytesOf(FrameEncoder& encoder) { return fmt::format("{}", fmt::join(encoder.Pieces(), "")); }
 
-/// The frames of the golden table (docs/formats.md, "Worked bytes"), in hex, in the order of Golden().
+/// The frames of the golden table (docs/internals/formats.md, "Worked bytes"), in hex, in the order of
+/// Golden().
 constexpr std::string_view kGolden[] = {
     "04000000000000840804100000000000",
     "1000000000000000080110edf1f6be021a0608a22210c466",

@@ -38,8 +38,8 @@ enum class Collect : uint8_t {
   kUntilReplaced,
 };
 
-/// Reads the segments, one after another (docs/reference/wal-and-snap.md, "Reading the log"). `start` is the
-/// snapshot before the entries wanted. Errors: DataLoss, with file and offset.
+/// Reads the segments, one after another (docs/internals/etcd/wal-and-snap.md, "Reading the log"). `start` is
+/// the snapshot before the entries wanted. Errors: DataLoss, with file and offset.
 absl::StatusOr<LogContents> ReadSegments(Env& env, const std::string& directory,
                                          std::span<const Segment> segments, const SnapshotRecord& start,
                                          Collect collect, EntryData data = EntryData::kLoad);

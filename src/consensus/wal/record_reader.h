@@ -16,7 +16,7 @@ struct Record {
   std::string_view data;  ///< a view into the segment
 };
 
-/// Walks over the records of one segment and checks the checksum chain (docs/reference/wal-and-snap.md,
+/// Walks over the records of one segment and checks the checksum chain (docs/internals/etcd/wal-and-snap.md,
 /// "Reading the log"). Trusts no byte. Not thread-safe.
 class RecordReader {
  public:

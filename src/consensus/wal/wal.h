@@ -66,7 +66,7 @@ struct Recovered {
 };
 
 /// The write-ahead log of one member: segments of records in one directory, each with a checksum that covers
-/// everything before it. In etcd's format (docs/formats.md, "The write-ahead log"). One writer; not
+/// everything before it. In etcd's format (docs/internals/formats.md, "The write-ahead log"). One writer; not
 /// thread-safe.
 ///
 /// A failed write or sync is final: every later call gives the same error, and nothing is written any more.

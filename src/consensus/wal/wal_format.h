@@ -4,7 +4,7 @@
 
 namespace kvorum::wal {
 
-// The write-ahead log's files (docs/formats.md, "The write-ahead log").
+// The write-ahead log's files (docs/internals/formats.md, "The write-ahead log").
 //
 //   segment := frame* (zero bytes to the end)
 //   frame   := length record padding

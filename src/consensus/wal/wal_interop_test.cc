@@ -92,7 +92,7 @@ int FreePort() {
   return ntohs(address.sin_port);
 }
 
-/// The first 8 bytes of the SHA-1 (docs/reference/apply.md, "Member ids").
+/// The first 8 bytes of the SHA-1 (docs/internals/etcd/apply.md, "Member ids").
 uint64_t IdOf(const std::string& text) {
   unsigned char digest[SHA_DIGEST_LENGTH];
   SHA1(reinterpret_cast<const unsigned char*>(text.data()), text.size(), digest);

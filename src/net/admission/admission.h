@@ -46,8 +46,8 @@ struct Account {
   std::atomic<int64_t> connections{0};
 };
 
-/// Divides a member's memory and time between its clients (docs/overload.md). Shared by the server and its
-/// Clients. Thread-safe.
+/// Divides a member's memory and time between its clients (docs/internals/architecture.md, "Admission").
+/// Shared by the server and its Clients. Thread-safe.
 class Admission : public std::enable_shared_from_this<Admission> {
  public:
   /// Further names share the account "others".

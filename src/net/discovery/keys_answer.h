@@ -10,7 +10,8 @@
 
 namespace kvorum::discovery {
 
-/// A node of the v2 key space (docs/reference/v2-keys.md, "Nodes and events"), as far as discovery needs it.
+/// A node of the v2 key space (docs/internals/etcd/v2-keys.md, "Nodes and events"), as far as discovery needs
+/// it.
 struct KeysNode {
   std::string key;
   std::string value;

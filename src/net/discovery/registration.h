@@ -27,7 +27,7 @@ enum class Failure : uint8_t { kOther, kFull, kDuplicateId, kDuplicateName };
 
 inline constexpr uint64_t kMaxRetries = std::numeric_limits<uint32_t>::max();
 
-// The errors that both protocols know (docs/reference/proxy-discovery.md, "Discovery errors").
+// The errors that both protocols know (docs/internals/etcd/proxy-discovery.md, "Discovery errors").
 absl::Status FullError();
 absl::Status DuplicateIdError();
 absl::Status DuplicateNameError();

@@ -143,7 +143,7 @@ class Session {
     return absl::FailedPreconditionError(answer.error->text);
   }
 
-  // The steps of docs/reference/proxy-discovery.md, "Registration".
+  // The steps of docs/internals/etcd/proxy-discovery.md, "Registration".
 
   absl::StatusOr<View> CheckOnce() {
     View view;

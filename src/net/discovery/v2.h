@@ -24,10 +24,10 @@ struct V2Options {
 };
 
 /// Registers a first member with the service and waits until there are as many as the token's size says:
-/// their text as --initial-cluster has it (docs/reference/proxy-discovery.md, "Discovery by the v2
+/// their text as --initial-cluster has it (docs/internals/etcd/proxy-discovery.md, "Discovery by the v2
 /// protocol"). Blocks, for as long as the others take, and while the service can't be reached. Errors:
-/// docs/reference/proxy-discovery.md, "Discovery errors"; `IsFull` tells the one after which a proxy may be
-/// started instead.
+/// docs/internals/etcd/proxy-discovery.md, "Discovery errors"; `IsFull` tells the one after which a proxy may
+/// be started instead.
 absl::StatusOr<std::string> JoinV2(const V2Options& options, const Registration& self);
 bool IsFull(const absl::Status& status);
 

@@ -35,9 +35,9 @@ struct V3Options {
 };
 
 /// Registers a first member in the v3 key space of the service and waits for the others: their text as
-/// --initial-cluster has it (docs/reference/proxy-discovery.md, "Discovery by the v3 protocol"). Blocks, for
-/// as long as they take, and while the service can't be reached. A member that registered before may do so
-/// again.
+/// --initial-cluster has it (docs/internals/etcd/proxy-discovery.md, "Discovery by the v3 protocol"). Blocks,
+/// for as long as they take, and while the service can't be reached. A member that registered before may do
+/// so again.
 absl::StatusOr<std::string> JoinV3(const V3Options& options, const Registration& self);
 
 }  // namespace kvorum::discovery

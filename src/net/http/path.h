@@ -6,7 +6,7 @@
 
 namespace kvorum::http {
 
-// Paths of URLs, as Go's request multiplexer has them (docs/reference/v2-keys.md, "Paths"). All pure.
+// Paths of URLs, as Go's request multiplexer has them (docs/internals/etcd/v2-keys.md, "Paths"). All pure.
 
 /// Takes the percent-encoding off, into `*buffer`; a path that has none is given as it is. Null where it is
 /// malformed or the text has control characters: no path then.

@@ -48,7 +48,7 @@ struct ServerOptions {
   std::chrono::nanoseconds header_timeout = std::chrono::minutes(5);
   /// HTTP/1.1: an idle connection is closed after this; 0: never.
   std::chrono::nanoseconds idle_timeout{0};
-  // gRPC's keep-alive (docs/reference/v3-api.md, "Limits and keep-alive").
+  // gRPC's keep-alive (docs/internals/etcd/v3-api.md, "Limits and keep-alive").
   std::chrono::nanoseconds keepalive_min_time = std::chrono::seconds(5);
   std::chrono::nanoseconds keepalive_interval = std::chrono::hours(2);
   std::chrono::nanoseconds keepalive_timeout = std::chrono::seconds(20);

@@ -162,7 +162,7 @@ struct Report {
   bool IsOfHistory(const identity::HistoryId& id) const { return !history || identity::Match(*history, id); }
   /// The space for a second database, whose file can be twice the size of the bytes in use.
   int64_t database_copy_bytes() const { return 2 * database_bytes_in_use; }
-  /// The free space that the data directory needs (docs/checklist.md, "Free disk space").
+  /// The free space that the data directory needs (docs/guide/production.md, "Disk space").
   int64_t needed_disk_bytes() const {
     return database_copy_bytes() + (disks.wal_free_bytes ? 0 : disks.wal_growth_bytes);
   }

@@ -10,7 +10,8 @@
 
 namespace kvorum::health {
 
-// How the members' flags and the recorded settings give the values in force (docs/settings.md).
+// How the members' flags and the recorded settings give the values in force (docs/reference/configuration.md,
+// "Cluster settings").
 
 /// The member's flag for a setting. Null if the member has not reported since the cluster last changed, or if
 /// the setting has no flag. A member that cannot report a flag is assumed to have the observer's.

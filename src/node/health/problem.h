@@ -10,7 +10,7 @@
 
 namespace kvorum::health {
 
-/// Each has an entry in docs/troubleshooting.md, "Problem codes".
+/// Each has an entry in docs/guide/troubleshooting.md, "Problem codes".
 enum class Code : uint8_t {
   kQuorumLost,
   kNoLeader,

@@ -6,8 +6,8 @@
 
 namespace kvorum::health {
 
-/// Why a change of the membership could leave the cluster without a quorum (docs/reference/apply.md, "Checks
-/// before a change").
+/// Why a change of the membership could leave the cluster without a quorum (docs/internals/etcd/apply.md,
+/// "Checks before a change").
 enum class Risk : uint8_t { kNone, kTooFewStarted, kTooFewConnected };
 
 Risk RiskOfAdding(const ClusterHealth& health, cluster::Role role);

@@ -44,7 +44,7 @@ class Database {
 
   /// See mvcc::Store::Hash.
   virtual void HashKv(int64_t revision, absl::AnyInvocable<void(absl::StatusOr<mvcc::HashResult>)> done) = 0;
-  /// Hashes all buckets (docs/reference/v3-api.md, "Hash").
+  /// Hashes all buckets (docs/internals/etcd/v3-api.md, "Hash").
   virtual void Hash(absl::AnyInvocable<void(absl::StatusOr<uint32_t>)> done) = 0;
 
   virtual void Read(absl::AnyInvocable<void(absl::StatusOr<DatabaseView>)> done) = 0;

@@ -24,7 +24,7 @@ absl::Status NoneInProgressError() {
 }
 
 /// The oldest cluster version whose members all know the entry that begins a downgrade
-/// (docs/reference/apply.md, "Who writes what").
+/// (docs/internals/etcd/apply.md, "Who writes what").
 constexpr cluster::Version kFirstWithDowngrades{.major = 3, .minor = 5};
 
 /// "3.6" or "3.6.4"; the patch is left out.

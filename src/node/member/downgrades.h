@@ -7,7 +7,8 @@
 
 namespace kvorum::member {
 
-/// Downgrades of the cluster that clients ask for (docs/reference/v3-api.md, "Maintenance"). Thread-safe.
+/// Downgrades of the cluster that clients ask for (docs/internals/etcd/v3-api.md, "Maintenance").
+/// Thread-safe.
 class Downgrades {
  public:
   using Action = DowngradeAction;

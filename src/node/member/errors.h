@@ -5,7 +5,7 @@
 
 namespace kvorum::member {
 
-// The errors of a member, with etcd's texts (docs/reference/v3-errors.md).
+// The errors of a member, with etcd's texts (docs/internals/etcd/v3-errors.md).
 
 using replication::NotLeaderError;
 using replication::StoppedError;

@@ -14,10 +14,10 @@
 namespace kvorum::member {
 
 /// On the leader: has leases that ended revoked, and writes the checkpoints that the lessor asks for
-/// (docs/reference/apply.md, "Request ids and limits"). Revocations go in windows: the next one is proposed
-/// when the one before was applied, so that many leases which end at once neither flood the log nor wait for
-/// a clock. One entry of checkpoints is under way at a time. Lives on the apply executor; not thread-safe
-/// unless a method says so.
+/// (docs/internals/etcd/apply.md, "Request ids and limits"). Revocations go in windows: the next one is
+/// proposed when the one before was applied, so that many leases which end at once neither flood the log nor
+/// wait for a clock. One entry of checkpoints is under way at a time. Lives on the apply executor; not
+/// thread-safe unless a method says so.
 class LeaseKeeper {
  public:
   LeaseKeeper(lease::Lessor* lessor, Proposer* proposer, Metrics* metrics, const Ports& ports,

@@ -12,7 +12,7 @@ namespace kvorum::member {
 
 /// Renewals and queries of leases, which only the leader can answer: here where this member leads, else on
 /// the leader through its peer URLs, with backoff until the request timeout
-/// (docs/reference/peer-protocol.md, "/leases"). Thread-safe.
+/// (docs/internals/etcd/peer-protocol.md, "/leases"). Thread-safe.
 class LeaseRequests final : public Leases {
  public:
   /// `write_resets`: has the log take what renewals wait for (lease::Lessor::TakeResets).

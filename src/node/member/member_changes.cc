@@ -61,7 +61,7 @@ void MemberChanges::ChangeAsLeader(ConfChangeType type, cluster::Member member, 
   proposer_->ProposeDecision(type, std::move(member), decided_at, WithMembers(std::move(done)));
 }
 
-// ---- What would risk the quorum (docs/reference/apply.md, "Checks before a change").
+// ---- What would risk the quorum (docs/internals/etcd/apply.md, "Checks before a change").
 
 absl::Status MemberChanges::CheckAdd(const cluster::Member& member) const {
   const health::ClusterHealth health = health_->Current();

@@ -15,8 +15,8 @@
 namespace kvorum::member {
 
 /// Changes of the membership that clients ask for: checked against what would risk the quorum, proposed as
-/// conf changes, answered when applied (docs/reference/apply.md, "Membership changes";
-/// docs/reference/v3-api.md, "Members"). Thread-safe.
+/// conf changes, answered when applied (docs/internals/etcd/apply.md, "Membership changes";
+/// docs/internals/etcd/v3-api.md, "Members"). Thread-safe.
 class MemberChanges final : public Membership {
  public:
   using Done = MembersDone;

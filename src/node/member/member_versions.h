@@ -16,7 +16,7 @@ std::optional<cluster::Version> OldestRelease(const health::ClusterHealth& healt
 
 /// The form in which the log has members' attributes and the cluster's version. Releases before 3.6 write
 /// both as requests of etcd's v2 store. 3.4 crashes on the newer form, and 3.7 on the older one
-/// (docs/reference/apply.md, "Who writes what").
+/// (docs/internals/etcd/apply.md, "Who writes what").
 enum class MembershipForm : uint8_t { kLegacy, kCurrent };
 /// The form that the oldest member understands, by the cluster's version alone; nothing if that says too
 /// little. A cluster gets "3.0.0" if not every member could be asked.

@@ -15,9 +15,9 @@ namespace kvorum::member {
 using MembersDone = absl::AnyInvocable<void(absl::StatusOr<std::vector<cluster::Member>>)>;
 enum class DowngradeAction : uint8_t { kValidate, kEnable, kCancel };
 
-/// Changes of the cluster (docs/reference/v3-api.md, "Members"). See Member for threads. A deadline counts up
-/// to MemberOptions::request_timeout() from now. Errors: those of docs/reference/v3-errors.md, "Internal
-/// texts", and those of Writes.
+/// Changes of the cluster (docs/internals/etcd/v3-api.md, "Members"). See Member for threads. A deadline
+/// counts up to MemberOptions::request_timeout() from now. Errors: those of docs/internals/etcd/v3-errors.md,
+/// "Internal texts", and those of Writes.
 class Membership {
  public:
   virtual ~Membership() = default;

@@ -14,8 +14,8 @@
 
 namespace kvorum::member {
 
-/// A member's own metrics (docs/reference/metrics.md, "Server"). Where no registry is given they are counted
-/// for nobody.
+/// A member's own metrics (docs/internals/etcd/metrics.md, "Server"). Where no registry is given they are
+/// counted for nobody.
 class Metrics {
  public:
   Metrics(metrics::Registry* registry, MemberId id, std::shared_ptr<const SharedState> state,

@@ -102,7 +102,7 @@ struct PeerMembers {
   std::vector<cluster::Member> members;
 };
 
-/// Questions to other members over their peer URLs (docs/reference/peer-protocol.md, "Questions to other
+/// Questions to other members over their peer URLs (docs/internals/etcd/peer-protocol.md, "Questions to other
 /// members"). The URLs are tried in turn, once, until one answers; the caller tries again where that makes
 /// sense. Errors besides the answer's own: Unavailable where none could be reached, DeadlineExceeded.
 /// Thread-safe; nothing blocks; `done` runs on any thread, once.

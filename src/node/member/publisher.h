@@ -8,7 +8,7 @@
 namespace kvorum::member {
 
 /// Tells the cluster this member's name and client URLs through the log, again until it succeeds
-/// (docs/reference/apply.md, "Who writes what"). Lives on the apply executor; not thread-safe.
+/// (docs/internals/etcd/apply.md, "Who writes what"). Lives on the apply executor; not thread-safe.
 class Publisher {
  public:
   Publisher(const cluster::Cluster* cluster, health::HealthPoller* health, Proposer* proposer,

@@ -9,7 +9,7 @@
 namespace kvorum::member {
 
 /// What a transport counts of the messages that append to logs, for those who show it
-/// (docs/reference/v2-keys.md, "/v2/stats/self" and "/v2/stats/leader"). Thread-safe.
+/// (docs/internals/etcd/v2-keys.md, "/v2/stats/self" and "/v2/stats/leader"). Thread-safe.
 class TrafficStats {
  public:
   virtual ~TrafficStats() = default;

@@ -9,8 +9,8 @@
 namespace kvorum::member {
 
 /// On the leader: tells the log the time twice a second while keys of the v2 API may expire, which makes
-/// every member remove the same ones at the same place (docs/reference/v2-replication.md, "Expiry"). Nothing
-/// else expires them. Lives on the apply executor; not thread-safe.
+/// every member remove the same ones at the same place (docs/internals/etcd/v2-replication.md, "Expiry").
+/// Nothing else expires them. Lives on the apply executor; not thread-safe.
 class V2Expirer {
  public:
   V2Expirer(const v2store::Store* store, V2Clock* clock, const V2Gate* gate, Proposer* proposer,

@@ -13,7 +13,7 @@ namespace kvorum::member {
 /// Keeps requests of the v2 API out of the log while a member could not apply them: etcd 3.6 and later crash
 /// on one. That is a member that names such a release, or one that has started and cannot be asked while the
 /// cluster's version is 3.6 or later. A member that was added and has not started holds nothing up
-/// (docs/v2.md). Thread-safe.
+/// (docs/reference/v2.md). Thread-safe.
 class V2Gate {
  public:
   /// Borrows both.

@@ -32,7 +32,7 @@ struct Proposal {
   std::unique_ptr<LateWait> late = nullptr;  ///< may be null
 };
 
-/// The result of a request of the v2 API (docs/reference/v2-replication.md).
+/// The result of a request of the v2 API (docs/internals/etcd/v2-replication.md).
 struct V2Outcome {
   /// The error has etcd's internal text. FailedPrecondition names a member that cannot apply v2 requests.
   absl::Status status;
@@ -53,11 +53,11 @@ class Writes {
  public:
   virtual ~Writes() = default;
 
-  /// Unique among all members and runs (docs/reference/apply.md, "Request ids and limits").
+  /// Unique among all members and runs (docs/internals/etcd/apply.md, "Request ids and limits").
   virtual apply::RequestId NextRequestId() = 0;
   /// Proposes the requests in order, with one wake-up of the member's threads. Moves from `proposals`. Errors
   /// besides the requests' own: "etcdserver: request is too large", "etcdserver: too many requests",
-  /// "etcdserver: request timed out" and its variants (docs/reference/v3-errors.md, "Time-outs"),
+  /// "etcdserver: request timed out" and its variants (docs/internals/etcd/v3-errors.md, "Time-outs"),
   /// "etcdserver: server stopped".
   virtual void ProposeAll(std::span<Proposal> proposals) = 0;
   /// Returns "etcdserver: no space", and raises the alarm, if a write of `cost_bytes` would cross the quota.

@@ -24,9 +24,10 @@ std::unique_ptr<member::PeerCalls> NewCalls(http::Client* client, Logger* logger
 using MeasurementsSince = std::function<kvorumpb::Measurements(int64_t unix_seconds)>;
 
 /// Answers what PeerCalls asks: /members, /members/promote/<id>, /members/hashkv, /leases, /leases/internal,
-/// /downgrade/enabled, /kvorum/leases, /kvorum/report, /kvorum/defragment (docs/reference/peer-protocol.md,
-/// "Questions to other members"). Other paths are 404. Everything is borrowed. `check_root`: who may promote.
-/// With `stop_turn`, also answers /kvorum/stop-turn and /kvorum/stopping.
+/// /downgrade/enabled, /kvorum/leases, /kvorum/report, /kvorum/defragment
+/// (docs/internals/etcd/peer-protocol.md, "Questions to other members"). Other paths are 404. Everything is
+/// borrowed. `check_root`: who may promote. With `stop_turn`, also answers /kvorum/stop-turn and
+/// /kvorum/stopping.
 std::unique_ptr<http::Handler> NewCallsHandler(member::Member* member, Logger* logger,
                                                http::RootCheck check_root = {},
                                                MeasurementsSince measurements = {},

@@ -16,8 +16,8 @@ namespace kvorum::peer {
 inline constexpr std::string_view kDefragmentPath = "/kvorum/defragment";
 inline constexpr std::string_view kRenewalsPath = "/kvorum/leases";
 
-// The bodies of the questions that members ask each other (docs/reference/peer-protocol.md, "Questions to
-// other members"). The list of members is in cluster/members_json.h. Everything that parses: DataLoss for
+// The bodies of the questions that members ask each other (docs/internals/etcd/peer-protocol.md, "Questions
+// to other members"). The list of members is in cluster/members_json.h. Everything that parses: DataLoss for
 // what is none.
 
 // /members/hashkv
@@ -40,8 +40,8 @@ struct Renewed {
 std::string EncodeRenewed(const Renewed& renewed);
 absl::StatusOr<Renewed> ParseRenewed(std::string_view bytes);
 
-// /kvorum/leases (docs/formats.md, "Batches of lease renewals"). The request is a list of lease IDs, and the
-// response a list of results.
+// /kvorum/leases (docs/internals/formats.md, "Batches of lease renewals"). The request is a list of lease
+// IDs, and the response a list of results.
 std::string EncodeNumbers(const std::vector<int64_t>& numbers);
 absl::StatusOr<std::vector<int64_t>> ParseNumbers(std::string_view bytes);
 

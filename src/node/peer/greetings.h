@@ -13,7 +13,7 @@
 
 namespace kvorum::peer {
 
-// The wire format of the join handshake (docs/formats.md, "Greetings").
+// The wire format of the join handshake (docs/internals/formats.md, "Greetings").
 
 inline constexpr std::string_view kGreetPath = "/kvorum/greet";
 inline constexpr std::string_view kProofHeader = "x-kvorum-proof";

@@ -14,7 +14,7 @@
 
 namespace kvorum::peer {
 
-// Who speaks, in the headers of every request of /raft (docs/reference/peer-protocol.md, "Headers").
+// Who speaks, in the headers of every request of /raft (docs/internals/etcd/peer-protocol.md, "Headers").
 
 inline constexpr std::string_view kIncompatibleVersion = "incompatible version";
 inline constexpr std::string_view kClusterIdMismatch = "cluster ID mismatch";

@@ -4,7 +4,7 @@
 
 namespace kvorum::peer {
 
-// The codec of the message stream (docs/reference/peer-protocol.md, "Message stream"): each message as a
+// The codec of the message stream (docs/internals/etcd/peer-protocol.md, "Message stream"): each message as a
 // frame of its length, 8 bytes big-endian, and its bytes. The link's heartbeat is a MsgHeartbeat from nobody
 // to nobody.
 

@@ -4,8 +4,8 @@
 
 namespace kvorum::peer {
 
-// The codec of the msgapp stream, version 2 (docs/reference/peer-protocol.md, "Append stream"): a type byte,
-// and then
+// The codec of the msgapp stream, version 2 (docs/internals/etcd/peer-protocol.md, "Append stream"): a type
+// byte, and then
 //   0  the link's heartbeat: nothing more
 //   1  entries that follow what was sent last: their number, each one's length and bytes, the commit index
 //   2  a whole message: its length and bytes

@@ -6,8 +6,8 @@
 
 namespace kvorum::peer {
 
-/// A connection of another member that says nothing for so long is closed (docs/reference/peer-protocol.md,
-/// "Queues and time limits").
+/// A connection of another member that says nothing for so long is closed
+/// (docs/internals/etcd/peer-protocol.md, "Queues and time limits").
 inline constexpr std::chrono::seconds kSilenceLimit(5);
 
 /// Who answers what on a peer URL. All borrowed.

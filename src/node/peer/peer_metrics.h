@@ -5,8 +5,8 @@
 
 namespace kvorum::peer {
 
-/// The etcd_network_* and etcd_snap_db_* metrics of what goes between members (docs/reference/metrics.md,
-/// "Disk and snapshots" and "Network"). Thread-safe.
+/// The etcd_network_* and etcd_snap_db_* metrics of what goes between members
+/// (docs/internals/etcd/metrics.md, "Disk and snapshots" and "Network"). Thread-safe.
 struct PeerMetrics {
   PeerMetrics(metrics::Registry& registry, raft::NodeId local);
 

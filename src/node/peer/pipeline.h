@@ -8,8 +8,8 @@
 namespace kvorum::peer {
 
 /// Posts messages one by one, over at most four connections: what is used while a stream is not there, and
-/// for members that we only know from their own posts (docs/reference/peer-protocol.md, "Pipeline"). On the
-/// transport's loop only; shared between its peer and the posts under way.
+/// for members that we only know from their own posts (docs/internals/etcd/peer-protocol.md, "Pipeline"). On
+/// the transport's loop only; shared between its peer and the posts under way.
 class Pipeline final : public std::enable_shared_from_this<Pipeline> {
  public:
   /// `urls` lives until `Stop`. `meter` is null for one that is no peer: then nobody is told of failures.

@@ -12,8 +12,8 @@ namespace kvorum::peer {
 inline constexpr std::chrono::seconds kProbeInterval(4);
 
 /// Asks a peer again and again whether it is there, for the round-trip time and the difference of the clocks
-/// (docs/reference/peer-protocol.md, "Probes"). On the transport's loop only; shared between its peer and the
-/// probe under way.
+/// (docs/internals/etcd/peer-protocol.md, "Probes"). On the transport's loop only; shared between its peer
+/// and the probe under way.
 class Prober final : public std::enable_shared_from_this<Prober> {
  public:
   /// `urls` lives until `Stop`.

@@ -9,7 +9,8 @@
 
 namespace kvorum::peer {
 
-// Interprets error responses to /raft requests (docs/reference/peer-protocol.md, "Pipeline" and "Streams").
+// Interprets error responses to /raft requests (docs/internals/etcd/peer-protocol.md, "Pipeline" and
+// "Streams").
 
 inline constexpr std::string_view kFromRemovedMember = "cannot process message from removed member";
 inline constexpr std::string_view kToMismatchedMember = "cannot process message to mismatch member";

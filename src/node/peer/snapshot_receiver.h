@@ -13,7 +13,7 @@ namespace kvorum::peer {
 
 /// A snapshot that a peer posts: reads the message, lets the database be written beside the loop, holding
 /// the peer back where the disk is slower, and hands the message on when the database is durable
-/// (docs/reference/peer-protocol.md, "Snapshots"). On the connection's loop.
+/// (docs/internals/etcd/peer-protocol.md, "Snapshots"). On the connection's loop.
 class SnapshotSink final : public http::RequestSink {
  public:
   SnapshotSink(std::shared_ptr<TransportCore> core, Sender sender, DatabaseForm form,

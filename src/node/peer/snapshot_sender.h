@@ -9,8 +9,8 @@ namespace kvorum::peer {
 
 /// One snapshot on its way to a peer: the message, and behind it the database, as records or as a file of
 /// etcd's, made and read beside the loop and sent as fast as the peer takes it
-/// (docs/reference/peer-protocol.md, "Snapshots"). On the transport's loop; shared between its peer and what
-/// is under way.
+/// (docs/internals/etcd/peer-protocol.md, "Snapshots"). On the transport's loop; shared between its peer and
+/// what is under way.
 class SnapshotSender final : public http::ResponseSink, public std::enable_shared_from_this<SnapshotSender> {
  public:
   /// What became of it, once, never inside a call.

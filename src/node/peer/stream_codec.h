@@ -15,8 +15,8 @@
 namespace kvorum::peer {
 
 // The two ways in which raft messages stand in a long-lived stream between members
-// (docs/reference/peer-protocol.md, "Message stream" and "Append stream"). Both sides of a connection keep
-// state for its life.
+// (docs/internals/etcd/peer-protocol.md, "Message stream" and "Append stream"). Both sides of a connection
+// keep state for its life.
 
 enum class StreamType : uint8_t { kMessage, kMsgApp };
 

@@ -11,8 +11,8 @@
 namespace kvorum::peer {
 
 /// One of the two streams that this member dials to a peer, and reads the peer's messages from: dials again
-/// whenever it breaks, until stopped (docs/reference/peer-protocol.md, "Streams"). On the transport's loop
-/// only; shared between its peer and the exchange under way.
+/// whenever it breaks, until stopped (docs/internals/etcd/peer-protocol.md, "Streams"). On the transport's
+/// loop only; shared between its peer and the exchange under way.
 class StreamReader final : public http::ResponseSink, public std::enable_shared_from_this<StreamReader> {
  public:
   /// `urls` and `status` are the peer's, and live until `Stop`.

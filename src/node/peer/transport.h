@@ -46,7 +46,7 @@ struct TransportOptions {
   std::function<std::unique_ptr<RecordSink>(backend::AppliedPosition)> new_database = nullptr;
 };
 
-/// The wire between members (docs/reference/peer-protocol.md): to each peer two streams, a pipeline,
+/// The wire between members (docs/internals/etcd/peer-protocol.md): to each peer two streams, a pipeline,
 /// snapshots and probes; and the handler that answers those of the peers. Everything of PeerTransport may be
 /// called before Start.
 class Transport : public member::PeerTransport {

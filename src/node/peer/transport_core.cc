@@ -206,7 +206,7 @@ void TransportCore::Send(std::vector<raft::Message> messages) {
 }
 
 void TransportCore::Dispatch(std::vector<raft::Message> messages) {
-  // Of the acknowledgements in a batch the last says all (docs/reference/peer-protocol.md, "Channels").
+  // Of the acknowledgements in a batch the last says all (docs/internals/etcd/peer-protocol.md, "Channels").
   absl::flat_hash_set<raft::NodeId> acknowledged;
   for (auto message = messages.rbegin(); message != messages.rend(); ++message) {
     if (message->type == raft::MessageType::kAppResp && !acknowledged.insert(message->to).second) {

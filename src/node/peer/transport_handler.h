@@ -8,7 +8,7 @@
 
 namespace kvorum::peer {
 
-/// Answers /raft, /raft/stream/…, /raft/snapshot and /raft/probing (docs/reference/peer-protocol.md).
+/// Answers /raft, /raft/stream/…, /raft/snapshot and /raft/probing (docs/internals/etcd/peer-protocol.md).
 class TransportHandler final : public http::Handler {
  public:
   explicit TransportHandler(std::shared_ptr<TransportCore> core);

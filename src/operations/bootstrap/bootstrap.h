@@ -25,7 +25,7 @@
 
 namespace kvorum::bootstrap {
 
-/// Where everything of one member lies (design: docs/formats.md).
+/// Where everything of one member lies (design: docs/internals/formats.md).
 struct Layout {
   std::string data_dir;
   std::string member_dir;   ///< data_dir/member

@@ -13,8 +13,8 @@
 
 namespace kvorum::bootstrap {
 
-/// The identity file (docs/formats.md, "The identity file"), which is replaced atomically. Thread-safe; all
-/// methods may wait for the disk.
+/// The identity file (docs/internals/formats.md, "The identity file"), which is replaced atomically.
+/// Thread-safe; all methods may wait for the disk.
 class IdentityFile {
  public:
   /// Writes nothing. Side files of release 0.2 take precedence: each Update removes them, so any that exist

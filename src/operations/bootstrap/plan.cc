@@ -250,8 +250,8 @@ std::optional<Plan> UseStoredData(StartContext& start) {
   return std::nullopt;
 }
 
-/// The table of docs/architecture.md, "Starting a member". A row returns nothing if it does not match, and
-/// may update the identity record for the rows below. Decide itself has the last two rows.
+/// The table of docs/internals/architecture.md, "Starting a member". A row returns nothing if it does not
+/// match, and may update the identity record for the rows below. Decide itself has the last two rows.
 constexpr std::array kStartupTable = {
     &RefuseIfInterrupted,  // a restore, a forced start or a rejoin was interrupted, and the flag is missing
     &TakeNewId,            // --join, and the machine has no member ID or is leaving its cluster

@@ -11,7 +11,7 @@
 
 namespace kvorum::maintenance {
 
-/// The policy of automatic compaction (docs/reference/flags.md, "Auto compaction"). A retention by age
+/// The policy of automatic compaction (docs/internals/etcd/flags.md, "Auto compaction"). A retention by age
 /// compacts to the revision that was current one period ago, and a retention by count to a fixed number of
 /// revisions before the current one.
 ///

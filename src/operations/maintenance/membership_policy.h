@@ -11,7 +11,7 @@
 
 namespace kvorum::maintenance {
 
-// Autopilot's membership policy, which runs on the leader (docs/autopilot.md).
+// Autopilot's membership policy, which runs on the leader (docs/guide/cluster.md).
 //
 // Replacing a voter takes two steps, and the second needs no state from the first. A failed voter is demoted
 // first, which leaves one voter too few. To replace a healthy voter, a standby is promoted first, which

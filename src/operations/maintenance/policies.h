@@ -20,9 +20,8 @@ struct VersionChange {
   member::MembershipForm form = member::MembershipForm::kCurrent;
 };
 /// The cluster version is that of the oldest member, and decreases only in a downgrade
-/// (docs/reference/apply.md, "Cluster version"). Before setting the initial version, the leader waits up to
-/// `timeout` for the members to respond.
-/// Errors: FailedPrecondition for a downgrade that is not possible.
+/// (docs/internals/etcd/apply.md, "Cluster version"). Before setting the initial version, the leader waits up
+/// to `timeout` for the members to respond. Errors: FailedPrecondition for a downgrade that is not possible.
 absl::StatusOr<std::optional<VersionChange>> DecideVersion(const health::ClusterHealth& health,
                                                            std::chrono::nanoseconds timeout);
 

@@ -8,7 +8,7 @@
 
 namespace kvorum::maintenance {
 
-// How a leader with --auto-maintenance manages database space (docs/autopilot.md). Sizes are in bytes.
+// How a leader with --auto-maintenance manages database space (docs/guide/cluster.md). Sizes are in bytes.
 
 struct Space {
   int64_t quota = 0;

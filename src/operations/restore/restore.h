@@ -56,10 +56,10 @@ struct RestoreOptions {
 absl::StatusOr<std::map<std::string, std::vector<std::string>>> ParseInitialCluster(std::string_view text);
 
 /// Creates the data directory for one member, or for all members, of a new cluster that starts with the keys
-/// of a Kvorum or etcd snapshot file (docs/reference/wal-and-snap.md, "Restoring a snapshot"). The directory
-/// gets a database with the new members, a WAL that adds them, and a snapshot that matches both. The WAL is
-/// written last, so no member can start from an unfinished restore. Errors: AlreadyExists if the directory is
-/// not empty; errors in the configuration or the file.
+/// of a Kvorum or etcd snapshot file (docs/internals/etcd/wal-and-snap.md, "Restoring a snapshot"). The
+/// directory gets a database with the new members, a WAL that adds them, and a snapshot that matches both.
+/// The WAL is written last, so no member can start from an unfinished restore. Errors: AlreadyExists if the
+/// directory is not empty; errors in the configuration or the file.
 absl::Status Restore(const RestoreOptions& options, const Ports& ports);
 
 }  // namespace kvorum::restore

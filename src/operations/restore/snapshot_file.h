@@ -10,8 +10,8 @@
 
 namespace kvorum::restore {
 
-/// What `snapshot status` tells (docs/reference/ctl.md, "etcdutl"; docs/reference/bbolt-format.md, "Snapshot
-/// status").
+/// What `snapshot status` tells (docs/internals/etcd/ctl.md, "etcdutl"; docs/internals/etcd/bbolt-format.md,
+/// "Snapshot status").
 struct SnapshotStatus {
   uint32_t hash = 0;         ///< CRC-32C of all buckets
   int64_t revision = 0;      ///< of the last record

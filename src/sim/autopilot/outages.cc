@@ -11,7 +11,7 @@ namespace {
 constexpr Instant kOutageSecond = 1'000'000'000;
 /// The time to detect a fault that leaves the process running.
 constexpr Instant kTimeToNotice = 6 * kOutageSecond;
-/// What docs/autopilot.md allows beyond --replace-after and --promote-after.
+/// What docs/guide/cluster.md allows beyond --replace-after and --promote-after.
 constexpr Instant kTimeToReplace = 15 * kOutageSecond;
 /// Longer than the cluster may be unavailable.
 constexpr Instant kStopTime = 13 * kOutageSecond;

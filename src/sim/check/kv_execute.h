@@ -9,7 +9,7 @@
 
 namespace kvorum::sim {
 
-/// What a request does in one state of the keys (docs/reference/v3-api.md, "Range" to "Txn").
+/// What a request does in one state of the keys (docs/internals/etcd/v3-api.md, "Range" to "Txn").
 struct KvEffect {
   enum class Error : uint8_t { kNone, kKeyNotFound, kFutureRevision };
   Error error = Error::kNone;

@@ -25,8 +25,8 @@ class KvModel {
 
   /// The pair as of the end of `revision`; null: there is none.
   const mvccpb::KeyValue* Get(std::string_view key, int64_t revision) const;
-  /// All pairs of a range (docs/reference/v3-api.md, "Key ranges") as of the end of `revision`, in the order
-  /// of keys.
+  /// All pairs of a range (docs/internals/etcd/v3-api.md, "Key ranges") as of the end of `revision`, in the
+  /// order of keys.
   std::vector<const mvccpb::KeyValue*> Range(std::string_view key, std::string_view range_end,
                                              int64_t revision) const;
   /// Keys attached to `lease` as of the end of `revision`, in order.
@@ -50,7 +50,7 @@ class KvModel {
   std::map<int64_t, std::vector<std::string>> lease_keys_;  // what was ever attached; sorted, unique
 };
 
-/// Whether `key` is in the range (docs/reference/v3-api.md, "Key ranges").
+/// Whether `key` is in the range (docs/internals/etcd/v3-api.md, "Key ranges").
 bool InRange(std::string_view key, std::string_view begin, std::string_view range_end);
 
 }  // namespace kvorum::sim

@@ -31,7 +31,7 @@ struct LeaseRules {
 };
 
 /// Whether leases live as long as they were granted and renewed, and their keys as long as they
-/// (docs/reference/v3-api.md, "Leases").
+/// (docs/internals/etcd/v3-api.md, "Leases").
 ///
 ///  - A lease that nobody revoked does not end before its time after the last renewal that was answered.
 ///  - It does not outlive that time by more than `most_late`: not by its keys, nor by a renewal or an

@@ -4,7 +4,7 @@
 
 namespace kvorum::sim {
 
-/// Checks that permissions were enforced while users and roles changed (docs/reference/v3-api.md,
+/// Checks that permissions were enforced while users and roles changed (docs/internals/etcd/v3-api.md,
 /// "Authentication"). History::rights has the permissions for each range of revisions.
 ///
 ///  - At the revision of a successful write, the user could write the keys and read the returned values.

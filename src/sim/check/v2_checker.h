@@ -18,7 +18,7 @@ struct V2Rules {
 };
 
 /// Whether a run's operations on the v2 API are linearizable, and its watches exact
-/// (docs/reference/v2-keys.md, "Operations" and "Watches"). The index of an answer is the witness of its
+/// (docs/internals/etcd/v2-keys.md, "Operations" and "Watches"). The index of an answer is the witness of its
 /// place: every answered write is replayed at the index that it took, every other answer is compared with the
 /// tree at its index, errors by their codes (CAS and CAD among them).
 ///

@@ -11,7 +11,7 @@
 namespace kvorum::sim {
 
 /// The tree of the v2 API in the simplest way, one map of paths, written from the API's tables
-/// (docs/reference/v2-keys.md, "Operations") and not from the store that it is compared with.
+/// (docs/internals/etcd/v2-keys.md, "Operations") and not from the store that it is compared with.
 class V2Model {
  public:
   struct Node {

@@ -5,7 +5,7 @@
 
 namespace kvorum::sim {
 
-/// Whether each watcher was told what happened (docs/reference/v3-api.md, "Watch").
+/// Whether each watcher was told what happened (docs/internals/etcd/v3-api.md, "Watch").
 ///
 ///  - After "created" come the events of its range, its filters applied, of all revisions from its start on
 ///  (of

@@ -566,7 +566,7 @@ TEST(ComparisonScenario, NoCopyIsSpreadDuringADispute) {
   Supervise(scene, scene.nodes(), 30 * kSecond);
   EXPECT_FALSE(cluster.behind.ready());
 
-  // As docs/repair.md advises.
+  // As docs/guide/disaster-recovery.md, "Repair" advises.
   cluster.wrong.Kill(false);
   cluster.wrong.Wipe();
   cluster.wrong.JoinAgain();

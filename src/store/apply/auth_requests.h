@@ -11,8 +11,8 @@
 
 namespace kvorum::apply {
 
-// Permission checks at apply time (docs/reference/apply.md, "Permission checks" and "Users and roles"). At a
-// given Raft log index, all members have the same users and permissions.
+// Permission checks at apply time (docs/internals/etcd/apply.md, "Permission checks" and "Users and roles").
+// At a given Raft log index, all members have the same users and permissions.
 
 /// Checks the permissions of an entry's caller. Errors: those of auth/errors.h. Apply thread only.
 class WritePermissions {

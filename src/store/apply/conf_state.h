@@ -7,7 +7,7 @@
 
 namespace kvorum::apply {
 
-// The Raft configuration as of the last applied entry (docs/reference/apply.md, "Membership changes").
+// The Raft configuration as of the last applied entry (docs/internals/etcd/apply.md, "Membership changes").
 
 /// The configuration that Raft derives from `change`, or the reason why the change is invalid.
 absl::StatusOr<raft::ConfState> NextConfState(const raft::ConfState& state, const raft::ConfChangeV2& change);

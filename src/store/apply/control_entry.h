@@ -12,8 +12,8 @@
 
 namespace kvorum::apply {
 
-// What Kvorum adds to the Raft log, in fields that etcd and earlier releases ignore (docs/formats.md,
-// "Control entries").
+// What Kvorum adds to the Raft log, in fields that etcd and earlier releases ignore
+// (docs/internals/formats.md, "Control entries").
 
 /// Adds the capabilities to a kClusterMemberAttrSet.
 void AppendAbilities(std::string& request, const cluster::Abilities& abilities);

@@ -16,8 +16,8 @@
 
 namespace kvorum::apply {
 
-// Parses Raft log entries as strictly as etcd's decoders do (docs/reference/apply.md, "Kinds of entries"). A
-// malformed entry is not fatal, and has no effect on any member.
+// Parses Raft log entries as strictly as etcd's decoders do (docs/internals/etcd/apply.md, "Kinds of
+// entries"). A malformed entry is not fatal, and has no effect on any member.
 
 /// The request in a Raft log entry. The views point into the entry.
 struct EntryView {

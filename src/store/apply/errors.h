@@ -6,7 +6,7 @@
 
 namespace kvorum::apply {
 
-// Errors from applying an entry, with etcd's internal texts (docs/reference/v3-errors.md).
+// Errors from applying an entry, with etcd's internal texts (docs/internals/etcd/v3-errors.md).
 
 /// A malformed request in the Raft log has no effect on any member.
 absl::Status MalformedError(std::string_view what);

@@ -12,10 +12,10 @@
 
 namespace kvorum::apply {
 
-// The key-value requests and their effect on the store (docs/reference/apply.md, "Effects";
-// docs/reference/v3-api.md, "Put" to "Txn"). The errors are those of docs/reference/v3-errors.md, "Internal
-// texts": "etcdserver: key not found", "lease not found", "mvcc: required revision has been compacted" and so
-// on.
+// The key-value requests and their effect on the store (docs/internals/etcd/apply.md, "Effects";
+// docs/internals/etcd/v3-api.md, "Put" to "Txn"). The errors are those of docs/internals/etcd/v3-errors.md,
+// "Internal texts": "etcdserver: key not found", "lease not found", "mvcc: required revision has been
+// compacted" and so on.
 
 /// A request's outcome: what a reply says behind its header.
 struct KvReply {

@@ -9,8 +9,8 @@
 
 namespace kvorum::apply {
 
-// Timestamps in the Raft log (docs/formats.md, "Times"). A leader stamps the first request of each term and
-// of each second with the wall clock. etcd and the first releases ignore stamps, and write none.
+// Timestamps in the Raft log (docs/internals/formats.md, "Times"). A leader stamps the first request of each
+// term and of each second with the wall clock. etcd and the first releases ignore stamps, and write none.
 
 /// Prepends a stamp to an entry's data.
 Bytes Stamped(const Bytes& data, int64_t unix_seconds);

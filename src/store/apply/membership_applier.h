@@ -6,8 +6,8 @@
 
 namespace kvorum::apply {
 
-/// Applies conf changes to the membership and to the Raft configuration (docs/reference/apply.md, "Membership
-/// changes"). Apply thread only.
+/// Applies conf changes to the membership and to the Raft configuration (docs/internals/etcd/apply.md,
+/// "Membership changes"). Apply thread only.
 class MembershipApplier {
  public:
   explicit MembershipApplier(State* state) : state_(*state) {}

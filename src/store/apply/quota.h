@@ -10,7 +10,7 @@
 
 namespace kvorum::apply {
 
-/// The limit on the database's size (docs/reference/v3-api.md, "Quota"). Thread-safe.
+/// The limit on the database's size (docs/internals/etcd/v3-api.md, "Quota"). Thread-safe.
 class Quota {
  public:
   /// A negative `limit_bytes` means no limit, and 0 the default. `raise` proposes this member's NOSPACE

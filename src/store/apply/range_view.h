@@ -12,8 +12,8 @@
 
 namespace kvorum::apply {
 
-// Converts between range requests, store reads and responses (docs/reference/v3-api.md, "Range"), inside and
-// outside transactions. Records are encoded mvccpb.KeyValue, and are copied without parsing if possible.
+// Converts between range requests, store reads and responses (docs/internals/etcd/v3-api.md, "Range"), inside
+// and outside transactions. Records are encoded mvccpb.KeyValue, and are copied without parsing if possible.
 
 using RecordView = mvcc::Record;
 /// REQUIRES: a record of the store, which is well formed.

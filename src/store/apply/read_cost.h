@@ -19,7 +19,7 @@ struct ReadCost {
   int64_t memory_bytes = 0;  ///< of the response, and of sorting; never limited here
 };
 
-/// What one request may read (docs/limits.md, "Size limits").
+/// What one request may read (docs/reference/limits.md, "Size limits").
 inline constexpr ReadCost kMaxReadCost = {.keys = 1'000'000, .bytes = 256 << 20};
 /// ResourceExhausted, for a request over kMaxReadCost.
 absl::Status ReadsTooMuchError();

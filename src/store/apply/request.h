@@ -20,7 +20,7 @@ using RequestId = StrongInt<struct RequestIdTag, uint64_t>;
 /// The field of etcdserverpb.InternalRaftRequest with the header, which says who asks.
 inline constexpr uint32_t kHeaderField = 100;
 
-/// The field of etcdserverpb.InternalRaftRequest that a request goes into (docs/reference/apply.md,
+/// The field of etcdserverpb.InternalRaftRequest that a request goes into (docs/internals/etcd/apply.md,
 /// "Requests").
 enum class RequestKind : uint32_t {
   kPut = 4,
@@ -72,8 +72,8 @@ Bytes BuildEntry(RequestKind kind, std::string_view encoded_request, RequestId i
                  const auth::Caller& caller);
 
 /// The log entry by which members of releases before 3.6 publish themselves and the cluster's version: a PUT
-/// of etcd's v2 store (docs/reference/apply.md, "Field numbers" and "Who writes what"). 3.7 does not read it
-/// any more.
+/// of etcd's v2 store (docs/internals/etcd/apply.md, "Field numbers" and "Who writes what"). 3.7 does not
+/// read it any more.
 Bytes BuildLegacyPut(std::string_view path, std::string_view value, RequestId id);
 /// The paths of such requests.
 inline constexpr std::string_view kLegacyVersionPath = "/0/version";

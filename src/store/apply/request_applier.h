@@ -9,8 +9,8 @@
 
 namespace kvorum::apply {
 
-/// Applies one request and builds the response (docs/reference/apply.md, "Effects"). Deterministic: the same
-/// state and request have the same effect on every member. Apply thread only.
+/// Applies one request and builds the response (docs/internals/etcd/apply.md, "Effects"). Deterministic: the
+/// same state and request have the same effect on every member. Apply thread only.
 class RequestApplier {
  public:
   /// REQUIRES: an open state

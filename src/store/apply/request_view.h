@@ -13,7 +13,7 @@ namespace kvorum::apply {
 
 // Requests of the key-value API as views into their wire form: what the applier reads of a log entry without
 // building messages. The views live as long as the bytes they were parsed from. Field numbers:
-// docs/reference/apply.md, "Field numbers".
+// docs/internals/etcd/apply.md, "Field numbers".
 //
 // Parsing is strict in etcd's way: a known field of the wrong wire type makes the request malformed, unknown
 // fields are skipped, of a scalar that comes twice the last counts.
@@ -94,7 +94,7 @@ bool IsReadOnly(const TxnRequestView& txn);
 /// Comparisons cannot. REQUIRES: IsReadOnly(txn)
 bool IsSerializable(const TxnRequestView& txn);
 /// What a transaction costs of the quota: of its two branches the larger sum over nested puts; 0 where there
-/// are none (docs/reference/v3-api.md, "Quota").
+/// are none (docs/internals/etcd/v3-api.md, "Quota").
 int64_t QuotaCost(const PutRequestView& put);
 int64_t QuotaCost(const TxnRequestView& txn);
 inline constexpr int64_t kLeaseGrantQuotaCost = 64;

@@ -14,8 +14,8 @@
 namespace kvorum::apply {
 
 /// What a request of the v2 API says of the membership, where it is one of those by which members tell it: a
-/// PUT without conditions (docs/reference/v2-replication.md, "What each request does" and "Membership and
-/// version").
+/// PUT without conditions (docs/internals/etcd/v2-replication.md, "What each request does" and "Membership
+/// and version").
 struct V2MembershipPut {
   std::optional<MemberId> attributes_of;  ///< null: the cluster's version
 };
@@ -23,8 +23,8 @@ std::optional<V2MembershipPut> MembershipPutOf(const v2store::RequestView& reque
 
 /// The v2 store as the log makes it: clients' keys, and beside them the membership and the cluster's version,
 /// kept as etcd 3.4 keeps them, so that the store's index is the same on every member of a cluster of both
-/// (docs/reference/v2-replication.md, "Membership and version"). It is in memory alone: a start takes it from
-/// the newest snapshot and follows the log from there, also where the database has the entries already.
+/// (docs/internals/etcd/v2-replication.md, "Membership and version"). It is in memory alone: a start takes it
+/// from the newest snapshot and follows the log from there, also where the database has the entries already.
 ///
 /// Lives on the apply executor, but for the store itself; not thread-safe.
 class V2Tree {

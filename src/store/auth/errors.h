@@ -4,7 +4,7 @@
 
 namespace kvorum::auth {
 
-// Errors for log entries and clients, with etcd's internal messages (docs/reference/apply.md, "Users and
+// Errors for log entries and clients, with etcd's internal messages (docs/internals/etcd/apply.md, "Users and
 // roles").
 
 absl::Status RootUserMissingError();

@@ -10,7 +10,7 @@
 
 namespace kvorum::auth {
 
-// The database records of users and roles, byte for byte as in etcd (docs/reference/backend-schema.md,
+// The database records of users and roles, byte for byte as in etcd (docs/internals/etcd/backend-schema.md,
 // "Tables"). Names are bytes, because etcd up to 3.6 accepts invalid UTF-8.
 
 struct User {

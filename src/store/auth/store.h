@@ -77,7 +77,7 @@ struct NewPassword {
   std::string_view hash_base64;  ///< the bcrypt hash; takes precedence if set
 };
 
-/// Users, roles, permissions, and whether authentication is enabled (docs/reference/apply.md, "Users and
+/// Users, roles, permissions, and whether authentication is enabled (docs/internals/etcd/apply.md, "Users and
 /// roles"). The writer's thread applies log entries, with the same effect on Kvorum and etcd members. Any
 /// thread may read. Each change raises the revision, so that readers can detect stale decisions.
 ///

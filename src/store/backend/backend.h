@@ -23,7 +23,7 @@
 
 namespace kvorum::backend {
 
-/// The tables of the database, in the order of their names on disk (docs/reference/backend-schema.md,
+/// The tables of the database, in the order of their names on disk (docs/internals/etcd/backend-schema.md,
 /// "Tables").
 enum class Bucket : uint8_t {
   kAlarm,
@@ -123,7 +123,8 @@ class ReadView {
 };
 
 struct Sizes {
-  /// Of the file, half pages counted as such (docs/formats.md, "Database directory"): what the quota counts.
+  /// Of the file, half pages counted as such (docs/internals/formats.md, "Database directory"): what the
+  /// quota counts.
   int64_t total_bytes = 0;
   int64_t in_use_bytes = 0;     ///< the same without pages that are free
   int64_t uncounted_bytes = 0;  ///< what the file takes beyond `total_bytes`

@@ -7,11 +7,11 @@
 
 namespace kvorum::backend {
 
-// What the backend itself writes (docs/formats.md, "Database directory").
+// What the backend itself writes (docs/internals/formats.md, "Database directory").
 
 /// Keys of Bucket::kMeta that hold the applied position, each 8 bytes big-endian
-/// (docs/reference/backend-schema.md, "Meta records"). The backend writes them with each commit; nobody else
-/// does.
+/// (docs/internals/etcd/backend-schema.md, "Meta records"). The backend writes them with each commit; nobody
+/// else does.
 inline constexpr std::string_view kConsistentIndexKey = "consistent_index";
 inline constexpr std::string_view kTermKey = "term";
 

@@ -11,8 +11,8 @@
 
 namespace kvorum::backend {
 
-/// A record of Bucket::kKey whose value is compressed (docs/formats.md, "Database directory"). The other
-/// fields stay plain, so that startup need not decompress anything.
+/// A record of Bucket::kKey whose value is compressed (docs/internals/formats.md, "Database directory"). The
+/// other fields stay plain, so that startup need not decompress anything.
 struct CompressedRecord {
   /// Padding limits the compression ratio, so that the quota bounds the work of reads, hashes and snapshots.
   static constexpr size_t kMaxRatio = 32;

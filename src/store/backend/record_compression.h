@@ -16,8 +16,8 @@ struct NewestDictionary {
   uint64_t next_epoch = 0;  ///< for a dictionary of values that are written from now on
 };
 
-/// Controls a database's compression and dictionaries (docs/compression.md). The base class never compresses.
-/// Thread-safe, except for Offer.
+/// Controls a database's compression and dictionaries (docs/internals/architecture.md, "Compression"). The
+/// base class never compresses. Thread-safe, except for Offer.
 class RecordCompression {
  public:
   virtual ~RecordCompression() = default;

@@ -17,8 +17,8 @@
 
 namespace kvorum::backend {
 
-// The records of a database on their way to another member, in key order (docs/formats.md, "Records between
-// members").
+// The records of a database on their way to another member, in key order (docs/internals/formats.md, "Records
+// between members").
 
 /// Encodes a view as a stream, in a single pass.
 class RecordEncoder {

@@ -14,8 +14,8 @@
 
 namespace kvorum::backend {
 
-// Records as they stand in LMDB's tables (docs/formats.md, "Database directory"): behind each value its
-// checksum, and keys longer than LMDB takes gathered in bags.
+// Records as they stand in LMDB's tables (docs/internals/formats.md, "Database directory"): behind each value
+// its checksum, and keys longer than LMDB takes gathered in bags.
 
 /// LMDB's two tables without a name: of free pages, and of tables.
 inline constexpr MDB_dbi kFreePagesTable = 0;

@@ -49,7 +49,7 @@ std::map<std::string, std::string> ParseBag(std::string_view bag) {
   return records;
 }
 
-/// See docs/reference/backend-schema.md, "Key records".
+/// See docs/internals/etcd/backend-schema.md, "Key records".
 bool LooksLikeRevision(std::string_view key) {
   return (key.size() == 17 || key.size() == 18) && key[8] == '_' && key[9] == '\0';
 }

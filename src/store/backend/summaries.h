@@ -9,7 +9,7 @@
 
 namespace kvorum::backend {
 
-// A summary is a large record of Bucket::kKey without the user's value (docs/formats.md, "Database
+// A summary is a large record of Bucket::kKey without the user's value (docs/internals/formats.md, "Database
 // directory"). Startup builds the index from the summaries, without reading the values. Any summary may be
 // missing. `keys` is always the table of Bucket::kKey.
 

@@ -12,8 +12,8 @@
 
 namespace kvorum::bbolt {
 
-// etcd's database file (docs/reference/bbolt-format.md; docs/reference/backend-schema.md), read and written.
-// The tables in it have the names and records of backend::Bucket.
+// etcd's database file (docs/internals/etcd/bbolt-format.md; docs/internals/etcd/backend-schema.md), read and
+// written. The tables in it have the names and records of backend::Bucket.
 
 /// A file as a view, mapped into memory: for reading a database of etcd's and for taking over one that came
 /// with a snapshot. Every page is checked before it is believed. A sha256 behind the database is left alone.

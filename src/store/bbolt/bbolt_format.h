@@ -7,8 +7,8 @@
 
 namespace kvorum::bbolt {
 
-// The bytes of a bbolt database file (docs/formats.md, "etcd's database file";
-// docs/reference/bbolt-format.md). Everything is little-endian. A file is a row of pages; a page with
+// The bytes of a bbolt database file (docs/internals/formats.md, "etcd's database file";
+// docs/internals/etcd/bbolt-format.md). Everything is little-endian. A file is a row of pages; a page with
 // overflow n takes n + 1 places.
 
 static_assert(std::endian::native == std::endian::little, "numbers are read as they stand in the file");

@@ -11,7 +11,7 @@
 namespace kvorum::cluster {
 
 /// Names of capabilities: features beyond etcd and the first releases. A cluster enables a capability only
-/// while all members support it (docs/architecture.md, "Capabilities").
+/// while all members support it (docs/internals/architecture.md, "Capabilities").
 using Abilities = std::set<std::string, std::less<>>;
 
 /// The member follows lease countdowns (lease::Lessor).

@@ -46,13 +46,13 @@ struct Member {
 bool AllHave(const std::vector<Member>& members, std::string_view ability);
 
 /// The first 8 bytes, big-endian, of the SHA-1 over the sorted peer URLs, the cluster token, and, for members
-/// added at run time, the time as decimal Unix seconds (docs/reference/apply.md, "Member ids").
+/// added at run time, the time as decimal Unix seconds (docs/internals/etcd/apply.md, "Member ids").
 MemberId MemberIdOf(std::vector<std::string> peer_urls, std::string_view token, int64_t unix_seconds = 0);
 /// The same over the sorted member ids.
 ClusterId ClusterIdOf(std::vector<MemberId> members);
 
 /// The member's JSON, as the log's conf-change context and the database have it
-/// (docs/reference/peer-protocol.md, "/members").
+/// (docs/internals/etcd/peer-protocol.md, "/members").
 std::string ToJson(const Member& member);
 absl::StatusOr<Member> MemberFromJson(std::string_view json);
 
@@ -93,7 +93,7 @@ struct Roster {
   std::string version;  ///< empty until it is decided
 };
 
-/// The raft configuration as the meta bucket has it (docs/reference/backend-schema.md, "Meta records").
+/// The raft configuration as the meta bucket has it (docs/internals/etcd/backend-schema.md, "Meta records").
 std::string ToJson(const raft::ConfState& state);
 absl::StatusOr<raft::ConfState> ConfStateFromJson(std::string_view json);
 
@@ -147,8 +147,9 @@ class Cluster {
   /// Puts what came with a snapshot in the place of members, removed members and, where it says one, version;
   /// where something differs, in the backend too.
   void Restore(const Roster& roster);
-  /// What a change would break: the errors of docs/reference/v3-errors.md, "Internal texts" ("membership:
-  /// …"), and InvalidArgument for one that names no member, or describes another one than it names.
+  /// What a change would break: the errors of docs/internals/etcd/v3-errors.md, "Internal texts"
+  /// ("membership: …"), and InvalidArgument for one that names no member, or describes another one than it
+  /// names.
   absl::Status Validate(const raft::ConfChange& change) const;
   /// The same for a change of several, which says no more of them than their ids.
   absl::Status Validate(const raft::ConfChangeV2& change) const;

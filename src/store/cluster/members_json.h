@@ -9,7 +9,7 @@
 
 namespace kvorum::cluster {
 
-// The list of members that members show each other (docs/reference/peer-protocol.md, "/members").
+// The list of members that members show each other (docs/internals/etcd/peer-protocol.md, "/members").
 
 /// A JSON array and a newline.
 std::string MembersToJson(const std::vector<Member>& members);
@@ -18,7 +18,7 @@ absl::StatusOr<std::vector<Member>> MembersFromJson(std::string_view text);
 
 /// `["a","b"]`
 std::string ToJson(const Abilities& abilities);
-/// As the cluster bucket has it (docs/formats.md, "Capabilities and lease countdowns").
+/// As the cluster bucket has it (docs/internals/formats.md, "Capabilities and lease countdowns").
 std::string ToJson(const AbilityState& state);
 absl::StatusOr<AbilityState> AbilityStateFromJson(std::string_view json);
 

@@ -14,7 +14,7 @@
 namespace kvorum::lease {
 
 /// A lease as Bucket::kLease has it: leasepb.Lease under the id, 8 bytes big-endian
-/// (docs/reference/backend-schema.md, "Tables").
+/// (docs/internals/etcd/backend-schema.md, "Tables").
 struct StoredLease {
   LeaseId id;
   int64_t ttl_seconds = 0;

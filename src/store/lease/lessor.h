@@ -48,9 +48,9 @@ struct LeaseView {
 };
 
 /// The leases of one member: which exist, which keys hang on them, and, on the leader (the primary), when
-/// they end (docs/reference/v3-api.md, "Leases"; docs/reference/apply.md, "Effects"). Granting, revoking,
-/// checkpointing and attaching come from the log, on the writer's thread; renewals and queries from any
-/// thread.
+/// they end (docs/internals/etcd/v3-api.md, "Leases"; docs/internals/etcd/apply.md, "Effects"). Granting,
+/// revoking, checkpointing and attaching come from the log, on the writer's thread; renewals and queries from
+/// any thread.
 ///
 /// Renewals are not in the log, so a new primary has to assume that each lease was just renewed. To keep a
 /// lease from living for ever that way, the primary writes a *countdown* into the log: "this lease has so

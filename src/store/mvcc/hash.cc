@@ -37,8 +37,8 @@ absl::Status HashRecord(backend::ReadView& view, std::string_view key, std::stri
 
 }  // namespace
 
-/// Finds out which of the records up to the compacted revision are hashed (docs/reference/backend-schema.md,
-/// "Hash"; docs/reference/v3-api.md, "HashKV").
+/// Finds out which of the records up to the compacted revision are hashed
+/// (docs/internals/etcd/backend-schema.md, "Hash"; docs/internals/etcd/v3-api.md, "HashKV").
 absl::Status StoreImpl::KeepStep(Hashing* hashing) {
   const ToHash& what = hashing->what;
   bool more = true;

@@ -10,9 +10,8 @@
 namespace kvorum::mvcc {
 
 /// The revisions of one key that were not compacted, oldest first, over all its generations (a generation
-/// begins with the put that creates the key and ends with the deletion; docs/reference/backend-schema.md,
-/// "Generations").
-/// Not thread-safe.
+/// begins with the put that creates the key and ends with the deletion;
+/// docs/internals/etcd/backend-schema.md, "Generations"). Not thread-safe.
 class KeyHistory {
  public:
   struct Item {

@@ -10,7 +10,8 @@
 
 namespace kvorum::mvcc {
 
-// The records of Bucket::kKey (docs/reference/backend-schema.md, "Key records") and the events made of them.
+// The records of Bucket::kKey (docs/internals/etcd/backend-schema.md, "Key records") and the events made of
+// them.
 //
 //   key    8 bytes main, big-endian | '_' | 8 bytes sub, big-endian | 't' where it is a deletion
 //   value  an encoded mvccpb.KeyValue, zero fields left out; of a deletion only field 1

@@ -103,8 +103,8 @@ struct HashResult {
 class WriteTxn;
 
 /// The multi-version store: an index of keys in memory over the revisions in the backend
-/// (docs/reference/backend-schema.md). One writer thread; reads from any thread, which hold a shared lock for
-/// the walk over the index only.
+/// (docs/internals/etcd/backend-schema.md). One writer thread; reads from any thread, which hold a shared
+/// lock for the walk over the index only.
 class Store {
  public:
   /// Builds the index from what the backend holds, and attaches keys to their leases. An interrupted
@@ -180,9 +180,10 @@ class Store {
   /// Writer only. REQUIRES: BeginReload, and leases that were loaded anew without keys
   virtual absl::Status Reload() = 0;
   /// Hashes the history up to the revision that StartCompaction was called with last, as it was before, a few
-  /// milliseconds at a time, and keeps the result: members compare these (docs/reference/backend-schema.md,
-  /// "Hash"). Nothing where a compaction was under way by then. True where there is more to do. Thread-safe.
-  /// REQUIRES: no CompactStep from that StartCompaction until this returned false. Errors: DataLoss.
+  /// milliseconds at a time, and keeps the result: members compare these
+  /// (docs/internals/etcd/backend-schema.md, "Hash"). Nothing where a compaction was under way by then. True
+  /// where there is more to do. Thread-safe. REQUIRES: no CompactStep from that StartCompaction until this
+  /// returned false. Errors: DataLoss.
   virtual absl::StatusOr<bool> HashCompactionStep() = 0;
   /// What was kept, the newest first, at most kCompactionHashes. `Hash` of such a revision gives the same,
   /// and so what it gave before the compaction. Thread-safe.

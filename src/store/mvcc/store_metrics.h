@@ -6,7 +6,7 @@
 
 namespace kvorum::mvcc {
 
-/// The metrics of store and watch hub (docs/reference/metrics.md, "Store" and "Debugging").
+/// The metrics of store and watch hub (docs/internals/etcd/metrics.md, "Store" and "Debugging").
 class StoreMetrics {
  public:
   /// Null: they count, and nobody sees them.

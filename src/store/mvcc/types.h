@@ -17,8 +17,8 @@ struct Revision {
   auto operator<=>(const Revision&) const = default;
 };
 
-/// A set of keys as the API gives it (docs/reference/v3-api.md, "Key ranges"): `end` empty: the key alone;
-/// `end` one zero byte: every key >= key; else key <= k < end.
+/// A set of keys as the API gives it (docs/internals/etcd/v3-api.md, "Key ranges"): `end` empty: the key
+/// alone; `end` one zero byte: every key >= key; else key <= k < end.
 struct KeyRange {
   std::string_view key;
   std::string_view end;

@@ -64,7 +64,7 @@ class WatchStream {
   /// Adds a watcher; its events begin to come only after this returns. `watch_id` 0: the smallest free one;
   /// the id is returned. An empty key means one zero byte. To name a revision that the events certainly
   /// follow, read the store's before the call and pass the one after it as `start_revision`. A start that was
-  /// compacted is accepted; a notice follows. Errors (texts of docs/reference/v3-api.md, "Watch"):
+  /// compacted is accepted; a notice follows. Errors (texts of docs/internals/etcd/v3-api.md, "Watch"):
   /// InvalidArgument "mvcc: watcher range is empty", "mvcc: duplicate watch ID provided on the WatchStream";
   /// CompactedError for a negative start; ResourceExhausted beyond kMaxWatchers.
   virtual absl::StatusOr<int64_t> Watch(int64_t watch_id, WatchSpec spec) = 0;

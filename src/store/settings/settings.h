@@ -72,7 +72,7 @@ Settings Apply(const Settings& before, const Settings& change);
 /// The change that sets one value.
 Settings ChangeOf(std::string_view name, const Value& value);
 
-/// See docs/formats.md, "Cluster settings".
+/// See docs/internals/formats.md, "Cluster settings".
 std::string Encode(const Settings& settings);
 std::optional<Settings> Decode(std::string_view encoded);
 

@@ -5,7 +5,7 @@
 
 namespace kvorum::v2store {
 
-/// What the v2 API says went wrong (docs/reference/v2-keys.md, "Errors").
+/// What the v2 API says went wrong (docs/internals/etcd/v2-keys.md, "Errors").
 enum class ErrorCode : uint16_t {
   kKeyNotFound = 100,
   kCompareFailed = 101,

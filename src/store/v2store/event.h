@@ -12,7 +12,7 @@
 
 namespace kvorum::v2store {
 
-/// A node as a reply or an event shows it (docs/reference/v2-keys.md, "Nodes in replies" and "Nodes and
+/// A node as a reply or an event shows it (docs/internals/etcd/v2-keys.md, "Nodes in replies" and "Nodes and
 /// events").
 struct NodeImage {
   std::string path;  ///< full store path: "/1/foo"
@@ -56,7 +56,7 @@ struct Event {
 using EventPtr = std::shared_ptr<const Event>;
 
 /// Appends the event as the HTTP API shows it: keys without the "/1" in front, no newline
-/// (docs/reference/v2-keys.md, "JSON"). `with_nodes` false: the action alone (noValueOnSuccess).
+/// (docs/internals/etcd/v2-keys.md, "JSON"). `with_nodes` false: the action alone (noValueOnSuccess).
 void AppendJson(std::string& out, const Event& event, bool with_nodes = true);
 
 /// The seconds that a node has left, as shown: rounded up while positive, toward zero after.

@@ -8,8 +8,8 @@
 
 namespace kvorum::v2store {
 
-// The pieces of the JSON of nodes and events (docs/reference/v2-keys.md, "JSON";
-// docs/reference/v2-replication.md, "JSON of the tree").
+// The pieces of the JSON of nodes and events (docs/internals/etcd/v2-keys.md, "JSON";
+// docs/internals/etcd/v2-replication.md, "JSON of the tree").
 
 enum class Keys : uint8_t {
   kShown,  ///< as clients see them: without "/1" in front, none for their root

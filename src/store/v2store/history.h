@@ -16,8 +16,8 @@ using Body = std::shared_ptr<const std::string>;
 /// The event's JSON and a newline.
 Body EncodeBody(const Event& event);
 
-/// The events of late, of all keys, also those that nobody is told (docs/reference/v2-keys.md, "History").
-/// Not thread-safe.
+/// The events of late, of all keys, also those that nobody is told (docs/internals/etcd/v2-keys.md,
+/// "History"). Not thread-safe.
 class History {
  public:
   struct Entry {

@@ -53,7 +53,7 @@ bool IsBelow(std::string_view path, std::string_view directory);
 /// "/", "/0" and "/1": no write may touch them.
 bool IsReadOnly(std::string_view path);
 /// Whether a watch of `watched` must not see `path` for a name in between that begins with '_'
-/// (docs/reference/v2-keys.md, "Hidden keys").
+/// (docs/internals/etcd/v2-keys.md, "Hidden keys").
 bool IsHidden(std::string_view watched, std::string_view path);
 
 }  // namespace kvorum::v2store

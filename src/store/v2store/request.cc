@@ -7,7 +7,7 @@
 namespace kvorum::v2store {
 namespace {
 
-/// Field numbers of etcdserverpb.Request (docs/reference/v2-replication.md, "Requests in the log").
+/// Field numbers of etcdserverpb.Request (docs/internals/etcd/v2-replication.md, "Requests in the log").
 enum FieldNumber : uint32_t {
   kId = 1,
   kMethod = 2,

@@ -10,7 +10,7 @@
 
 namespace kvorum::v2store {
 
-/// A request of the v2 API as the log has it: etcdserverpb.Request (docs/reference/v2-replication.md,
+/// A request of the v2 API as the log has it: etcdserverpb.Request (docs/internals/etcd/v2-replication.md,
 /// "Requests in the log"). It has its texts, or refers to them.
 template <typename Text>
 struct BasicRequest {

@@ -20,7 +20,7 @@ struct Snapshot {
   Stats stats;
 };
 
-/// As etcd writes it (docs/reference/v2-replication.md, "JSON of the tree"). Without recursion.
+/// As etcd writes it (docs/internals/etcd/v2-replication.md, "JSON of the tree"). Without recursion.
 std::string ToJson(const Snapshot& snapshot);
 
 /// What the JSON says, in the place of what `before` has; what it does not say stays as it was, but for the

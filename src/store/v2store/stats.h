@@ -5,7 +5,7 @@
 
 namespace kvorum::v2store {
 
-/// Counters of what was asked of the store; a part of its snapshots (docs/reference/v2-keys.md,
+/// Counters of what was asked of the store; a part of its snapshots (docs/internals/etcd/v2-keys.md,
 /// "/v2/stats/store").
 struct Stats {
   uint64_t gets_success = 0;

@@ -30,7 +30,7 @@ std::string CompareCause(const Node& node, std::string_view prev_value, uint64_t
 }
 
 /// Some failures count as successes: those that etcd's counters have always missed
-/// (docs/reference/v2-keys.md, "/v2/stats/store").
+/// (docs/internals/etcd/v2-keys.md, "/v2/stats/store").
 bool CountsAsSuccess(Kind kind, ErrorCode code) {
   switch (kind) {
     case Kind::kUpdate:

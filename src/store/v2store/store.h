@@ -52,8 +52,8 @@ class Watcher {
 
 /// The tree of the v2 API: directories and files under "/0" (the cluster), "/1" (clients' keys) and "/2"
 /// (auth), the events of late, and who waits for some. Changed by entries of the log alone, so that it is the
-/// same on each member: nothing expires by a clock of its own (docs/reference/v2-keys.md;
-/// docs/reference/v2-replication.md).
+/// same on each member: nothing expires by a clock of its own (docs/internals/etcd/v2-keys.md;
+/// docs/internals/etcd/v2-replication.md).
 ///
 /// Thread rule: writes on one thread, the writer's; everything that reads or watches from any thread. The
 /// clock serves only the ttl that replies show, and that requests ask for.
@@ -68,9 +68,9 @@ class Store {
 
   // Writes. Each successful one takes an index; failed ones take none.
 
-  /// By the table of docs/reference/v2-replication.md, "What each request does", SYNC and QGET too (a SYNC
-  /// gives a null event). What the paths of members and of the version mean besides is the caller's. A method
-  /// that is none: kRaftInternal "etcdserver: unknown method".
+  /// By the table of docs/internals/etcd/v2-replication.md, "What each request does", SYNC and QGET too (a
+  /// SYNC gives a null event). What the paths of members and of the version mean besides is the caller's. A
+  /// method that is none: kRaftInternal "etcdserver: unknown method".
   Result Apply(const RequestView& request);
 
   // The same one by one. `expires`: none: permanent. Paths need not be clean.
@@ -105,7 +105,7 @@ class Store {
   bool HasUserKeys() const;
   Stats stats() const;  ///< `watchers` as of now
 
-  // Watches (docs/reference/v2-keys.md, "Watches"). A watcher sees
+  // Watches (docs/internals/etcd/v2-keys.md, "Watches"). A watcher sees
   //  - what is done to its path, and below it when it is recursive;
   //  - that a directory above it was removed or expired, where its path went with it;
   //  - but never a refresh, and nothing below a name with '_' in front that comes after its path.
@@ -131,7 +131,7 @@ class Store {
   /// What the history has from `index` on, also what nobody is told: for holding stores against each other.
   std::vector<EventPtr> EventsSince(uint64_t index) const;
 
-  // Snapshots (docs/reference/v2-replication.md, "Snapshots").
+  // Snapshots (docs/internals/etcd/v2-replication.md, "Snapshots").
 
   /// The whole as etcd's JSON. May take long with many keys: SaveView is what the writer takes, in time that
   /// does not depend on their number; its ToJson may run on any thread. A view shares the nodes with the

@@ -54,7 +54,7 @@ TEST_F(V2StoreTest, KnowsWhetherClientsWrote) {
   EXPECT_TRUE(store_.HasUserKeys());
 }
 
-// One row for each cell of the table of operations (docs/reference/v2-keys.md, "Operations"): what the
+// One row for each cell of the table of operations (docs/internals/etcd/v2-keys.md, "Operations"): what the
 // operation says of a path in a tree with the file /f (index 1), the directory /d with the file /d/x (2) and
 // the empty directory /e (3).
 
@@ -333,7 +333,7 @@ TEST_F(V2StoreTest, CountsAsEtcdDoes) {
             R"("watchers":0})");
 }
 
-// Expiry (docs/reference/v2-keys.md, "Expiry").
+// Expiry (docs/internals/etcd/v2-keys.md, "Expiry").
 
 TEST_F(V2StoreTest, ExpiresByTimeThenPathOneIndexEach) {
   store_.Set("/1/b", false, "v", clock_.After(5));

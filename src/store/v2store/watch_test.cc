@@ -50,8 +50,8 @@ class V2WatchTest : public testing::Test {
 };
 
 // Which event comes first at a watcher, told live, and found in the history: one row for each case of
-// docs/reference/v2-keys.md, "Which events a watch gets". Every row's store has /a/b/c (index 1), /a/_h/x
-// (2), /ab (3) and /t (4), before the change.
+// docs/internals/etcd/v2-keys.md, "Which events a watch gets". Every row's store has /a/b/c (index 1),
+// /a/_h/x (2), /ab (3) and /t (4), before the change.
 
 struct Case {
   const char* name;

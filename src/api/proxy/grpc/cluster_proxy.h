@@ -14,9 +14,9 @@ struct ClusterProxyOptions {
   std::string host_name;        ///< of this machine
 };
 
-/// MemberList of the proxy (docs/reference/proxy-discovery.md, "Services"): the proxies that are registered
-/// under the prefix, kept up to date by a watch, or this one alone. Made and destroyed on the upstream's
-/// loop, before its channel is.
+/// MemberList of the proxy (docs/internals/etcd/proxy-discovery.md, "Services"): the proxies that are
+/// registered under the prefix, kept up to date by a watch, or this one alone. Made and destroyed on the
+/// upstream's loop, before its channel is.
 class ClusterProxy {
  public:
   ClusterProxy(const Upstream& upstream, ClusterProxyOptions options);

@@ -21,8 +21,8 @@ struct KvProxyOptions {
   size_t endpoints = 1;  ///< of the cluster
 };
 
-/// The KV service of the proxy (docs/reference/proxy-discovery.md, "Services"): reads that may be answered
-/// from memory are; the rest is passed on, with the namespace before its keys.
+/// The KV service of the proxy (docs/internals/etcd/proxy-discovery.md, "Services"): reads that may be
+/// answered from memory are; the rest is passed on, with the namespace before its keys.
 ///
 /// A serializable read is never older than a write that was acknowledged through this proxy before it began,
 /// as long as the cluster has a leader: a member that lags behind is asked again, for the newest.

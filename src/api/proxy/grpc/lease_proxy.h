@@ -10,8 +10,8 @@ namespace kvorum::proxy_grpc {
 class StreamBridge;
 
 /// The Lease service of the proxy: keep-alives of one lease go to the cluster once for all who send them
-/// (docs/reference/proxy-discovery.md, "Services"); the rest is passed on, keys of LeaseTimeToLive without
-/// the namespace.
+/// (docs/internals/etcd/proxy-discovery.md, "Services"); the rest is passed on, keys of LeaseTimeToLive
+/// without the namespace.
 class LeaseProxy {
  public:
   explicit LeaseProxy(const Upstream& upstream);

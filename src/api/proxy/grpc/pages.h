@@ -20,7 +20,7 @@ struct PagesOptions {
   std::function<std::vector<std::string>()> member_urls;
 };
 
-/// What the proxy's port answers to plain HTTP (docs/reference/proxy-discovery.md, "Pages of the gRPC
+/// What the proxy's port answers to plain HTTP (docs/internals/etcd/proxy-discovery.md, "Pages of the gRPC
 /// proxy"): /metrics of a member, /health of the cluster, /proxy/metrics and /proxy/health of the proxy.
 /// Thread-safe.
 std::unique_ptr<http::Handler> NewPages(PagesOptions options);

@@ -15,7 +15,7 @@
 
 namespace kvorum::proxy_grpc {
 
-/// The flags of `kvorum grpc-proxy start` (docs/reference/flags.md, "Gateway and gRPC proxy").
+/// The flags of `kvorum grpc-proxy start` (docs/internals/etcd/flags.md, "Gateway and gRPC proxy").
 struct ProxyOptions {
   std::string listen_address;                          ///< "127.0.0.1:23790"
   std::string metrics_url;                             ///< --metrics-addr; empty: none
@@ -36,12 +36,12 @@ struct ProxyOptions {
   Logger* logger = &NullLogger();        ///< borrowed
 };
 
-/// Makes the etcd_grpc_proxy_* metrics: every member has them too, at zero (docs/reference/metrics.md, "gRPC
-/// proxy").
+/// Makes the etcd_grpc_proxy_* metrics: every member has them too, at zero (docs/internals/etcd/metrics.md,
+/// "gRPC proxy").
 void AddMetrics(metrics::Registry* registry);
 
 /// A running grpc-proxy: a server of the v3 API that passes its clients' calls on to a cluster
-/// (docs/reference/proxy-discovery.md, "gRPC proxy").
+/// (docs/internals/etcd/proxy-discovery.md, "gRPC proxy").
 class Proxy {
  public:
   /// Listens and serves; does not wait for the cluster. Errors: as the system says them of the addresses.

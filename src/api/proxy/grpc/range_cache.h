@@ -36,8 +36,8 @@ struct CacheMetrics {
   metrics::Counter& misses;
 };
 
-/// Replies to serializable reads (docs/reference/proxy-discovery.md, "Services"). A reply is found under its
-/// form: the user's token and the whole request, so that nobody sees what was read for another. It leaves
+/// Replies to serializable reads (docs/internals/etcd/proxy-discovery.md, "Services"). A reply is found under
+/// its form: the user's token and the whole request, so that nobody sees what was read for another. It leaves
 /// when a write that passes through the proxy touches its range, and after `max_age` for the writes that do
 /// not.
 ///

@@ -17,7 +17,7 @@ struct RegistrationOptions {
 };
 
 /// The key under which a proxy is known, as clients name it, and its value
-/// (docs/reference/proxy-discovery.md, "Registration of proxies").
+/// (docs/internals/etcd/proxy-discovery.md, "Registration of proxies").
 std::string RegistrationKey(const RegistrationOptions& options);
 std::string RegistrationValue(const RegistrationOptions& options);
 

@@ -31,8 +31,8 @@ class KeyPrefix {
   const std::string prefix_;
 };
 
-/// Whether the cluster has a leader, as a watch that requires one tells (docs/reference/proxy-discovery.md,
-/// "Loss of the leader"). On the upstream's loop only.
+/// Whether the cluster has a leader, as a watch that requires one tells
+/// (docs/internals/etcd/proxy-discovery.md, "Loss of the leader"). On the upstream's loop only.
 class LeaderState {
  public:
   virtual ~LeaderState() = default;

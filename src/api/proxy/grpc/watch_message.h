@@ -11,7 +11,7 @@
 namespace kvorum::proxy_grpc {
 
 // etcdserverpb's watch messages, read and written by hand: what passes through stays in the bytes in which it
-// came (docs/reference/v3-api.md, "Messages" and "Watch").
+// came (docs/internals/etcd/v3-api.md, "Messages" and "Watch").
 
 /// etcdserverpb.ResponseHeader.
 struct ResponseHeader {

@@ -14,7 +14,7 @@ constexpr int64_t kJoinDistance = 1000;
 
 constexpr std::string_view kRangeMethod = "/etcdserverpb.KV/Range";
 
-// Texts of docs/reference/v3-api.md, "Watch".
+// Texts of docs/internals/etcd/v3-api.md, "Watch".
 constexpr std::string_view kEmptyRange = "mvcc: watcher range is empty";
 constexpr std::string_view kDuplicateId = "mvcc: duplicate watch ID provided on the WatchStream";
 constexpr std::string_view kNegativeStart =

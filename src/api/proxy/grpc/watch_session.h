@@ -137,7 +137,7 @@ class WatchSession {
 
   /// A client that waits for more answers than this is cut off.
   static constexpr size_t kMaxOperations = 1 << 20;
-  static constexpr size_t kFragmentBytes = (1536 + 512) << 10;  // docs/reference/v3-api.md, "Watch"
+  static constexpr size_t kFragmentBytes = (1536 + 512) << 10;  // docs/internals/etcd/v3-api.md, "Watch"
 
  private:
   struct RangeOf {

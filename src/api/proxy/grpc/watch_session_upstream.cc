@@ -9,7 +9,7 @@ namespace kvorum::proxy_grpc {
 namespace {
 
 constexpr std::string_view kWatchMethod = "/etcdserverpb.Watch/Watch";
-/// As a member's default (docs/reference/v3-api.md, "Watch").
+/// As a member's default (docs/internals/etcd/v3-api.md, "Watch").
 constexpr auto kProgressInterval = std::chrono::minutes(10);
 /// A member says nothing to a progress request while some watcher catches up: it is asked again.
 constexpr auto kProgressRetry = std::chrono::milliseconds(500);

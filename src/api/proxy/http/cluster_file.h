@@ -10,7 +10,7 @@
 namespace kvorum::proxy_http {
 
 // What a proxy keeps on disk: the peer URLs of the members that it last heard of
-// (docs/reference/proxy-discovery.md, "Cluster file"), `{"PeerURLs":["http://127.0.0.1:2380"]}`.
+// (docs/internals/etcd/proxy-discovery.md, "Cluster file"), `{"PeerURLs":["http://127.0.0.1:2380"]}`.
 
 std::string ClusterFileText(const std::vector<std::string>& peer_urls);
 /// Errors: InvalidArgument for what is no such text, or names no URL.

@@ -24,7 +24,7 @@ struct Endpoint {
 };
 using Endpoints = std::vector<std::shared_ptr<Endpoint>>;
 
-/// Knows where requests may go, and who failed (docs/reference/proxy-discovery.md, "Endpoints" and
+/// Knows where requests may go, and who failed (docs/internals/etcd/proxy-discovery.md, "Endpoints" and
 /// "Forwarding"). Thread-safe.
 class Director : public std::enable_shared_from_this<Director> {
  public:

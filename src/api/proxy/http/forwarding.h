@@ -26,8 +26,8 @@ struct ForwardingShared {
 };
 
 /// Passes one request on to a member that answers, and the answer back as it comes
-/// (docs/reference/proxy-discovery.md, "Forwarding"): collects the body, tries one endpoint after the other
-/// until there is a head, and holds the member back while the client does not read. `client` is of the
+/// (docs/internals/etcd/proxy-discovery.md, "Forwarding"): collects the body, tries one endpoint after the
+/// other until there is a head, and holds the member back while the client does not read. `client` is of the
 /// writer's loop.
 std::unique_ptr<http::RequestSink> Forward(ForwardingShared& shared, http::Client& client,
                                            const http::Request& request, http::ResponseWriter& writer);

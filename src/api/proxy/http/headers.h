@@ -7,7 +7,7 @@
 
 namespace kvorum::proxy_http {
 
-// Headers on their way through (docs/reference/proxy-discovery.md, "Forwarding"). Names are lower case.
+// Headers on their way through (docs/internals/etcd/proxy-discovery.md, "Forwarding"). Names are lower case.
 
 /// The headers that go on with a request: without those of one connection, also those that its Connection
 /// header names, and what the client side writes itself; with the client's address added to X-Forwarded-For.

@@ -17,8 +17,8 @@
 namespace kvorum::proxy_http {
 
 /// Asks the members again and again who they are, tells the director, and keeps their peer URLs on disk
-/// (docs/reference/proxy-discovery.md, "Endpoints"). Where none of them answers, everything stays as it was.
-/// A member of etcd that has just started tells its members while it still reads its log: without client
+/// (docs/internals/etcd/proxy-discovery.md, "Endpoints"). Where none of them answers, everything stays as it
+/// was. A member of etcd that has just started tells its members while it still reads its log: without client
 /// URLs, or without members. So the others are asked too, until one knows where every member serves clients;
 /// only the first time any list will do.
 /// Lives on one executor, which may wait for the disk; every call to it is made there.

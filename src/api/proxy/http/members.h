@@ -16,7 +16,7 @@ struct MemberUrls {
   size_t unreachable = 0;  ///< members without client URLs: never started, or whoever told is behind
 };
 
-/// The body of GET /members of a peer URL (docs/reference/peer-protocol.md, "/members"). Errors:
+/// The body of GET /members of a peer URL (docs/internals/etcd/peer-protocol.md, "/members"). Errors:
 /// InvalidArgument.
 absl::StatusOr<MemberUrls> ParseMembers(std::string_view body);
 

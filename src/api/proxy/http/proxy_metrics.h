@@ -7,7 +7,7 @@
 
 namespace kvorum::proxy_http {
 
-/// etcd_proxy_* (docs/reference/proxy-discovery.md, "Own pages and metrics"). Thread-safe.
+/// etcd_proxy_* (docs/internals/etcd/proxy-discovery.md, "Own pages and metrics"). Thread-safe.
 class ProxyMetrics {
  public:
   explicit ProxyMetrics(metrics::Registry* registry);

@@ -82,8 +82,8 @@ class InnerHandler final : public http::Handler {
   LoopClients& clients_;
 };
 
-/// Every HTTP request of the client port (docs/reference/proxy-discovery.md, "Forwarding" and "Own pages and
-/// metrics"): host, path, own metrics, read-only filter, CORS, in this order.
+/// Every HTTP request of the client port (docs/internals/etcd/proxy-discovery.md, "Forwarding" and "Own pages
+/// and metrics"): host, path, own metrics, read-only filter, CORS, in this order.
 class OuterHandler final : public http::Handler {
  public:
   OuterHandler(const ReverseProxyOptions& options, http::Handler* inner)

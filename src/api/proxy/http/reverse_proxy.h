@@ -44,9 +44,9 @@ struct ReverseProxyOptions {
   metrics::Registry* metrics = nullptr;
 };
 
-/// Proxy mode (docs/reference/proxy-discovery.md, "HTTP proxy"): passes requests of the client port on to
-/// members that live, HTTP/1.1 by HTTP/1.1 and gRPC by HTTP/2, keeps the list of members fresh and on disk,
-/// and shares one list of who failed among all its requests.
+/// Proxy mode (docs/internals/etcd/proxy-discovery.md, "HTTP proxy"): passes requests of the client port on
+/// to members that live, HTTP/1.1 by HTTP/1.1 and gRPC by HTTP/2, keeps the list of members fresh and on
+/// disk, and shares one list of who failed among all its requests.
 class ReverseProxy {
  public:
   /// Reads the cluster file where there is one; changes nothing. Errors: one line for the operator.

@@ -28,7 +28,7 @@ struct GatewayOptions {
   Logger* logger = &NullLogger();
 };
 
-/// Copies bytes between clients and one of several servers (docs/reference/proxy-discovery.md, "TCP
+/// Copies bytes between clients and one of several servers (docs/internals/etcd/proxy-discovery.md, "TCP
 /// gateway"). Bounded: a side that takes nothing holds the other back.
 class Gateway {
  public:

@@ -11,7 +11,7 @@ namespace {
 
 /// Beyond this memory, a connection gets new streams only if the admission has room for them.
 constexpr size_t kUncheckedBytes = 16 << 20;
-/// The limit on a server without admission (docs/limits.md, "Size limits").
+/// The limit on a server without admission (docs/reference/limits.md, "Size limits").
 constexpr size_t kMaxUnadmittedBytes = 256 << 20;
 /// The memory of an open stream and the handler's state, excluding headers and bodies.
 constexpr size_t kStreamBytes = 3 << 10;

@@ -112,7 +112,7 @@ class Http2Session final : public Session, private Http2FrameReader::Visitor {
   uint32_t header_stream_ = 0;  // whose header block is being received, or 0
   MonotonicTime header_since_;
 
-  // Keep-alive and its enforcement (docs/reference/v3-api.md, "Limits and keep-alive").
+  // Keep-alive and its enforcement (docs/internals/etcd/v3-api.md, "Limits and keep-alive").
   MonotonicTime now_;  // of the input being processed
   MonotonicTime last_input_;
   MonotonicTime last_ping_received_{};

@@ -8,7 +8,7 @@
 
 namespace kvorum::http {
 
-/// A pre-shared key of TLS 1.3 (docs/formats.md, "TLS by the join secret").
+/// A pre-shared key of TLS 1.3 (docs/internals/formats.md, "TLS by the join secret").
 struct SharedKey {
   explicit SharedKey(const std::string& secret);
 

@@ -13,8 +13,8 @@
 
 namespace kvorum::http {
 
-/// What one side of TLS connections is made from (docs/reference/flags.md, "Security"). Files are PEM; a CRL
-/// may also be DER.
+/// What one side of TLS connections is made from (docs/internals/etcd/flags.md, "Security"). Files are PEM; a
+/// CRL may also be DER.
 struct TlsOptions {
   std::string cert_file{};        ///< shown to the other side; with its chain. Empty: none (clients alone)
   std::string key_file{};         ///< of cert_file; empty: in cert_file

@@ -15,7 +15,7 @@
 
 namespace kvorum::archive {
 
-// Base backups (docs/formats.md, "Archive").
+// Base backups (docs/internals/formats.md, "Archive").
 
 /// Writes the records as parts of a few megabytes, calls `between` after each part, and writes "info" last.
 absl::StatusOr<BaseBackup> WriteBase(Target& target, const Catalog& timeline, member::StateCopy copy,

@@ -10,7 +10,7 @@
 
 namespace kvorum::archive {
 
-// Encrypted objects (docs/formats.md, "Archive").
+// Encrypted objects (docs/internals/formats.md, "Archive").
 
 inline constexpr std::string_view kEncryptedMagic = "kvorum encrypted 1\n";
 

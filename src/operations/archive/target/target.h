@@ -57,8 +57,8 @@ std::unique_ptr<Target> NewBucketTarget(const Location& location, Env* env);
 /// can hang forever. Further calls fail while an abandoned call is still running.
 std::unique_ptr<Target> NewTimeoutTarget(std::unique_ptr<Target> inner, std::chrono::nanoseconds timeout);
 
-/// Encrypts each object and authenticates it together with its name (docs/formats.md, "Archive"). The key
-/// file is read again for each object, so that keys can be rotated.
+/// Encrypts each object and authenticates it together with its name (docs/internals/formats.md, "Archive").
+/// The key file is read again for each object, so that keys can be rotated.
 std::unique_ptr<Target> NewEncryptedTarget(std::unique_ptr<Target> inner, std::string key_file, Env* env);
 
 }  // namespace kvorum::archive
