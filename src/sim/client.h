@@ -4,8 +4,8 @@
 #include <string>
 #include <vector>
 
+#include "sim/check/history.h"
 #include "sim/errand.h"
-#include "sim/history.h"
 #include "sim/node.h"
 #include "sim/truth.h"
 #include "sim/workload.h"

@@ -2,8 +2,8 @@
 
 #include <string>
 
+#include "sim/check/history.h"
 #include "sim/client.h"
-#include "sim/history.h"
 #include "sim/node.h"
 
 namespace kvorum::sim {

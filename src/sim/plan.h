@@ -3,9 +3,9 @@
 #include <cstdint>
 #include <string>
 
+#include "sim/check/history.h"
 #include "sim/client.h"
 #include "sim/disk.h"
-#include "sim/history.h"
 #include "sim/network.h"
 #include "sim/v2_client.h"
 

@@ -7,8 +7,8 @@
 
 #include "consensus/raft/storage.h"
 #include "consensus/wal/log_storage.h"
+#include "sim/check/history.h"
 #include "sim/check/log_model.h"
-#include "sim/history.h"
 
 namespace kvorum::sim {
 

@@ -3,7 +3,7 @@
 #include <cstdint>
 #include <functional>
 
-#include "sim/history.h"
+#include "sim/check/history.h"
 #include "sim/plan.h"
 #include "sim/stage.h"
 

@@ -5,7 +5,7 @@
 
 #include "absl/functional/any_invocable.h"
 #include "base/random.h"
-#include "sim/history.h"
+#include "sim/check/history.h"
 
 namespace kvorum::sim {
 

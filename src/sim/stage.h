@@ -10,12 +10,12 @@
 
 #include "absl/functional/function_ref.h"
 #include "fmt/format.h"
+#include "sim/check/history.h"
 #include "sim/client.h"
 #include "sim/clients/locker.h"
 #include "sim/clients/user_watcher.h"
 #include "sim/clients/users.h"
 #include "sim/clients/wire.h"
-#include "sim/history.h"
 #include "sim/leaser.h"
 #include "sim/monitors/auto_compactions.h"
 #include "sim/net/stranger.h"

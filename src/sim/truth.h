@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "sim/history.h"
+#include "sim/check/history.h"
 #include "sim/ledger.h"
 #include "sim/node.h"
 #include "store/mvcc/watch.h"

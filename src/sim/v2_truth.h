@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "sim/history.h"
+#include "sim/check/history.h"
 #include "sim/node.h"
 #include "store/v2store/store.h"
 

@@ -4,8 +4,8 @@
 #include <memory>
 #include <string>
 
+#include "sim/check/history.h"
 #include "sim/client.h"
-#include "sim/history.h"
 #include "sim/node.h"
 #include "sim/v2_truth.h"
 #include "store/v2store/store.h"

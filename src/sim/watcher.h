@@ -3,8 +3,8 @@
 #include <memory>
 #include <string>
 
+#include "sim/check/history.h"
 #include "sim/client.h"
-#include "sim/history.h"
 #include "sim/node.h"
 #include "store/mvcc/watch.h"
 

@@ -3,7 +3,7 @@
 #include <string>
 
 #include "absl/status/status.h"
-#include "sim/history.h"
+#include "sim/check/history.h"
 
 namespace kvorum::robustness {
 

@@ -11,7 +11,7 @@
 #include "base/random.h"
 #include "net/grpc/client.h"
 #include "net/http/io/loop.h"
-#include "sim/history.h"
+#include "sim/check/history.h"
 #include "sim/ledger.h"
 #include "sim/workload.h"
 

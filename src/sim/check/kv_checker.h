@@ -4,9 +4,9 @@
 #include <cstdint>
 #include <vector>
 
+#include "sim/check/history.h"
 #include "sim/check/kv_model.h"
 #include "sim/check/sights.h"
-#include "sim/history.h"
 
 namespace kvorum::sim {
 

@@ -4,8 +4,8 @@
 #include <string>
 #include <vector>
 
+#include "sim/check/history.h"
 #include "sim/check/kv_model.h"
-#include "sim/history.h"
 
 namespace kvorum::sim {
 

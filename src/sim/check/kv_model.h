@@ -6,7 +6,7 @@
 #include <string_view>
 #include <vector>
 
-#include "sim/history.h"
+#include "sim/check/history.h"
 
 namespace kvorum::sim {
 

@@ -6,9 +6,9 @@
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
+#include "sim/check/history.h"
 #include "sim/check/kv_checker.h"
 #include "sim/check/kv_model.h"
-#include "sim/history.h"
 
 namespace kvorum::sim {
 

@@ -2,9 +2,9 @@
 
 #include <vector>
 
+#include "sim/check/history.h"
 #include "sim/check/kv_checker.h"
 #include "sim/check/kv_model.h"
-#include "sim/history.h"
 
 namespace kvorum::sim {
 

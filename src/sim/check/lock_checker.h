@@ -1,8 +1,8 @@
 #pragma once
 
+#include "sim/check/history.h"
 #include "sim/check/kv_checker.h"
 #include "sim/check/kv_model.h"
-#include "sim/history.h"
 
 namespace kvorum::sim {
 

@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "fmt/format.h"
-#include "sim/history.h"
+#include "sim/check/history.h"
 
 namespace kvorum::sim {
 

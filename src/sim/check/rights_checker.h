@@ -1,6 +1,6 @@
 #pragma once
 
-#include "sim/history.h"
+#include "sim/check/history.h"
 
 namespace kvorum::sim {
 

@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <vector>
 
-#include "sim/history.h"
+#include "sim/check/history.h"
 
 namespace kvorum::sim {
 

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "sim/history.h"
+#include "sim/check/history.h"
 #include "store/v2store/request.h"
 
 namespace kvorum::sim {

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "sim/history.h"
+#include "sim/check/history.h"
 #include "store/v2store/event.h"
 #include "store/v2store/store.h"
 

@@ -1,7 +1,7 @@
 #pragma once
 
+#include "sim/check/history.h"
 #include "sim/check/kv_model.h"
-#include "sim/history.h"
 
 namespace kvorum::sim {
 

@@ -6,8 +6,8 @@
 
 #include "api/lock/queue_place.h"
 #include "base/alive.h"
+#include "sim/check/history.h"
 #include "sim/client.h"
-#include "sim/history.h"
 #include "sim/node.h"
 #include "sim/scheduler.h"
 

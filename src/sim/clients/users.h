@@ -4,8 +4,8 @@
 #include <string>
 
 #include "node/member/member.h"
+#include "sim/check/history.h"
 #include "sim/client.h"
-#include "sim/history.h"
 #include "sim/node.h"
 #include "sim/scheduler.h"
 #include "store/auth/store.h"

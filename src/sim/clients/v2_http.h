@@ -1,7 +1,7 @@
 #pragma once
 
 #include "net/http/client/client.h"
-#include "sim/history.h"
+#include "sim/check/history.h"
 
 namespace kvorum::sim {
 

@@ -4,7 +4,7 @@
 #include <map>
 
 #include "operations/maintenance/options.h"
-#include "sim/history.h"
+#include "sim/check/history.h"
 
 namespace kvorum::sim {
 

@@ -7,7 +7,7 @@
 
 #include "operations/archive/target/target.h"
 #include "operations/restore/ports.h"
-#include "sim/history.h"
+#include "sim/check/history.h"
 
 namespace kvorum::sim {
 

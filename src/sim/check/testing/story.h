@@ -3,9 +3,9 @@
 #include <string>
 #include <utility>
 
+#include "sim/check/history.h"
 #include "sim/check/kv_checker.h"
 #include "sim/check/kv_execute.h"
-#include "sim/history.h"
 
 namespace kvorum::sim::testing {
 

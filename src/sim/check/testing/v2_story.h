@@ -5,9 +5,9 @@
 #include <string>
 #include <utility>
 
+#include "sim/check/history.h"
 #include "sim/check/v2_checker.h"
 #include "sim/check/v2_notes.h"
-#include "sim/history.h"
 #include "store/v2store/store.h"
 #include "store/v2store/testing.h"
 
