@@ -230,6 +230,18 @@ TEST(BaseRotatingSink, MovesAFullFileAwayAndKeepsTheNewestBackups) {
   EXPECT_THAT(names[0], testing::MatchesRegex("k-....-..-..T..-..-..\\....\\.log"));
 }
 
+TEST(BaseRotatingSink, CreatesItsFolderAndPrivateFiles) {
+  Folder folder;
+  auto sink = OpenRotatingSink(folder / "new/logs/k.log", {.max_size_bytes = 10, .compress = true});
+  ASSERT_TRUE(sink.ok()) << sink.status();
+  for (const char* line : {"line one\n", "line two\n"}) ASSERT_TRUE((*sink)->Write(LogLevel::kInfo, line).ok());
+  sink->reset();
+  std::vector<std::filesystem::perms> modes;
+  for (const auto& file : std::filesystem::directory_iterator(folder / "new/logs"))
+    modes.push_back(file.status().permissions());
+  EXPECT_EQ(modes, std::vector(2, static_cast<std::filesystem::perms>(0600)));
+}
+
 TEST(BaseRotatingSink, CompressesBackupsAndLeavesOtherFilesAlone) {
   Folder folder;
   std::ofstream(folder / "k-notes.log") << "mine";

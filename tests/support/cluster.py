@@ -109,6 +109,9 @@ class Client:
     def connect(self, timeout):
         return http.client.HTTPConnection("127.0.0.1", self.port, timeout=timeout)
 
+    def headers(self):
+        return {"Content-Type": "application/json"}
+
     def call(self, path, body, timeout=10):
         """The answer to a gateway call. Refused for an error; OSError or HTTPException where none came."""
         try:
@@ -117,7 +120,7 @@ class Client:
             if self.connection.sock is not None:
                 self.connection.sock.settimeout(timeout)
             self.connection.timeout = timeout
-            self.connection.request("POST", "/v3/" + path, json.dumps(body), {"Content-Type": "application/json"})
+            self.connection.request("POST", "/v3/" + path, json.dumps(body), self.headers())
             response = self.connection.getresponse()
             text = response.read()
         except (OSError, http.client.HTTPException):
@@ -240,9 +243,12 @@ class Member(Running):
             assert os.path.exists(SLOW_DISK), SLOW_DISK
             environment.update(LD_PRELOAD=SLOW_DISK, KVORUM_SLOW_DISK_MS=str(self.sync_milliseconds))
         log = open(self.log_path, "ab")
-        self.process = subprocess.Popen(argv, stdin=subprocess.DEVNULL, stdout=log, stderr=log,
+        self.process = subprocess.Popen(self.command(argv), stdin=subprocess.DEVNULL, stdout=log, stderr=log,
                                         preexec_fn=self.preexec, env=environment)
         log.close()
+
+    def command(self, argv):
+        return argv
 
     def signal(self, number):
         self.process.send_signal(number)

@@ -156,7 +156,7 @@ TEST_F(ConfigLoad, AVariableShadowedByAFlagIsFatal) {
 TEST_F(ConfigLoad, WarnsOfVariablesThatMeanNothing) {
   sources_.environment = {"ETCD_NOPE=1", "ETCD_VERSION=3", "ETCD_UNSUPPORTED_ARCH=x"};
   const std::vector<std::string> messages = Messages(Load({"--data-dir=d"}));
-  EXPECT_THAT(messages, ElementsAre("warn unrecognized environment variable environment-variable=ETCD_NOPE=1",
+  EXPECT_THAT(messages, ElementsAre("warn unrecognized environment variable environment-variable=ETCD_NOPE",
                                     "warn cannot set special environment variable key=ETCD_VERSION"));
 }
 

@@ -120,8 +120,8 @@ class Values {
   void WarnOfUnknownVariables() const {
     for (const auto& [name, value] : variables_) {
       if (name == "ETCDCTL_WATCH_KEY" || name == "ETCDCTL_WATCH_RANGE_END") continue;
-      KVORUM_LOG(logger_, kWarn, "unrecognized environment variable",
-                 {"environment-variable", fmt::format("{}={}", name, value)});
+      // The value may be a password.
+      KVORUM_LOG(logger_, kWarn, "unrecognized environment variable", {"environment-variable", name});
     }
   }
 

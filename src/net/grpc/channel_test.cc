@@ -166,6 +166,20 @@ TEST(ChannelTest, NoticesByPingsThatAServerHangs) {
   RunOn(client.loop, [&] { talk.stream.reset(); });
 }
 
+TEST(ChannelTest, PingsNoMoreOftenThanGrpcAllows) {
+  TestServer server;
+  Client client({.endpoints = {server.address}, .keepalive_time = 5ms});
+  Talk talk;
+  RunOn(client.loop, [&] {
+    talk.stream = client.channel->OpenStream("/test.Echo/Chat", talk.Callbacks());
+    talk.stream->Send("hello");
+  });
+  talk.first.WaitForNotification();
+  // The server would end the connection at the fourth ping.
+  EXPECT_FALSE(talk.ended.WaitForNotificationWithTimeout(absl::Milliseconds(300))) << talk.status;
+  RunOn(client.loop, [&] { talk.stream.reset(); });
+}
+
 TEST(ChannelTest, BoundsMessages) {
   TestServer server;
   Client client({.endpoints = {server.address}, .max_receive_bytes = 1000, .max_send_bytes = 100});

@@ -10,12 +10,13 @@ import struct
 import subprocess
 
 import pytest
+from calls import request
 from gateway_test import Gateway
 from grpc_proxy import GrpcProxy
 from hostile import ACK, PING, SETTINGS, frame, message
 from secure import SecureCluster
 
-from cluster import PATIENCE, Cluster, Member, text64, wait_until
+from cluster import PATIENCE, STABLE_LEADER, Cluster, Member, text64, wait_until
 from proxy import Proxy
 
 pytestmark = pytest.mark.asan
@@ -45,7 +46,7 @@ def test_head_has_no_body(new_cluster) -> None:
 
 
 def test_an_idle_tls_connection_may_ping() -> None:
-    with SecureCluster(["kvorum"], flags=["--grpc-keepalive-min-time=0"]) as cluster:
+    with SecureCluster(["kvorum"]) as cluster:
         (member,) = cluster.start().members
         with connect(member.client_port, cluster.context) as connection, connection.makefile("rb") as answers:
             connection.sendall(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + frame(SETTINGS, 0, 0))
@@ -56,6 +57,22 @@ def test_an_idle_tls_connection_may_ping() -> None:
                     head = answers.read(9)
                     assert head, "the connection was closed"
                     answers.read(int.from_bytes(head[:3], "big"))
+            connection.sendall(frame(PING, 0, 0, b"flooding") * 1500)
+            assert b"too_many_pings" in answers.read()
+
+
+def test_debug_vars_show_the_progress_of_followers(new_cluster) -> None:
+    members = new_cluster(["kvorum"] * 3, STABLE_LEADER).start()
+
+    def progress(member):
+        return json.loads(request(member.client_port, "GET", "/debug/vars")[1])["raft.status"]["progress"]
+
+    leader = members.leader()
+    leader.client().put("k", "v")
+    index, ids = int(leader.status()["raftIndex"]), {f"{member.id():x}" for member in members.members}
+    wait_until(lambda: {name for name, one in progress(leader).items() if one["match"] >= index and one["state"] == "StateReplicate"} == ids,
+               "all members have the write")
+    assert progress(members.followers()[0]) == {}
 
 
 def test_hanging_up_in_a_handshake_is_worth_no_warning() -> None:

@@ -5,6 +5,7 @@ import re
 import tempfile
 from pathlib import Path
 
+import daemons
 import pytest
 from containers import run
 from kubernetes import program
@@ -31,7 +32,8 @@ def pods_in(objects):
 
 def test_values_are_checked():
     for value in ("members=2", "member=3", "archive.url=/archive/a", "archive.url=bucket", "quota=2Gi", "quota=20GiB", "fullnameOverride=A.b",
-                  "storage.size=10GB", "archive.url=s3://", "restore.to=5", "openShift=maybe", "tls.existingSecret=a,tls.extraNames={b}"):
+                  "storage.size=10GB", "archive.url=s3://", "restore.to=5", "openShift=maybe", "tls.existingSecret=a,tls.extraNames={b}",
+                  "archive.keep=30d", "archive.url=s3://b,archive.keep=30", "monitoring.prometheusRule=true"):
         assert render(f"--set={value}", check=False) is None, value
     text = render("--set=enabled=true,monitoring.podMonitor=true,tls.existingSecret=own,auth.existingSecret=own,restore.from=s3://b",
                   "--set-json=restore.to=12345678")
@@ -41,6 +43,28 @@ def test_values_are_checked():
     text = render("--set=podAnnotations=null,serviceAccount.annotations=null", *(f"--set={name}=value{number}" for number, name in enumerate(values)))
     assert all(f"value{number}" in text for number in range(len(values)))
     assert "kind: Role" not in render("--set=foundOnce=false,tls.existingSecret=own,auth.enabled=false")
+
+
+def test_the_archive_can_be_limited():
+    assert '"--archive-keep=30d"' in render("--set=archive.url=s3://b,archive.keep=30d")
+
+
+@pytest.mark.part("ci")
+def test_the_chart_has_the_current_alerts():
+    assert (CHART / "files/alerts.yml").read_bytes() == (CHART.parents[2] / "monitoring/alerts.yml").read_bytes()
+
+
+def test_the_alerts_fire_for_the_job_of_the_pod_monitor(tmp_path):
+    text = render("--set=monitoring.podMonitor=true,monitoring.prometheusRule=true,fullnameOverride=store")
+    (rule,) = [one for one in objects_in(text) if one["kind"] == "PrometheusRule"]
+    (tmp_path / "rules.json").write_text(json.dumps(rule["spec"]))
+    series = [{"series": f'up{{job="{job}", instance="a"}}', "values": "0x20"} for job in ("space/store", "other/kvorum")]
+    fired = 'ALERTS{alertname="KvorumMemberDown", alertstate="firing"}'
+    check = {"expr": f"count by (job) ({fired})", "eval_time": "15m", "exp_samples": [{"labels": '{job="space/store"}', "value": 1}]}
+    test = {"rule_files": ["rules.json"], "tests": [{"interval": "1m", "input_series": series, "promql_expr_test": [check]}]}
+    (tmp_path / "test.json").write_text(json.dumps(test))
+    daemons.add_to_path()
+    assert "SUCCESS" in run("promtool", "test", "rules", tmp_path / "test.json")
 
 
 def test_rendering_is_deterministic_and_has_no_key_and_no_hook():

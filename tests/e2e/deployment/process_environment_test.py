@@ -157,3 +157,12 @@ def test_no_duration_makes_a_timer_spin() -> None:
             cluster.etcdctl("put", "k", "v")
             assert b'"events"' in answers.readline(), "progress was reported"
             member.terminate()
+
+
+def test_another_version_of_lmdb_is_refused(tmp_path) -> None:
+    source = b"char* mdb_version(int* major, int* minor, int* patch) { *major = 1; *minor = *patch = 0; return 0; }"
+    subprocess.run(["cc", "-shared", "-fPIC", "-xc", "-", "-o", tmp_path / "lmdb.so"], input=source, check=True)
+    for command in (new_member(f"{tmp_path}/data"), [KVORUMUTL, "defrag", f"--data-dir={tmp_path}/data"]):
+        done = shell('exec "$@"', "env", f"LD_PRELOAD={tmp_path}/lmdb.so", *command)
+        assert done.returncode == 1 and b"needs LMDB 0.9, but has loaded LMDB 1.0.0" in done.stderr, done
+    assert not (tmp_path / "data").exists()

@@ -1,6 +1,7 @@
 """Provokes each problem code, follows the advice of `kvorumctl doctor`, and checks that the problem has gone and that writes work.
 
 A row provokes the problem and yields. The row then does what the advice asks of a person. The printed commands run after that.
+Each row runs in two set-ups: with flags alone, and packaged, with a configuration file, TLS and a password.
 """
 
 import base64
@@ -19,10 +20,11 @@ from pathlib import Path
 import pytest
 from autopilot_test import Fleet, wipe
 from bucket import Bucket
-from calls import call, login, secure
+from calls import secure
 from certificates import Authority
 from hash_checks_test import falsify, start_as_kvorum, started_with_a_key
 from join_test import with_secret
+from packaged import packaged
 from storage_helpers import await_repair, small_disk
 from tool import KVORUMCTL
 
@@ -41,15 +43,25 @@ NO_SERVICE = f"quorum-lost no-leader {A_FAILED_VOTER}"
 class Site(contextlib.ExitStack):
     """A cluster, and an operator's shell."""
 
-    def __init__(self):
+    def __init__(self, is_packaged=False):
         super().__init__()
+        self.is_packaged = is_packaged
         self.cluster, self.launcher, self.flags, self.asked = None, [], [], None
 
-    def make(self, kinds, *flags, proxied=False):
-        """k: Kvorum; e: etcd; j: Kvorum with --join."""
-        self.cluster = self.enter_context(Fleet(len(kinds), flags) if "j" in kinds else
-                                          cluster.Cluster([{"k": "kvorum", "e": "etcd"}[kind] for kind in kinds], flags, proxied))
+    def make(self, kinds, *flags, proxied=False, peer_tls=True):
+        """k: Kvorum; e: etcd; j: Kvorum with --join. The proxies can tell only unencrypted peers apart."""
+        create = Fleet if "j" in kinds else cluster.Cluster
+        if self.is_packaged:
+            create = packaged(create, encrypts_peers=peer_tls and not proxied)
+        self.cluster = self.enter_context(create(len(kinds), flags) if "j" in kinds else
+                                          create([{"k": "kvorum", "e": "etcd"}[kind] for kind in kinds], flags, proxied))
+        self.flags = list(self.cluster.etcdctl_flags)
         return self.cluster.members
+
+    def secure(self):
+        if not self.is_packaged:
+            secure(self.cluster.members[0])
+            self.flags = ["--user=root:root"]
 
     def start(self, kinds="", *flags, **options):
         if kinds:
@@ -72,12 +84,16 @@ class Site(contextlib.ExitStack):
         said = self.run("doctor", "-w", "json").stdout
         found = json.loads(said)["findings"] if said else None
         print([(one["code"], one["what"]) for one in found or []], flush=True)
+        for one in found if found and self.is_packaged else ():
+            text = re.sub(r"`kvorum(ctl|utl) [^`]*`", "", one["what"] + one["advice"])
+            assert not set(re.findall(r"--[a-z-]+", text)) - {"--endpoints"}, f"the members would ignore this flag: {one}"
         return found
 
     def fill(self, values):
         with contextlib.suppress(cluster.Refused):
             for number in range(values):
-                call(self.cluster.members[0], "kv/put", {"key": text64(f"data/{number}"), "value": base64.b64encode(os.urandom(500_000)).decode()})
+                value = base64.b64encode(os.urandom(500_000)).decode()
+                self.cluster.members[0].client().call("kv/put", {"key": text64(f"data/{number}"), "value": value}, cluster.PATIENCE)
 
     def write(self):
         for _ in range(12):
@@ -106,8 +122,8 @@ def row(code, *arguments, name="", also="", stays=False):
     return add
 
 
-def check(code, steps, arguments, also, stays):
-    with Site() as site:
+def check(is_packaged, code, steps, arguments, also, stays):
+    with Site(is_packaged) as site:
         running = steps(site, *arguments)
         next(running)
 
@@ -201,6 +217,8 @@ def a_bootstrap_that_waits(site):
 def a_partition(site, kinds):
     site.start(kinds, proxied=True)
     site.asked = [site.cluster.leader()]
+    if site.is_packaged and "e" in kinds:  # etcd shows its status only after a login, and a password needs a quorum
+        site.flags = [site.flags[0], *(f"--{flag}={site.cluster.authority.path(name)}" for flag, name in (("cert", "root.pem"), ("key", "root.key")))]
     site.cluster.proxies.cut_off(site.cluster.followers()[0])
     yield
     site.cluster.proxies.heal()
@@ -345,7 +363,7 @@ def a_forgotten_flag(site):
 
 @row("plaintext-peers")
 def encryption_turned_off(site):
-    site.make("jjj")
+    site.make("jjj", peer_tls=False)
     with_secret(site.cluster).boot()
     site.do("settings", "set", "peer-encryption", "off")
     yield
@@ -408,17 +426,22 @@ def leaked_connections(site):
     member.preexec = lambda: resource.setrlimit(resource.RLIMIT_NOFILE, (2000, 2000))
     resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
     site.start()
+    context = member.context() if site.is_packaged else None
     with contextlib.ExitStack() as leaked:
         for number in range(1900):
             source = (f"127.1.{number // 250}.{number % 250 + 1}", 0)
-            leaked.enter_context(socket.create_connection(("127.0.0.1", member.client_port), cluster.PATIENCE, source)).send(b"GET /version HTTP/1.1\r\nHost: a\r\n\r\n")
+            connection = leaked.enter_context(socket.create_connection(("127.0.0.1", member.client_port), cluster.PATIENCE, source))
+            with contextlib.suppress(OSError):  # the member refuses the last connections
+                if context:
+                    connection = leaked.enter_context(context.wrap_socket(connection, server_hostname="127.0.0.1"))
+                connection.send(b"GET /version HTTP/1.1\r\nHost: a\r\n\r\n")
         yield
 
 
 @row("certificate-expires")
 def an_old_certificate(site):
-    (member,) = site.make("k")
-    authority = Authority(site.cluster.folder)
+    (member,) = site.make("k", peer_tls=False)
+    authority = Authority(site.cluster.folder, "own-ca")
     certificate, key = authority.make("peer", "IP:127.0.0.1", days=6, age_days=360)
     member.peer_scheme = "https"
     member.flags += [f"--peer-cert-file={certificate}", f"--peer-key-file={key}"]
@@ -453,11 +476,35 @@ def a_bad_bucket(site, delay_seconds):
     fixed.set()
 
 
+@row("archive-cut-short")
+def a_small_archive(site):
+    (member,) = site.make("k", "--archive-keep=720h", "--archive-keep-bytes=3000000")
+    member.flags.append(f"--archive={site.cluster.folder}/archive")
+    site.start()
+    writing = site.repeat(lambda: site.fill(1))
+    yield
+    writing.set()
+    site.restart(member, "--archive-keep-bytes=10000000000")
+
+
+@row("archive-stopped", True)
+@row("archive-stopped", False, name="for good")
+def a_forgotten_archive(site, is_wanted):
+    (member,) = site.make("k")
+    flag = f"--archive={site.cluster.folder}/archive"
+    member.flags.append(flag)
+    site.start()
+    wait_until(lambda: re.search(r"archive\W+on\b", site.run("settings").stdout), "the cluster remembers the archive")
+    member.flags.remove(flag)
+    site.restart(member)
+    yield
+    site.restart(member, flag) if is_wanted else site.do("settings", "reset", "archive")
+
+
 @row("v2-open")
 def authentication_without_v2(site):
     (member,) = site.start("k", "--enable-v2", "--bcrypt-cost=4")
-    secure(member)
-    site.flags = ["--user=root:root"]
+    site.secure()
     yield
     site.restart(member, "--enable-v2=false")
 
@@ -465,9 +512,8 @@ def authentication_without_v2(site):
 @row("empty-password")
 def a_user_without_a_password(site):
     (member,) = site.start("e", "--bcrypt-cost=4")
-    secure(member)
-    call(member, "auth/user/add", {"name": "open", "password": ""}, login(member, "root"))
-    site.flags = ["--user=root:root"]
+    member.client().call("auth/user/add", {"name": "open", "password": ""})
+    site.secure()
     yield
     site.do("user", "passwd", "open", "--interactive=false", text="secret\n")
 
@@ -501,4 +547,9 @@ def test_every_code_has_a_row():
 
 @pytest.mark.parametrize("name", ROWS)
 def test_the_problem_is_reported_and_the_remedy_works(name):
-    check(*ROWS[name])
+    check(False, *ROWS[name])
+
+
+@pytest.mark.parametrize("name", ROWS, ids="packaged_{}".format)
+def test_the_remedy_works_in_the_packaged_set_up(name):
+    check(True, *ROWS[name])

@@ -314,6 +314,16 @@ def test_etcd_3_4_lets_nobody_in_without_the_password(new_cluster):
     assert login(old, "root") and login(member, "root") and login(member, "hashed", "new")
 
 
+def test_an_anonymous_nested_transaction_does_not_reach_etcd_3_4(new_cluster):
+    """etcd 3.4 applies such a transaction without checking a permission."""
+    members = new_cluster(["etcd", "kvorum"], flags=CHEAP)
+    old, member = members.start().members
+    secure(member)
+    nested = {"success": [{"request_txn": {"success": [{"request_put": {"key": SECRET}}]}}]}
+    assert DENIED.search(refusal(member, "kv/txn", nested))
+    assert "kvs" not in call(old, "kv/range", {"key": SECRET}, login(old, "root"))
+
+
 def check_that_tokens_end(members):
     """One member gets the change from the log, and the other from a snapshot."""
     members.start()

@@ -158,6 +158,19 @@ def test_a_defragmentation_removes_deleted_values_from_the_dictionaries(new_clus
     assert not any(holders())
 
 
+def test_a_new_member_gets_no_compacted_values_from_the_log(new_cluster):
+    members = new_cluster(["kvorum"], flags=["--unsafe-no-fsync", "--compression=false"])
+    (first,) = members.start().members
+    first.client().put("secret", "the-old-password")
+    revision = call(first, "kv/deleterange", {"key": text64("secret")})["header"]["revision"]
+    call(first, "kv/compaction", {"revision": revision, "physical": True})
+    new = members.add("kvorum")
+    members.wait_ready()
+    new.terminate()
+    files = [path for path in Path(new.directory).rglob("*") if path.is_file()]
+    assert files and not [path for path in files if b"the-old-password" in path.read_bytes()]
+
+
 @pytest.mark.part("features")
 def test_a_large_compressed_database_is_not_converted_unasked(new_cluster):
     members = new_cluster(["kvorum"], flags=["--unsafe-no-fsync"])

@@ -8,6 +8,7 @@ from pathlib import Path
 
 from calls import call, fields, grpc, metric
 from storage_helpers import ctl, fill, page
+from tool import Tool
 
 import cluster
 from cluster import LOST, Refused, wait_until
@@ -50,6 +51,8 @@ def test_a_leader_whose_disk_hangs_hands_over_and_says_why():
             assert members.etcdctl("endpoint", "health", members=[sick], check=False).returncode != 0
             console = call(other, "console/members")
             assert why in json.dumps(console) and console.get("failure_tolerance", 0) == 0, console
+            for _ in range(10):  # kvorumctl starts at a random endpoint
+                Tool(members.members, members.folder).run("put", "k", "v", "--command-timeout=30s")
             assert metric(sick, "kvorum_server_stalled") == 1 and page(other, "/health")[0] == 200
         wait_until(lambda: page(sick, "/health")[0] == 200, "it is well again")
         members.check_same()

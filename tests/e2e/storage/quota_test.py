@@ -62,3 +62,19 @@ def test_room_that_a_compaction_freed_is_used_and_the_quota_still_holds(new_clus
         assert ctl(member, "alarm", "disarm").returncode == 0
         member.client().put("big", cluster.noise(500_000))
     assert int(member.status()["dbSize"]) < 10_600_000
+
+
+def test_a_compaction_hardly_grows_the_file(new_cluster):
+    """The deleted records are spread over all pages, so one commit would copy the whole database."""
+    (member,) = new_cluster(["kvorum"], flags=["--unsafe-no-fsync", "--quota-backend-bytes=19000000"]).start().members
+    for keys in (range(48_000), range(0, 48_000, 10)):
+        for at in range(0, len(keys), 125):
+            puts = [{"request_put": {"key": text64(f"key/{key:05}"), "value": text64(cluster.noise(200))}} for key in keys[at:at + 125]]
+            call(member, "kv/txn", {"success": puts})
+    member.terminate()
+    member.start()
+    wait_until(member.serves, "the member serves")
+    before = int(member.status()["dbSize"])
+    call(member, "kv/compaction", {"revision": member.client().revision(), "physical": True})
+    member.client().put("k", "v")
+    assert int(member.status()["dbSize"]) < 1.2 * before
