@@ -12,7 +12,7 @@ x-member: &member
 
 x-cluster: &cluster
   ETCD_JOIN: http://m1:2380,http://m2:2380,http://m3:2380
-  # The peer ports are not published. Between machines, use a join secret or TLS instead (docs/clustering.md).
+  # The peer ports are not published. Between machines, use a join secret or TLS instead (docs/guide/cluster.md).
   ETCD_JOIN_TRUST_NETWORK: "true"
   # Off by default on a port that is not local. Here the ports are published only on 127.0.0.1.
   ETCD_CONSOLE: "true"

@@ -1,4 +1,4 @@
-# The manual as a site with navigation and search: see docs/writing.md.
+# The manual as a site with navigation and search: see "The manual" in CONTRIBUTING.md.
 site_name: Kvorum
 site_dir: build/site
 strict: true
@@ -31,40 +31,36 @@ markdown_extensions:
 nav:
   - Home: README.md
   - Guide:
-      - Get started: [tutorial.md, concepts.md]
-      - Deploy: [install.md, clustering.md, kubernetes.md, helm-install.md, checklist.md]
-      - Migrate and upgrade: [migration.md, upgrade.md]
-      - Operate: [autopilot.md, members.md, security.md, monitoring.md, backup.md]
-      - Fix a problem: [troubleshooting.md, disaster-recovery.md]
-      - Use the store: [console.md, locks.md, client.md]
+      - Learn: [guide/tutorial.md, guide/concepts.md]
+      - Use the store: [guide/clients.md, guide/console.md]
+      - Deploy: [guide/install.md, guide/cluster.md, guide/security.md, guide/production.md, guide/kubernetes.md, guide/helm.md]
+      - Change: [guide/migration.md, guide/upgrade.md, guide/members.md]
+      - Operate: [guide/monitoring.md, guide/backup.md]
+      - Fix a problem: [guide/troubleshooting.md, guide/disaster-recovery.md]
   - Reference:
-      - Settings: [flags.md, configuration.md, settings.md]
-      - Diagnosis: [problem-codes.md, messages.md, metrics.md, health.md]
-      - Compatibility: [etcd-differences.md, limits.md, releases.md, repository/CHANGELOG.md]
-      - Deployment: [building.md, images.md, helm.md, bootstrap.md]
-      - Operation: [autopilot-rules.md, repair.md, overload.md, disk-space.md, compression.md, files.md]
-      - Security: [tls.md, authentication.md]
-      - Backup: [archive.md, restore.md]
-      - Tools and APIs: [kvorumctl.md, proxy.md, v2.md]
+      - Settings: [reference/flags.md, reference/configuration.md, reference/discovery.md]
+      - Diagnosis: [reference/messages.md, reference/metrics.md]
+      - Tools and APIs: [reference/kvorumctl.md, reference/proxy.md, reference/v2.md]
+      - Compatibility: [reference/etcd-differences.md, reference/limits.md, reference/earlier-releases.md, repository/CHANGELOG.md]
   - Internals:
-      - Design: [architecture.md, decisions.md, formats.md]
-      - Methods: [reliability.md, benchmarks.md]
-      - Development: [repository/CONTRIBUTING.md, repository/src/README.md, repository/tests/README.md, writing.md]
+      - Design: [internals/architecture.md, internals/decisions.md, internals/formats.md]
+      - Evidence: [internals/reliability.md, internals/benchmarks.md, repository/SECURITY.md]
+      - Development: [repository/CONTRIBUTING.md, repository/src/README.md, repository/tests/README.md]
       - etcd's behaviour:
-          - reference/README.md
-          - reference/v3-api.md
-          - reference/v3-errors.md
-          - reference/v2-keys.md
-          - reference/http-endpoints.md
-          - reference/metrics.md
-          - reference/flags.md
-          - reference/ctl.md
-          - reference/etcdctl-v2.md
-          - reference/peer-protocol.md
-          - reference/proxy-discovery.md
-          - reference/raft.md
-          - reference/apply.md
-          - reference/v2-replication.md
-          - reference/backend-schema.md
-          - reference/bbolt-format.md
-          - reference/wal-and-snap.md
+          - internals/etcd/README.md
+          - internals/etcd/v3-api.md
+          - internals/etcd/v3-errors.md
+          - internals/etcd/v2-keys.md
+          - internals/etcd/http-endpoints.md
+          - internals/etcd/metrics.md
+          - internals/etcd/flags.md
+          - internals/etcd/ctl.md
+          - internals/etcd/etcdctl-v2.md
+          - internals/etcd/peer-protocol.md
+          - internals/etcd/proxy-discovery.md
+          - internals/etcd/raft.md
+          - internals/etcd/apply.md
+          - internals/etcd/v2-replication.md
+          - internals/etcd/backend-schema.md
+          - internals/etcd/bbolt-format.md
+          - internals/etcd/wal-and-snap.md

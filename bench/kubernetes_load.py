@@ -1,4 +1,4 @@
-"""Three members with TLS under the load of Kubernetes' API servers: docs/benchmarks.md, "The Kubernetes load"."""
+"""Three members with TLS under the load of Kubernetes' API servers: docs/internals/benchmarks.md, "The Kubernetes load"."""
 
 from __future__ import annotations
 

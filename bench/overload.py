@@ -2,7 +2,7 @@
 """Runs storms of requests against three members with limited resources, and measures the harm to a well-behaved client.
 
 Prints a Markdown table. Progress and the first error messages of each storm go to standard error. The limits on memory
-and CPU time need root and control groups. docs/benchmarks.md, "Overload" describes the method.
+and CPU time need root and control groups. docs/internals/benchmarks.md, "Overload" describes the method.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Stores all benchmark results in docs/benchmarks.csv, and generates the tables in docs/benchmarks.md and the READMEs from it."""
+"""Stores all benchmark results in docs/internals/benchmarks.csv, and generates the tables in docs/internals/benchmarks.md and the READMEs from it."""
 
 from __future__ import annotations
 
@@ -11,8 +11,8 @@ import heat_map
 import latency_plot
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
-DATA, PLOT, HEAT_MAP = "docs/benchmarks.csv", "docs/latency.svg", "docs/matrix.svg"
-PAGE, README, CHINESE_README = "docs/benchmarks.md", "README.md", "README.zh-CN.md"
+DATA, PLOT, HEAT_MAP = "docs/internals/benchmarks.csv", "docs/internals/latency.svg", "docs/internals/matrix.svg"
+PAGE, README, CHINESE_README = "docs/internals/benchmarks.md", "README.md", "README.zh-CN.md"
 BEGIN, END = "<!-- bench begin -->\n", "<!-- bench end -->"
 COLUMNS = ("measurement", "figure", "Kvorum", "etcd", "ratio", "no-op server", "release of etcd", "rounds", "range of the ratio")
 
@@ -23,7 +23,7 @@ Rounds = list[dict[str, dict[str, float]]]  # of each round: {server: {figure: n
 
 
 class Headline(NamedTuple):
-    """A row of the table in docs/benchmarks.md. Rows with a Chinese label also appear in both READMEs."""
+    """A row of the table in docs/internals/benchmarks.md. Rows with a Chinese label also appear in both READMEs."""
 
     measurement: str
     figure: str
@@ -38,8 +38,7 @@ FULL_SPEED, HISTORY = "Kubernetes at full speed", "Kubernetes' history"
 EQUAL_LOAD, PLAIN_HISTORY = "Kubernetes at equal load", "uncompressed: history"
 API_SERVER = "one member under a real kube-apiserver"
 HEADLINES = (
-    Headline("three members: get, linearizable, on any, 16 × 8", "per second", 1, "256-byte values: linearizable reads per second",
-             "256 字节的值：每秒线性一致读取次数"),
+    Headline("three members: get, linearizable, on any, 16 × 8", "per second", 1, "256-byte values: linearizable reads per second"),
     Headline("three members: put, 16 × 8", "per second", 1, "256-byte values: writes per second", "256 字节的值：每秒写入次数"),
     Headline("three members: put, 1 × 1", "p50 µs", 1000, "256-byte values: median write latency with one client (ms)"),
     Headline("1 M keys (32 + 256 bytes)", "MiB", 1, "256-byte values: memory of a single member with a million keys (MiB)"),
@@ -47,10 +46,8 @@ HEADLINES = (
     Headline(EQUAL_LOAD, "MiB", 1, "Kubernetes, 500 writes/s: memory per member (MiB)",
              "Kubernetes，每秒 500 次写入：每个成员的内存（MiB）"),
     Headline(EQUAL_LOAD, "new member's seconds", 1, "Kubernetes, 500 writes/s: time for a new member to catch up (s)"),
-    Headline(AT_1000, "p99 µs", 1000, "Kubernetes, 1,000 writes/s: p99 write latency (ms)",
-             "Kubernetes，每秒 1,000 次写入：p99 写入延迟（毫秒）"),
-    Headline(AT_1000, CPU, 1, "Kubernetes, 1,000 writes/s: CPU time per write, all members (µs)",
-             "Kubernetes，每秒 1,000 次写入：每次写入的 CPU 时间，所有成员合计（微秒）"),
+    Headline(AT_1000, "p99 µs", 1000, "Kubernetes, 1,000 writes/s: p99 write latency (ms)"),
+    Headline(AT_1000, CPU, 1, "Kubernetes, 1,000 writes/s: CPU time per write, all members (µs)"),
     Headline(AT_1000, DISK, 1024, "Kubernetes, 1,000 writes/s: data written to each member's disk per write (KiB)"),
     Headline(f"{AT_1000}, encrypted", CPU, 1,
              "Kubernetes, 1,000 writes/s of encrypted values: CPU time per write, all members (µs)"),
@@ -66,7 +63,7 @@ HEADLINES = (
              "Kubernetes, 150 writes/s of encrypted values: data written to each member's disk per write (KiB)"),
     Headline(HISTORY, "paged list µs", 1000, "Kubernetes: paginated list of 3,000 pods (ms)"),
     Headline(HISTORY, "streamed list µs", 1000, "Kubernetes: streamed list of 3,000 pods (ms)", "Kubernetes：流式列出 3,000 个 Pod（毫秒）"),
-    Headline(HISTORY, "database MiB", 1, "Kubernetes: database size with full history (MiB)", "Kubernetes：含完整历史的数据库大小（MiB）"),
+    Headline(HISTORY, "database MiB", 1, "Kubernetes: database size with full history (MiB)"),
     Headline(HISTORY, "MiB in use after a compaction", 1, "Kubernetes: database size in use after compaction (MiB)"),
     Headline(HISTORY, "peer bytes per write", 1024, "Kubernetes: peer traffic per write (KiB)"),
     Headline(API_SERVER, CPU, 1, "One member under a real kube-apiserver: CPU time per request (µs)"),

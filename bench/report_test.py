@@ -17,7 +17,7 @@ class Write(unittest.TestCase):
         folder = tempfile.TemporaryDirectory()
         self.addCleanup(folder.cleanup)
         self.root = pathlib.Path(folder.name)
-        (self.root / "docs").mkdir()
+        (self.root / report.PAGE).parent.mkdir(parents=True)
         for name in FILES:
             shutil.copy(report.ROOT / name, self.root / name)
 

@@ -127,7 +127,7 @@ function(kvorum_program name)
   endif()
 endfunction()
 
-# docs/decisions.md, "jemalloc as the allocator". Sanitizers bring their own.
+# docs/internals/decisions.md, "jemalloc as the allocator". Sanitizers bring their own.
 set(KVORUM_ALLOCATOR jemalloc CACHE STRING "Allocator of the server and kvorumutl: jemalloc, mimalloc, or empty for the C library's")
 function(kvorum_link_allocator program)
   if(KVORUM_ALLOCATOR AND NOT KVORUM_SANITIZE)

@@ -1,6 +1,6 @@
 #!/bin/bash
 # Bootstraps two clusters through a discovery service, one with each protocol.
-# See docs/bootstrap.md, "Discovery service".
+# See docs/reference/discovery.md, "Discovery service".
 # shellcheck source=examples/functions.sh
 source "$(dirname "$0")/functions.sh"
 begin_example

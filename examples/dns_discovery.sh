@@ -1,6 +1,6 @@
 #!/bin/bash
 # Bootstraps two clusters from SRV records, without and with TLS. Needs dnsmasq.
-# See docs/bootstrap.md, "DNS".
+# See docs/reference/discovery.md, "DNS".
 # shellcheck source=examples/functions.sh
 source "$(dirname "$0")/functions.sh"
 begin_example

@@ -1,6 +1,6 @@
 #!/bin/bash
 # Turns TLS on in a running cluster, without downtime.
-# See docs/tls.md, "Encrypt a running cluster".
+# See docs/guide/security.md, "Encrypt a running cluster".
 # shellcheck source=examples/functions.sh
 source "$(dirname "$0")/functions.sh"
 begin_example

@@ -1,6 +1,6 @@
 #!/bin/bash
 # Recovers a cluster without --join from the loss of two of its three members.
-# See docs/disaster-recovery.md, "Recover from quorum loss".
+# See docs/guide/disaster-recovery.md, "Recover from quorum loss".
 # shellcheck source=examples/functions.sh
 source "$(dirname "$0")/functions.sh"
 begin_example

@@ -1,6 +1,6 @@
 #!/bin/bash
 # Starts a cluster with mutual TLS, and shows which connections the members refuse.
-# See docs/security.md, "Secure a cluster".
+# See docs/guide/security.md, "Secure a cluster".
 # shellcheck source=examples/functions.sh
 source "$(dirname "$0")/functions.sh"
 begin_example
@@ -42,7 +42,7 @@ retry kvorumctl endpoint health
 # prints:  is healthy
 # prints:  is healthy
 
-curl -s --cacert ca.pem --cert client.pem --key client.key https://127.0.0.1:2379/health
+curl -sw '\n' --cacert ca.pem --cert client.pem --key client.key https://127.0.0.1:2379/health
 # prints: {"health":"true"
 curl -s --cacert ca.pem https://127.0.0.1:2379/health || echo "refused: no certificate"
 # prints: refused: no certificate

@@ -1,4 +1,4 @@
-# What Prometheus needs to watch a cluster. See docs/monitoring.md.
+# What Prometheus needs to watch a cluster. See docs/guide/monitoring.md.
 global:
   scrape_interval: 15s
 

@@ -1,4 +1,7 @@
-"""A MkDocs hook. Pages link to files outside docs/, such as the changelog; the site gets those files below repository/."""
+"""A MkDocs hook. Pages link to files outside docs/, such as the changelog; the site gets those files below repository/.
+
+Blocks of output get a label, and no copy button.
+"""
 
 from __future__ import annotations
 
@@ -12,6 +15,7 @@ from mkdocs.structure.files import File, Files  # type: ignore[import]
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 DOCS = ROOT / "docs"
 LINKED_PATH = re.compile(r"(?<=\]\()[\w./-]+(?=[#)])")
+OUTPUT_FENCE = '``` { .text .no-copy title="Output" }\n'
 
 
 def site_path(source: pathlib.Path) -> pathlib.Path:
@@ -39,7 +43,7 @@ def on_files(files: Files, config: MkDocsConfig) -> None:
     while pages:
         page = pages.pop()
         text, targets = relink(page)
-        files.get_file_from_path(str(site_path(page))).content_string = text
+        files.get_file_from_path(str(site_path(page))).content_string = text.replace("```output\n", OUTPUT_FENCE)
         for target in targets:
             if not files.get_file_from_path(str(site_path(target))):
                 files.append(File.generated(config, str(site_path(target)), abs_src_path=str(target)))

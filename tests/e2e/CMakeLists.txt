@@ -71,20 +71,24 @@ kvorum_cluster_tests(tls_ways tls_ways_test.py)
 
 # What the documentation says works: every page with commands that are marked to be run. Two pages
 # change the system itself (sudo, systemctl), so deployment/install_test.py gives them a system of their own.
-file(GLOB pages CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/docs/*.md)
+file(GLOB pages CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/docs/guide/*.md ${CMAKE_SOURCE_DIR}/docs/reference/*.md)
 list(FILTER pages INCLUDE REGEX "/[A-Za-z0-9_-]+\\.md$")  # no lock files or copies of an editor
 foreach(page ${pages})
   file(STRINGS ${page} marks REGEX "^<!-- run")
   if(marks AND NOT page MATCHES "/(install|migration)\\.md$" AND KVORUM_HAS_UNSANITIZED_TESTS)
     set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${page})
     get_filename_component(name ${page} NAME_WE)
-    kvorum_add_test(${name}.commands_of_the_documentation WAITS
-                    COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/documentation_test.py ${page})
+    set(command python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/documentation_test.py ${page})
+    if(name STREQUAL clients)  # downloads and compiles etcd's Go client
+      kvorum_add_test(${name}.commands_of_the_documentation PART clients TIMEOUT 900 COMMAND ${command} 840)
+    else()
+      kvorum_add_test(${name}.commands_of_the_documentation WAITS COMMAND ${command})
+    endif()
   endif()
 endforeach()
 if(KVORUM_HAS_UNSANITIZED_TESTS)
   file(GLOB examples CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/examples/[a-z]*.sh)
-  list(FILTER examples EXCLUDE REGEX "/functions\\.sh$")
+  list(FILTER examples EXCLUDE REGEX "functions\\.sh$")
   foreach(example ${examples})
     get_filename_component(name ${example} NAME_WE)
     kvorum_add_test(example_${name}.commands_of_the_documentation WAITS

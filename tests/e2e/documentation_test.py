@@ -5,17 +5,18 @@ A comment before a block of the page marks the block's purpose:
   <!-- run -->                    runs the block; all blocks of a page share one shell
   <!-- run until it works -->     retries the block until success, as a reader does after a start
   <!-- run again on "TEXT" -->    retries the block after each failure with this text, as the page tells the reader to
+  <!-- run until it prints "TEXT" -->  runs a single command that does not end, and stops it once it has printed this text
   <!-- file NAME -->              writes the block to a file
-  <!-- prints -->                 the preceding commands print these lines, in this order
+  <!-- prints -->                 the preceding commands print these lines: see tests/support/documented_output.py
 
 Commands in a comment of their own, `<!-- prepare` to `-->`, are run and not shown: they set up the page's scenario.
 
-FILE may also be a shell script of examples/. A comment `# prints: TEXT` in the script names a line of the expected output.
+FILE may also be a shell script of examples/. A comment `# prints: TEXT` in the script names a part of a line of the expected output.
 Pages and scripts run beside copies of those scripts and of scripts/run.
 
 Loopback addresses and 10.0.0.x become addresses of this run's own, and /var/lib/kvorum a temporary directory.
 
-usage: documentation_test.py FILE
+usage: documentation_test.py FILE [TIMEOUT_SECONDS]
 """
 
 from __future__ import annotations
@@ -29,11 +30,15 @@ import subprocess
 import sys
 import tempfile
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
+
+import documented_output
+
 TIMEOUT_SECONDS = 150
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 PROGRAMS = pathlib.Path(os.environ.get("KVORUM_PROGRAM") or ROOT / "build/release/bin/kvorum").parent
 BLOCK = re.compile(r"<!-- (prepare)\n()(.*?)^-->|"
-                   r"<!-- (run|run until it works|run again on \"([^\"]*)\"|file (\S+)|prints) -->\n```\w*\n(.*?)^```",
+                   r"<!-- (run|run until it works|(?:run again on|run until it prints) \"([^\"]*)\"|file (\S+)) -->\n```\w*\n(.*?)^```",
                    re.DOTALL | re.MULTILINE)
 MEMBER_IN_THE_BACKGROUND = re.compile(r"^((?:member|kvorum)(?:[^\n>]|\\\n)*)&$", re.MULTILINE)
 
@@ -48,25 +53,17 @@ def commands(page: str) -> str:
     parts = ["set -euo pipefail"]
     for kind, text, block in blocks(page):
         if kind in ("run", "prepare"):
-            parts.append(block)
+            parts.append(f"{block}echo")  # the output may lack its last newline
         elif kind.startswith("file"):
             parts.append(f"cat > {text} <<'END OF THE FILE'\n{block}END OF THE FILE")
-        elif kind != "prints":
+        elif kind.startswith("run until it prints"):
+            parts.append(f": > .answer; (exec {block}) >> .answer 2>&1 &")
+            parts.append(f"until grep -qF -- '{text}' .answer; do kill -0 $!; sleep 0.1; done; kill $!; cat .answer; echo")
+        else:
             give_up = f"grep -qF -- '{text}' .answer || {{ cat .answer; exit 1; }}" if text else ":"
             parts.append(f"until {{ {block}}} > .answer 2>&1; do {give_up}; sleep 0.2; done; cat .answer")
     assert len(parts) > 1, "nothing to run"
     return "\n".join(parts)
-
-
-def first_missing(wanted: list[str], output: str) -> str | None:
-    """The first wanted line that does not appear in order in the output, or None."""
-    at = 0
-    for line in wanted:
-        found = output.find(line, at)
-        if found < 0:
-            return line
-        at = found + len(line)
-    return None
 
 
 def ends(folder: pathlib.Path) -> str:
@@ -98,10 +95,10 @@ def main() -> None:
         copy_scripts(folder, network)
         page = in_network(source, network)
         if source.suffix == ".sh":
-            wanted = re.findall(r"^# prints: (.*)", page, re.MULTILINE)
+            wanted = [documented_output.Line(f"…{text}…") for text in re.findall(r"^# prints: +(.*)", page, re.MULTILINE)]
             script = f"export SHELLOPTS BASH_XTRACEFD TMPDIR={name}; examples/{source.name}"
         else:
-            wanted = "".join(block for kind, _, block in blocks(page) if kind == "prints").splitlines()
+            wanted = documented_output.lines_of(page)
             script = commands(page).replace("/var/lib/kvorum", name)
         script = MEMBER_IN_THE_BACKGROUND.sub(rf"\1>>{name}/members.log 2>&1 &", script)
         # In a file, so that pgrep -f finds no command but the members'.
@@ -112,14 +109,14 @@ def main() -> None:
                 subprocess.Popen(["bash", folder / ".script"], cwd=folder, env=environment, stdin=subprocess.DEVNULL,
                                  stdout=file, stderr=subprocess.STDOUT, start_new_session=True) as process:
             try:
-                process.wait(TIMEOUT_SECONDS)
+                process.wait(int(sys.argv[2]) if len(sys.argv) > 2 else TIMEOUT_SECONDS)
             except subprocess.TimeoutExpired:
                 file.write("\n(too long)")
             finally:
                 with contextlib.suppress(ProcessLookupError):
                     os.killpg(process.pid, 9)
         output = (folder / ".output").read_text(encoding="utf-8", errors="replace")
-        missing = first_missing(wanted, output)
+        missing = documented_output.first_missing(wanted, output)
         if process.returncode != 0 or missing:
             sys.exit(f"exit status {process.returncode}, not printed: {missing}\n{output}\n{ends(folder)}")
 

@@ -95,7 +95,7 @@ def pure(path):
 STYLE_RULES = [
     banned(r"\bsleep_(for|until)\b|\b(u|nano)?sleep\s*\(", "sleep is banned, use a wait for a condition with a bound",
            lambda path: not starts(path, MAY_SLEEP)),
-    banned(r"\b(TODO|FIXME|XXX)\b", "TODO is banned, use working code or docs/limits.md", keep_literals=True),
+    banned(r"\b(TODO|FIXME|XXX)\b", "TODO is banned, use working code or docs/reference/limits.md", keep_literals=True),
     banned(r"^\s*#\s*if\s+0\b", "#if 0 is banned, use git to keep old code"),
     banned(r"\bstd::(cout|cerr|clog)\b|(?<![\w:.>])f?printf\s*\(", "printing is banned, use KVORUM_LOG",
            lambda path: production(path) and not starts(path, MAY_PRINT)),

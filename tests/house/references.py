@@ -1,6 +1,6 @@
 """The files, headings and anchors that pages and comments refer to must exist.
 
-A comment cites a page as `docs/reference/raft.md, "Elections"`; the citation may continue on the next line. Several headings of a
+A comment cites a page as `docs/internals/etcd/raft.md, "Elections"`; the citation may continue on the next line. Several headings of a
 page are joined by `, `, ` and ` or ` to `. A section sign is for papers and RFCs alone.
 """
 
@@ -96,7 +96,7 @@ def check_citations(tree: Tree, text: str) -> Iterator[Problem]:
     for match in SECTION_SIGN.finditer(text):
         if not SOURCE.search(text, max(0, match.start() - 80), match.start()):
             yield (text.count("\n", 0, match.start()) + 1,
-                   'a section sign without RFC or paper is banned, use docs/reference/raft.md, "Elections"')
+                   'a section sign without RFC or paper is banned, use docs/internals/etcd/raft.md, "Elections"')
 
 
 def check_names(tree: Tree, line: int, text: str) -> Iterator[Problem]:

@@ -39,7 +39,7 @@ RULES = [
     (r" {2,}", " "),
     # The programs have different usage texts.
     (r"(Error: (unknown|invalid argument|accepts).*\n)[^$=]*(?:[^=\n].*\n)*?(?== )", r"\1"),
-    # docs/kvorumctl.md has these differences.
+    # docs/reference/kvorumctl.md has these differences.
     (r"^(Warning: as in etcdctl, |The members are ).*\n", ""),
     (r"^Error: (.* trying to send message larger than max|standard input has more than) .*", "Error: too large"),
     (r"(expired or revoked\.\n)= [02]$", r"\1"),

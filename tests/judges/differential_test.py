@@ -78,7 +78,7 @@ def check_seeds(program, members, seeds, *arguments):
 
 @pytest.mark.provides("differential")  # fills Go's build cache
 def test_every_tolerated_difference_has_a_row(program):
-    page = (HERE.parents[1] / "docs/etcd-differences.md").read_text(encoding="utf-8")
+    page = (HERE.parents[1] / "docs/reference/etcd-differences.md").read_text(encoding="utf-8")
     first_cells = set(re.findall(r"^\| (.+?) \|", page, re.MULTILINE))
     rows = subprocess.check_output([program, "-rows"], text=True).splitlines()
     assert rows

@@ -50,7 +50,7 @@ class Row:
     title: str
     taken: bool
     chain: Sequence[Certificate]  # in wire order, leaf first
-    kvorum: bool | None = None  # where Kvorum differs on purpose: docs/etcd-differences.md
+    kvorum: bool | None = None  # where Kvorum differs on purpose: docs/reference/etcd-differences.md
 
     def expected(self, kind: str) -> bool:
         return self.taken if kind == "etcd" or self.kvorum is None else self.kvorum

@@ -177,7 +177,7 @@ class RenderedRelease(Release):
     def sync(self, values):
         print("sync", *values, flush=True)
         self.manifests = run(program("helm"), "template", "kvorum", self.chart, *(f"--set={value}" for value in values), KUBECONFIG="/dev/null")
-        manual = (Path(__file__).resolve().parents[2] / "docs/helm.md").read_text(encoding="utf-8")
+        manual = (Path(__file__).resolve().parents[2] / "docs/guide/helm.md").read_text(encoding="utf-8")
         flags = manual.split("kubectl apply --namespace NAMESPACE")[1].split("```")[0]
         run("bash", "-c", f"{program('kubectl')} apply {flags}", text=self.manifests)
         self.history.append(values)

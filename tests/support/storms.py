@@ -1,6 +1,6 @@
 """Storms of requests against three members with limited resources, for bench/overload.py and tests/e2e/overload.
 
-docs/benchmarks.md, "Overload" describes the method. The clients are in storm_clients.go.
+docs/internals/benchmarks.md, "Overload" describes the method. The clients are in storm_clients.go.
 """
 
 from __future__ import annotations

@@ -59,7 +59,7 @@ def files_of(rig, image):
 def harm_file(rig, run, image, path):
     zeros = rig.disks.harm(path, run.fault)
     if not rig.others and run.subject == "crashed" and path.suffix == ".wal" and run.fault in ("short", "end"):
-        # The lost end of the WAL leaves no trace (docs/formats.md, "What cannot be detected").
+        # The lost end of the WAL leaves no trace (docs/internals/formats.md, "What cannot be detected").
         left = path.read_bytes()
         rig.ledger.revisions = dict([one for one in rig.ledger.revisions.items() if one[0].encode() in left][:-1])
     rig.start(*rig.members)

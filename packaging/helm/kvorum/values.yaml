@@ -1,4 +1,4 @@
-# docs/helm.md is the manual of this chart.
+# docs/guide/helm.md is the manual of this chart.
 nameOverride: ""      # replaces "kvorum" in names and labels
 fullnameOverride: ""  # the name of the StatefulSet and the service. Neither value can change after the install
 
@@ -74,7 +74,7 @@ service:
 serviceAccount:
   annotations: {}  # for a role that may use the bucket
 
-# A member budgets half of its memory limit. Without a limit, see "Memory" in docs/helm.md.
+# A member budgets half of its memory limit. Without a limit, see "Memory" in docs/guide/helm.md.
 resources:
   requests:
     cpu: 100m

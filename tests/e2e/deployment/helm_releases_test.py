@@ -36,8 +36,8 @@ def install_old(folder, version, programs, *values, rendered=False):
     return release
 
 
-def run_from_manual(beginning):
-    manual = Path(kvorum_release.ROOT, "docs/helm.md").read_text(encoding="utf-8")
+def run_from_manual(beginning, page="guide/helm.md"):
+    manual = Path(kvorum_release.ROOT, "docs", page).read_text(encoding="utf-8")
     return shell(re.search(f"^{beginning} .*?(?=^```)", manual, re.MULTILINE | re.DOTALL)[0].replace("NAMESPACE", "default"))
 
 
@@ -103,7 +103,7 @@ def test_applied_manifests_of_0_3_keep_their_secrets():
         release = install_old(folder, "0.3", ["kvorum", "kvorumctl"], rendered=True)
         secrets = [release.secret(name) for name in SECRETS]
         with Witness(release):
-            run_from_manual("kubectl annotate secret")
+            run_from_manual("kubectl annotate secret", "reference/earlier-releases.md")
             rendered = RenderedRelease(release.kubernetes, release.chart)
             assert not rendered.upgrade() and not rendered.secrets_job()
             rendered.settles()

@@ -18,7 +18,7 @@ pytestmark = [
     pytest.mark.no_tsan,
 ]
 
-MANUAL = Path(__file__).resolve().parents[3] / "docs/helm.md"
+MANUAL = Path(__file__).resolve().parents[3] / "docs/guide/helm.md"
 
 
 def test_lost_secrets_are_replaced_or_the_job_says_what_to_do():

@@ -11,6 +11,7 @@ import shutil
 import tarfile
 import tempfile
 
+import documented_output
 import machine
 import pytest
 from tool import run
@@ -47,7 +48,8 @@ def packages() -> str:
     """A cached folder with the release files of this build. newer/ has the server's package with a higher version."""
     parts = [os.path.join(BUILD, "bin", name) for name in ("kvorum", "kvorumctl", "kvorumutl")]
     parts += [os.path.join(ROOT, "scripts", name) for name in ("package", "tarball", "image", "release")]
-    parts += [os.path.join(folder, name) for folder, _, names in os.walk(os.path.join(ROOT, "packaging")) for name in names]
+    for top in ("packaging", "docs", "examples", "monitoring"):
+        parts += [os.path.join(folder, name) for folder, _, names in os.walk(os.path.join(ROOT, top)) for name in names]
     state = hashlib.sha256(repr([(part, os.stat(part).st_mtime_ns) for part in sorted(parts)]).encode()).hexdigest()
     folder = os.path.join(BUILD, "tested-packages")
     with open(folder + ".state", "a+", encoding="ascii") as file:
@@ -82,22 +84,16 @@ def bare_system() -> str:
 def run_page(name: str, *, before: dict[str, str] | None = None) -> None:
     """Runs a page's commands in order, and checks the documented output. `before` has commands
     that run before a named block, such as `<!-- run upgrade -->`."""
-    with open(os.path.join(ROOT, "docs", name), encoding="utf-8") as file:
+    with open(os.path.join(ROOT, "docs", "guide", name), encoding="utf-8") as file:
         page = file.read()
     script = ""
-    for kind, block in re.findall(r"<!-- (run[a-z ]*|prints) -->\n```\n(.*?)```", page, re.DOTALL):
-        if kind == "prints":
-            continue
+    for kind, block in re.findall(r"<!-- (run[a-z ]*) -->\n```\n(.*?)```", page, re.DOTALL):
         script += (before or {}).get(kind.removeprefix("run").strip(), "") + block
     # The page's machines become loopback addresses.
     script = script.replace("10.0.0.", "127.0.1.").replace("_VERSION_", "_*newer_")
-    wanted = "".join(re.findall(r"<!-- prints -->\n```\n(.*?)```", page, re.DOTALL)).splitlines()
     output = run_script(script)
-    at = 0
-    for line in wanted:
-        found = output.find(line, at)
-        assert found >= 0, f"not printed: {line}\n{output}"
-        at = found + len(line)
+    missing = documented_output.first_missing(documented_output.lines_of(page), output)
+    assert not missing, f"not printed: {missing}\n{output}"
 
 
 @pytest.mark.needs("bare_system")
@@ -116,6 +112,13 @@ def test_every_user_can_read_what_the_tarball_installs() -> None:
     (path,) = glob.glob(os.path.join(packages(), "*.tar.gz"))
     with tarfile.open(path) as tarball:
         assert {entry.mode for entry in tarball} == {0o644, 0o755}
+
+
+@pytest.mark.needs("bare_system")
+def test_the_package_and_the_tarball_have_the_manual(tmp_path) -> None:
+    run("sh", "-ec", f"""cd {tmp_path}; python3 -B {ROOT}/packaging/manual.py expected
+        dpkg-deb --extract {packages()}/kvorum_*.deb package; diff -r expected package/usr/share/doc/kvorum/manual
+        tar -xzf {packages()}/kvorum-*.tar.gz; diff -r expected kvorum-*/share/doc/kvorum/manual""")
 
 
 # Runs the unit's command in the unit's directory, without systemd.

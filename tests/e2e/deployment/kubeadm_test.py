@@ -197,7 +197,7 @@ def test_kubeadm_goes_back_to_an_old_etcd_after_a_kill():
     """Runs the manual's commands under a real kubelet."""
     def test(folder):
         old = shutil.which("etcd")
-        manual = Path(__file__).resolve().parents[3].joinpath("docs/kubernetes.md").read_text(encoding="utf-8")
+        manual = Path(__file__).resolve().parents[3].joinpath("docs/guide/kubernetes.md").read_text(encoding="utf-8")
         release = re.search(r"Version: (3\.\d+)", run(old, "--version"))[1]
         Path("/etc/kubernetes/manifests").mkdir(parents=True)
         node = RealNode(folder, 0, [program("kubelet")], [next(Path(packages()).glob("kvorum-etcd-*.image.tar")),

@@ -89,25 +89,6 @@ def test_alerts_fire_when_they_should() -> None:
         assert done.returncode == 0, done.stdout + done.stderr
 
 
-@pytest.mark.part("ci")
-def test_alerts_lead_to_a_section() -> None:
-    page = (ROOT / "docs" / "troubleshooting.md").read_text()
-    headings = {re.sub(r"[^a-z0-9 -]", "", line.strip("# \n").lower()).replace(" ", "-")
-                for line in page.splitlines() if line.startswith("#")}
-    named = set(re.findall(r"^ +docs: (\S+)$", (MONITORING / "alerts.yml").read_text(), re.MULTILINE))
-    assert named and named <= headings, named - headings
-
-
-@pytest.mark.part("ci")
-def test_each_problem_code_has_an_entry() -> None:
-    header = (ROOT / "src/node/health/problem.h").read_text()
-    codes = re.findall(r'"([a-z0-9-]+)"', header.partition("kCodeNames =")[2].partition(";")[0])
-    page = (ROOT / "docs" / "problem-codes.md").read_text()
-    assert len(codes) > 30 and re.findall(r"(?m)^\| `([a-z0-9-]+)` \|", page) == codes
-    selected = re.findall(r'code=~?"([^"]+)"', (MONITORING / "alerts.yml").read_text())
-    assert selected and {code for choice in selected for code in choice.split("|")} <= set(codes)
-
-
 def test_a_cluster_is_watched(new_cluster) -> None:
     members = new_cluster(["kvorum"] * 3)
     for member in members.members:

@@ -116,7 +116,7 @@ def test_members_with_join_rejoin_and_can_go_back_to_the_files_that_they_kept():
 @pytest.mark.part("recovery")
 @pytest.mark.parametrize("bumps", [False, True], ids=["second_site", "second_site_for_kubernetes"])
 def test_a_replica_takes_over_and_the_primary_site_returns(bumps):
-    """The steps of docs/disaster-recovery.md, "Take over at a second site"."""
+    """The steps of docs/guide/disaster-recovery.md, "Take over at a second site"."""
     with Fleet() as fleet:
         primary = list(fleet.boot().members)
         replicas = chosen, behind = [fleet.grow("--role=replica") for _ in range(2)]

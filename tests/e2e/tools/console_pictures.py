@@ -1,4 +1,4 @@
-"""Takes the pictures of docs/console.md: three members serve a small shop for a while, so that there is something to see.
+"""Takes the pictures of docs/guide/console.md: three members serve a small shop for a while, so that there is something to see.
 
 usage: /usr/bin/python3 console_pictures.py FOLDER [MINUTES]
 """

@@ -191,7 +191,7 @@ func main() {
 	steps := flag.Int("steps", 5000, "how many requests")
 	name := flag.String("profile", "dense", fmt.Sprint("one of ", slices.Sorted(maps.Keys(profiles))))
 	allowed := flag.Int("differences", 1, "end after so many")
-	listsRows := flag.Bool("rows", false, "only print the rows of docs/etcd-differences.md that the program relies on")
+	listsRows := flag.Bool("rows", false, "only print the rows of docs/reference/etcd-differences.md that the program relies on")
 	flag.Parse()
 	if *listsRows {
 		printRows()

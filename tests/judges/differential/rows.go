@@ -2,7 +2,7 @@ package main
 
 import "fmt"
 
-// row is a row of docs/etcd-differences.md. A difference may be accepted or avoided only by naming its row.
+// row is a row of docs/reference/etcd-differences.md. A difference may be accepted or avoided only by naming its row.
 type row struct{ firstCell string }
 
 var rows []row

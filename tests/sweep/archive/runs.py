@@ -138,7 +138,7 @@ def harm(scene, how, name):
     if how == "unreadable":
         place.make_unreadable(name)
     if how == "missing" and re.search(r"timeline-[^/]+/$", name):
-        goals = goals[1:]  # the missing timeline leaves no trace (docs/formats.md, "What cannot be detected")
+        goals = goals[1:]  # the missing timeline leaves no trace (docs/internals/formats.md, "What cannot be detected")
     verdict = scene.run_tool("verify")
     assert how != "stranger" or verdict.status == 0, f"verify minds a stranger's file: {verdict.text}"
     for flags, history in goals:

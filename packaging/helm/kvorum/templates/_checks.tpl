@@ -1,4 +1,4 @@
-{{/* These checks only refuse a mistake early: nothing that is rendered depends on `lookup`. docs/helm.md says what happens
+{{/* These checks only refuse a mistake early: nothing that is rendered depends on `lookup`. docs/guide/helm.md says what happens
      without them. */}}
 {{- define "kvorum.checkValues" }}
 {{- $name := include "kvorum.name" . }}
