@@ -169,6 +169,7 @@ tests:
               summary: The database of m1 takes 95% of its quota
               description: At 100% the cluster refuses writes. Compact and defragment it, or raise the quota.
               docs: database-space-exceeded
+              manual: See "Database space exceeded" in share/doc/kvorum/manual/guide/troubleshooting.md
 
   - name: a member's own list of problems decides
     interval: 1m

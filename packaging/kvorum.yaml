@@ -2,11 +2,13 @@
 #
 # Settings that are not in this file have their defaults. `man kvorum.yaml` lists all settings. The keys are the same as
 # in etcd's configuration file. Lines that begin with '#' have no effect. Remove the '#' to use a setting.
+# The service ignores flags and environment variables. The manual is in /usr/share/doc/kvorum/manual (from the tarball:
+# /usr/local/share/doc/kvorum/manual).
 
 # The name of this member. Each member of a cluster needs a different name.
 name: default
 
-# The data directory. It must not contain anything else, and no other process may use it.
+# The data directory. No other member may use it.
 data-dir: /var/lib/kvorum
 
 # ---- Clients ----
@@ -22,10 +24,12 @@ advertise-client-urls: http://127.0.0.1:2379
 # ---- Other members ----
 
 # A cluster of three members survives the loss of one, a cluster of five the loss of two. To create a cluster, remove
-# the three settings below and `name` before the first start, and set these, the same on each machine:
+# `name`, `advertise-client-urls` and the three settings below. Then set these, the same on each machine:
+#   listen-client-urls: http://0.0.0.0:2379
 #   join: 10.0.0.1,10.0.0.2,10.0.0.3
 #   join-secret-file: /etc/kvorum/join.secret
 # Make the secret with `openssl rand -hex 32`. To add or replace a machine later, give it the same file.
+# If the service has already run, its data must be deleted first: see "With the Debian package" in guide/cluster.md.
 listen-peer-urls: http://127.0.0.1:2380
 initial-advertise-peer-urls: http://127.0.0.1:2380
 initial-cluster: default=http://127.0.0.1:2380
