@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "absl/synchronization/notification.h"
+#include "base/testing/eventually.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 
@@ -83,7 +84,7 @@ TEST(BaseThreadExecutor, CancelledTimerDoesNotRun) {
 
 /// Runs `task` on this thread as soon as `executor` sleeps.
 void RunWhenIdle(ThreadExecutor& executor, absl::FunctionRef<void()> task) {
-  while (!executor.TryRun(task)) std::this_thread::yield();
+  ASSERT_TRUE(Eventually([&] { return executor.TryRun(task); }));
 }
 
 TEST(BaseThreadExecutor, LendsItselfWhileItHasNothingToDo) {

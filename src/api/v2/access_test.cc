@@ -9,6 +9,7 @@
 #include "absl/strings/escaping.h"
 #include "api/v2/auth_table.h"
 #include "api/v2/testing/served.h"
+#include "base/testing/eventually.h"
 
 namespace kvorum::api_v2 {
 namespace {
@@ -339,7 +340,7 @@ TEST_F(V2Access, AFloodOfWrongPasswordsIsRefusedAndLeavesOthersAlone) {
       if (response.status == 401) ++denied;
     });
   }
-  while (busy < 12) std::this_thread::yield();
+  ASSERT_TRUE(Eventually([&] { return busy >= 12; }));
   EXPECT_EQ(Ask("GET", "/v2/auth/users", "", "root:rootpw").status, 200);
   released.Notify();
   for (std::thread& client : flood) client.join();

@@ -11,6 +11,7 @@
 #include "base/crc32c.h"
 #include "base/env.h"
 #include "base/random.h"
+#include "base/testing/eventually.h"
 #include "base/testing/temp_directory.h"
 #include "base/wire.h"
 #include "fmt/format.h"
@@ -170,11 +171,13 @@ TEST_F(CompressedDatabase, KeepsOfferedFramesWhileItHasRoomForTheirDictionaries)
 TEST_F(CompressedDatabase, MakesRoomWhenItIsFullOfDictionaries) {
   for (uint64_t i = 0; i <= Dictionaries::kMaxCount; ++i) PutOffered(i);
   const uint64_t file = backend_->compression().newest_dictionary().file;
-  for (uint64_t index = written_.size(); backend_->compression().newest_dictionary().file == file;
-       std::this_thread::yield()) {
+  uint64_t index = written_.size();
+  ASSERT_TRUE(Eventually([&] {
+    if (backend_->compression().newest_dictionary().file != file) return true;
     backend_->BeginEntry();
     backend_->EndEntry({.index = ++index, .term = 1});
-  }
+    return false;
+  }));
   EXPECT_LT(backend_->compression().newest_dictionary().number, 2U);
   ExpectAllIn(*backend_->NewReadView());
 }

@@ -4,6 +4,7 @@
 #include <thread>
 
 #include "base/random.h"
+#include "base/testing/eventually.h"
 #include "gtest/gtest.h"
 #include "store/backend/memory_backend.h"
 #include "store/mvcc/record_format.h"
@@ -129,7 +130,7 @@ TEST(StoreStress, ReadersWatchersAndCompactionSeeOneHistory) {
   Stress stress;
   std::vector<std::thread> threads;
   for (uint64_t seed : {1, 2, 3}) threads.emplace_back([&stress, seed] { stress.Watch(seed); });
-  while (stress.watching < 3) std::this_thread::yield();
+  ASSERT_TRUE(Eventually([&] { return stress.watching >= 3; }));
   threads.emplace_back([&stress] { stress.CatchUp(); });
   for (uint64_t seed : {4, 5}) threads.emplace_back([&stress, seed] { stress.Read(seed); });
   stress.Write();

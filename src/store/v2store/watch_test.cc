@@ -2,6 +2,7 @@
 
 #include <thread>
 
+#include "base/testing/eventually.h"
 #include "store/v2store/store.h"
 #include "store/v2store/testing.h"
 
@@ -355,7 +356,7 @@ TEST_F(V2WatchTest, EndsWhileOthersAreTold) {
         EndingSink sink;
         auto start = std::get<Store::WatchStart>(store_.Watch(
             {.path = t == 0 ? "/1/d" : "/1/d/f", .recursive = true, .stream = i % 3 == 0}, &sink));
-        while (i % 2 == 0 && !sink.told.load()) std::this_thread::yield();
+        ASSERT_TRUE(Eventually([&] { return i % 2 != 0 || sink.told.load(); }));
         start.watcher.reset();
         sink.ended.store(true);
       }

@@ -343,4 +343,4 @@ def test_a_release_has_checksums_and_bills_of_materials() -> None:
 @pytest.mark.provides("bare_system")
 def test_packages_and_a_bare_system_are_made() -> None:
     """The other tests depend on this test."""
-    bare_system()
+    assert os.listdir(bare_system())

@@ -6,6 +6,7 @@
 #include <set>
 
 #include "absl/synchronization/notification.h"
+#include "base/testing/eventually.h"
 #include "base/thread_executor.h"
 
 namespace kvorum::proxy_http {
@@ -51,7 +52,7 @@ TEST_F(ProxyDirector, DoesWithoutAFailedOneForAWhile) {
   const std::shared_ptr<Endpoint> failed = director->endpoints()->at(0);
   director->MarkFailed(failed);
   EXPECT_EQ(director->AvailableUrls().size(), 1u);
-  while (!failed->available) std::this_thread::yield();
+  ASSERT_TRUE(Eventually([&] { return failed->available.load(); }));
   EXPECT_EQ(director->AvailableUrls().size(), 2u);
 }
 

@@ -7,6 +7,7 @@
 #include <thread>
 
 #include "absl/synchronization/blocking_counter.h"
+#include "base/testing/eventually.h"
 #include "base/testing/temp_directory.h"
 #include "net/http/client/client.h"
 #include "net/http/io/system_loop.h"
@@ -276,7 +277,7 @@ TEST_F(ReverseProxyTest, SendsPlainReadsTogether) {
     held_up.WaitForNotification();
     begun += 8 + 20;
     GetKeys(20, query, [&] {
-      while (!HasBegun(begun)) std::this_thread::yield();
+      ASSERT_TRUE(Eventually([&] { return HasBegun(begun); }));
       sent.Notify();
     });
     answering.join();
@@ -387,7 +388,7 @@ TEST_F(ReverseProxyTest, RefusesMoreThanItCanCarry) {
   EXPECT_EQ(Get("/a").status, 503);
   fakes_[0]->OnLoop([&] { held->SendOnlyHead(204, {}); });
   waiting.join();
-  while (Get("/a").status == 503) std::this_thread::yield();  // once the exchange is over
+  ASSERT_TRUE(Eventually([&] { return Get("/a").status != 503; }));  // once the exchange is over
 }
 
 /// What came of an answer so far.
@@ -493,7 +494,7 @@ TEST_F(ReverseProxyStreamTest, TellsTheMemberThatTheClientWent) {
   fakes_[0]->OnLoop([&] { held->SendHead(200, {}); });
   received_->AwaitHead();
   http::RunOn(loop_, [&] { exchange_->Cancel(); });
-  while (fakes_[0]->aborted == 0) std::this_thread::yield();
+  ASSERT_TRUE(Eventually([&] { return fakes_[0]->aborted != 0; }));
 }
 
 TEST_F(ReverseProxyStreamTest, HoldsTheMemberBackWhileTheClientDoesNotRead) {
@@ -544,7 +545,8 @@ TEST_F(ReverseProxyTest, FollowsTheMembersThatComeAndGo) {
   FakeMember second;
   StartWith(1);
   fakes_[0]->OnLoop([&] { fakes_[0]->members = FakeMember::MembersOf({second.url}); });
-  while (Get("/v2/config/local/proxy").body.find(second.url) == std::string::npos) std::this_thread::yield();
+  ASSERT_TRUE(
+      Eventually([&] { return Get("/v2/config/local/proxy").body.find(second.url) != std::string::npos; }));
   fakes_[0]->Die();  // it is asked no more
   EXPECT_EQ(Get("/a").status, 200);
   EXPECT_GT(second.requests, 0);
@@ -562,7 +564,7 @@ TEST_F(ReverseProxyTest, AsksOnWhereAMemberStillReadsItsLog) {
   EXPECT_THAT(text, HasSubstr(other.url));
   other.Die();  // now nobody knows
   const int before = started.asked;
-  while (started.asked < before + 3) std::this_thread::yield();
+  ASSERT_TRUE(Eventually([&] { return started.asked >= before + 3; }));
   EXPECT_EQ(Get("/a").status, 200);
 }
 
@@ -575,9 +577,8 @@ TEST_F(ReverseProxyTest, KeepsThoseItKnowsWhileNobodyTells) {
     fakes_[0]->members =
         fmt::format(R"([{{"peerURLs":["http://127.0.0.1:1"],"clientURLs":["{}"]}}])", client_side.url);
   });
-  while (Get("/v2/config/local/proxy").body.find(client_side.url) == std::string::npos) {
-    std::this_thread::yield();
-  }
+  ASSERT_TRUE(Eventually(
+      [&] { return Get("/v2/config/local/proxy").body.find(client_side.url) != std::string::npos; }));
   for (int i = 0; i < 20; ++i) EXPECT_EQ(Get("/a").status, 200);
 }
 

@@ -9,6 +9,7 @@
 
 #include <thread>
 
+#include "base/testing/eventually.h"
 #include "net/http/io/system_loop.h"
 #include "net/http/testing/raw_server.h"
 #include "net/http/testing/session_driver.h"
@@ -120,7 +121,7 @@ TEST_F(ClientTest, KeepsNoMoreIdleConnectionsThanItMay) {
                  });
   }
   done.WaitForNotification();
-  while (server_->connection_count() > 4) std::this_thread::yield();
+  ASSERT_TRUE(Eventually([&] { return server_->connection_count() <= 4; }));
 }
 
 TEST_F(ClientTest, SaysWhyItCannotConnect) {

@@ -5,6 +5,7 @@
 #include <thread>
 
 #include "absl/synchronization/notification.h"
+#include "base/testing/eventually.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "net/http/io/system_loop.h"
@@ -55,7 +56,7 @@ void UseAnother() {
   gone->Post([loop = gone.get(), owned = std::move(owned)] {
     LookupHostOn(*loop, "1.test", [owned](const auto&) { abort(); });
   });
-  while (asked == 0) std::this_thread::yield();
+  ASSERT_TRUE(Eventually([&] { return asked != 0; }));
   gone.reset();  // while its lookup is under way
   if (!watched.expired()) abort();
 
@@ -78,7 +79,7 @@ void UseAnother() {
   });
   asked_all.WaitForNotification();
   go.Notify();
-  while (answers < 201) std::this_thread::yield();
+  ASSERT_TRUE(Eventually([&] { return answers >= 201; }));
   exit(asked == 3 ? 0 : 1);  // those who wait for one name share its lookup
 }
 

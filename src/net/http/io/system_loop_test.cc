@@ -77,6 +77,9 @@ TEST(HttpLoop, StopsThoughSomethingIsPutOffAgainAndAgain) {
   SystemLoop loop("test");
   RunOn(loop, [&] { GoOnForEver(loop); });
   loop.Stop();
+  bool has_run = false;
+  loop.Post([&has_run] { has_run = true; });
+  EXPECT_FALSE(has_run);
 }
 
 TEST(HttpLoop, DestroysATaskThatIsPostedAfterStop) {
