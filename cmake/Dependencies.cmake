@@ -36,7 +36,7 @@ endif()
 find_package(CURL REQUIRED)  # only its headers: the library is loaded when a bucket is used
 
 if(KVORUM_TESTS)
-  foreach(package GTest rapidcheck benchmark)
+  foreach(package GTest rapidcheck)
     find_package(${package} QUIET)
     if(NOT ${package}_FOUND)
       message(FATAL_ERROR "The tests need ${package}. Install it (scripts/install --test), or configure with -DKVORUM_TESTS=OFF.")

@@ -5,7 +5,4 @@ kvorum_library(grpc
   LIBS kvorum_proto ZLIB::ZLIB
   TESTS channel_test.cc framing_test.cc metadata_test.cc relay_test.cc server_test.cc services_test.cc tls_test.cc)
 
-kvorum_program(grpc_bench_server UNSANITIZED SRCS bench_server.cc LIBS kvorum_grpc)
-kvorum_program(grpc_bench_client UNSANITIZED SRCS bench_client.cc LIBS kvorum_grpc)
-
 kvorum_fuzzer(grpc_fuzzer SRCS grpc_fuzzer.cc LIBS kvorum_grpc CORPUS corpus)

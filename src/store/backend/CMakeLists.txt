@@ -53,9 +53,6 @@ if(KVORUM_TESTS)
   # The process that backend_crash_test.cc kills.
   kvorum_program(backend_crash_child SRCS crash_child.cc LIBS kvorum_backend)
   add_dependencies(backend_test backend_crash_child)
-  kvorum_program(backend_bench UNSANITIZED
-    SRCS ${PROJECT_SOURCE_DIR}/bench/backend_bench.cc
-    LIBS kvorum_backend benchmark::benchmark)
 endif()
 
 kvorum_fuzzer(compressed_record_fuzzer SRCS compressed_record_fuzzer.cc LIBS kvorum_backend CORPUS compressed_record_corpus)

@@ -12,7 +12,4 @@ if(KVORUM_TESTS)
   kvorum_test(mvcc_interop_test UNIT WAITS
     SRCS mvcc_interop_test.cc
     LIBS kvorum_mvcc)
-  kvorum_program(mvcc_bench UNSANITIZED
-    SRCS ${PROJECT_SOURCE_DIR}/bench/mvcc_bench.cc
-    LIBS kvorum_mvcc benchmark::benchmark)
 endif()

@@ -31,9 +31,3 @@ if(KVORUM_TESTS)
 endif()
 kvorum_fuzzer(v2_request_fuzzer SRCS request_fuzzer.cc LIBS kvorum_v2store CORPUS corpus/request)
 kvorum_fuzzer(v2_snapshot_fuzzer SRCS snapshot_fuzzer.cc LIBS kvorum_v2store CORPUS corpus/snapshot)
-
-if(KVORUM_TESTS)
-  kvorum_program(v2store_bench UNSANITIZED
-    SRCS ${PROJECT_SOURCE_DIR}/bench/v2store_bench.cc
-    LIBS kvorum_v2store benchmark::benchmark)
-endif()
