@@ -240,7 +240,7 @@ groups:
         labels: { severity: warning, source: problems }
         annotations:
           summary: "A certificate of {{ $labels.instance }} expires soon"
-          description: "After that, connections fail. Replace the file; the member needs no restart."
+          description: "After that, connections fail. Renew the certificate without a restart. A CA must be rotated in three steps."
           docs: a-certificate-expires
           manual: See "A certificate expires" in share/doc/kvorum/manual/guide/troubleshooting.md
 
@@ -261,6 +261,26 @@ groups:
         annotations:
           summary: "The archive of {{ $labels.instance }} is failing"
           description: "The member cannot reach the archive, or the archive has no usable base backup. `kvorumctl doctor` says why."
+          docs: the-archive-is-behind
+          manual: See "The archive is behind" in share/doc/kvorum/manual/guide/troubleshooting.md
+
+      - alert: KvorumArchiveCutShort
+        expr: kvorum_problem_severity{code="archive-cut-short"} >= 2
+        for: 5m
+        labels: { severity: warning, source: problems }
+        annotations:
+          summary: "The size limit has removed recent history from the archive of {{ $labels.job }}"
+          description: "A restore cannot go back as far as archive-keep asks. Raise archive-keep-bytes."
+          docs: the-archive-is-behind
+          manual: See "The archive is behind" in share/doc/kvorum/manual/guide/troubleshooting.md
+
+      - alert: KvorumArchiveStopped
+        expr: max by (job) (kvorum_problem_severity{code="archive-stopped"}) >= 2
+        for: 15m
+        labels: { severity: critical, source: problems }
+        annotations:
+          summary: "{{ $labels.job }} no longer writes its archive"
+          description: "No running member has the setting archive, so new changes are not backed up."
           docs: the-archive-is-behind
           manual: See "The archive is behind" in share/doc/kvorum/manual/guide/troubleshooting.md
 
@@ -396,7 +416,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The {{ $labels.certificate }} certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
-          description: "After that, connections fail. Replace the file; the member needs no restart."
+          description: "After that, connections fail. Renew the certificate without a restart. A CA must be rotated in three steps."
           docs: a-certificate-expires
           manual: See "A certificate expires" in share/doc/kvorum/manual/guide/troubleshooting.md
 

@@ -43,6 +43,8 @@ initial-cluster: default=http://127.0.0.1:2380
 #  key-file: /etc/kvorum/server.key
 #  # If this is set, clients must present a certificate from this CA.
 #  trusted-ca-file: /etc/kvorum/ca.pem
+#  # Revoked certificates. The section for peers has this key too.
+#  crl-file: /etc/kvorum/crl.pem
 
 #peer-transport-security:
 #  cert-file: /etc/kvorum/peer.pem

@@ -16,6 +16,8 @@ Pages and scripts run beside copies of those scripts and of scripts/run.
 
 Loopback addresses and 10.0.0.x become addresses of this run's own, and /var/lib/kvorum a temporary directory.
 
+With KVORUM_PACKAGED=1, the members have a configuration file, TLS and a password: see tests/support/packaged_functions.sh.
+
 usage: documentation_test.py FILE [TIMEOUT_SECONDS]
 """
 
@@ -94,6 +96,10 @@ def main() -> None:
         network = f"127.{chosen.randrange(1, 255)}.{chosen.randrange(1, 255)}."
         copy_scripts(folder, network)
         page = in_network(source, network)
+        if os.environ.get("KVORUM_PACKAGED"):
+            with (folder / "examples/functions.sh").open("a") as functions:
+                functions.write(f"SUPPORT={ROOT}/tests/support\n{in_network(ROOT / 'tests/support/packaged_functions.sh', network)}")
+            page = page.replace(f"http://{network}", f"https://{network}")
         if source.suffix == ".sh":
             wanted = [documented_output.Line(f"…{text}…") for text in re.findall(r"^# prints: +(.*)", page, re.MULTILINE)]
             script = f"export SHELLOPTS BASH_XTRACEFD TMPDIR={name}; examples/{source.name}"

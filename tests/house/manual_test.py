@@ -61,11 +61,11 @@ class InstalledManual(unittest.TestCase):
         self.assertEqual(set(RELEASED_ANCHORS) - self.tree.anchors(TROUBLESHOOTING), set())
 
     def test_sections_that_messages_name_exist(self):
-        pattern = re.compile(rf'\\"([^"\\]+)\\" in the manual(?: \({INSTALLED}([\w/-]+\.md)\))?')
-        named = {found for text in message_texts() for found in pattern.findall(text)}
+        named = {found for text in message_texts() for found in re.findall(r'InManual\("([^"]+)",\s+"([^"]+)"\)', text)}
         self.assertTrue(named)
         for heading, page in named:
-            self.assertIn(heading, self.tree.headings(page) if page else self.headings)
+            self.assertIn(heading, self.tree.headings(page))
+        self.assertEqual([text[:200] for text in message_texts() if re.search(r'\\" in the manual(?! \()', text)], [], "use InManual")
 
     def test_each_alert_names_its_section(self):
         alerts = read("monitoring/alerts.yml").split("- alert: ")[1:]

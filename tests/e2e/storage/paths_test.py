@@ -164,6 +164,8 @@ def test_nested_and_equal_directories_work():
             live_through_a_repair(members, member, [])
             wait_until(lambda member=member: metric(member, "kvorum_archive_failing") == 0, "an archive")
             assert not any("is missing" in one.log() and "archive that" in one.log() for one in members.members)
+            verify = [cluster.KVORUM + "utl", "verify", f"file://{members.folder}/{archive}"]
+            wait_until(lambda verify=verify: b"can be restored" in subprocess.run(verify, capture_output=True, check=False).stdout, "a usable archive")
 
 
 def test_tools_touch_only_their_own_files():

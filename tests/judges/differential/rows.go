@@ -15,7 +15,7 @@ func documented(firstCell string) row {
 var (
 	rowPasswordChange   = documented("A user's password is changed")
 	rowOpenWatch        = documented("A user loses the permission for an open watch, or authentication is enabled while an anonymous watch is open")
-	rowEmptyTxn         = documented("Transaction without operations")
+	rowEmptyTxn         = documented("Transaction without operations, or with only nested transactions")
 	rowNotRoot          = documented("A caller without the role `root` changes users or roles")
 	rowNewUserHash      = documented("`hashedPassword` of a new user")
 	rowReducePermission = documented("Reducing a permission whose range starts at the same key as another permission")
