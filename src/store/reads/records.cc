@@ -34,7 +34,12 @@ void Records::Add(RecordPiece piece, bool keys_only) {
   count_ += piece.count;
   if (keys_only) {
     for (size_t i = 0; i < piece.count; ++i) {
-      if (i + kPrefetchKeys < piece.count) Prefetch(piece.found.records[i + kPrefetchKeys].data(), 1);
+      if (i + kPrefetchKeys < piece.count) {
+        // The key precedes the value, and the lease follows.
+        const std::string_view later = piece.found.records[i + kPrefetchKeys];
+        Prefetch(later.data(), 1);
+        Prefetch(later.data() + later.size(), 1);
+      }
       apply::AppendKvField(keys_, kKvs, piece.found.records[i], keys_only);
     }
     size_ = keys_.size();
@@ -80,6 +85,14 @@ size_t Records::held_bytes() const {
   // Checked records may be decompressed copies.
   if (checked_) return size_ + count_ * sizeof(std::string_view);
   return count_ * (sizeof(std::string_view) + sizeof(mvcc::Revision)) + decompressed_.capacity();
+}
+
+bool Records::is_compressed() const {
+  size_t stored_bytes = keys_.size();
+  for (const RecordPiece& piece : pieces_) {
+    for (const std::string_view record : piece.records()) stored_bytes += record.size();
+  }
+  return stored_bytes < size_ / 3 * 2;
 }
 
 absl::StatusOr<Records::Cursor> Records::Stop() {
