@@ -38,14 +38,19 @@ class ValueOrder {
   ValueOrder(backend::ReadView* view, const std::vector<Revision>* revisions)
       : view_(*view), revisions_(*revisions) {}
 
+  /// The item may be valid only until the next call, unless it is passed to Keep.
   Item ItemAt(uint32_t position) {
-    left_.clear();
-    const std::string_view value = Read(position, left_);
-    if (left_.empty()) return {.beginning = value, .position = position, .is_whole = true};
-    const std::string_view beginning = value.substr(0, kValueSortBytes / revisions_.size());
+    current_.clear();
+    return {.beginning = Read(position, current_), .position = position, .is_whole = true};
+  }
+
+  /// REQUIRES: `item` is the last result of ItemAt
+  Item Keep(const Item& item) {
+    if (current_.empty()) return item;
+    const std::string_view beginning = item.beginning.substr(0, kValueSortBytes / revisions_.size());
     return {.beginning = view_.Keep(std::string(beginning)),
-            .position = position,
-            .is_whole = beginning.size() == value.size()};
+            .position = item.position,
+            .is_whole = beginning.size() == item.beginning.size()};
   }
 
   int Compare(const Item& a, const Item& b) {
@@ -66,6 +71,7 @@ class ValueOrder {
 
   backend::ReadView& view_;
   const std::vector<Revision>& revisions_;
+  std::string current_;
   std::string left_;
   std::string right_;
   absl::Status status_;
@@ -113,16 +119,25 @@ std::vector<Revision> Selector::Take() {
 absl::StatusOr<bool> SortByValue(backend::ReadView& view, bool is_descending, size_t limit,
                                  std::vector<Revision>* revisions) {
   ValueOrder values(&view, revisions);
-  std::vector<ValueOrder::Item> items;
-  items.reserve(revisions->size());
-  for (uint32_t i = 0; i < revisions->size() && values.status().ok(); ++i) items.push_back(values.ItemAt(i));
   const auto precedes = [&](const ValueOrder::Item& a, const ValueOrder::Item& b) {
     const int order = values.status().ok() ? values.Compare(a, b) : 0;
     return order == 0 ? a.position < b.position : (order < 0) != is_descending;
   };
-  // A heap sort stays within its range even if a failed read changes the order.
-  const size_t kept = limit == 0 ? items.size() : std::min(limit, items.size());
-  std::ranges::partial_sort(items, items.begin() + static_cast<ptrdiff_t>(kept), precedes);
+  // A heap stays within its range even if a failed read changes the order.
+  const size_t kept = limit == 0 ? revisions->size() : std::min(limit, revisions->size());
+  std::vector<ValueOrder::Item> items;
+  items.reserve(kept);
+  for (uint32_t i = 0; i < revisions->size() && values.status().ok(); ++i) {
+    const ValueOrder::Item item = values.ItemAt(i);
+    if (items.size() == kept) {
+      if (!precedes(item, items.front())) continue;
+      std::ranges::pop_heap(items, precedes);
+      items.pop_back();
+    }
+    items.push_back(values.Keep(item));
+    std::ranges::push_heap(items, precedes);
+  }
+  std::ranges::sort_heap(items, precedes);
   if (absl::IsNotFound(values.status())) return false;
   KVORUM_RETURN_IF_ERROR(values.status());
   std::vector<Revision> sorted(kept);
