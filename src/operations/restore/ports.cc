@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/await_status.h"
+#include "base/cpu_limit.h"
 #include "base/status.h"
 #include "store/backend/database_builder.h"
 #include "store/backend/lmdb_backend.h"
@@ -48,6 +49,7 @@ class InFiles final : public DatabaseFactory {
                                      .buffer_limit_bytes = kBufferBytes,
                                      .map_size_bytes = LmdbOptions::MapSizeFor(order.bytes),
                                      .replace_step_bytes = LmdbOptions::kQuickStepBytes,
+                                     .replace_threads = CpuLimit(),
                                      .takes_files = false,
                                      .durable_at_close = true,
                                      .compression = order.compression,

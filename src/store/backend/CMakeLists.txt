@@ -13,6 +13,7 @@ kvorum_library(backend
     dictionary_plan.cc
     file_check.cc
     file_compression.cc
+    frame_pipeline.cc
     live_pages.cc
     lmdb_backend.cc
     lmdb_env.cc

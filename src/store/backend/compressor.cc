@@ -3,6 +3,20 @@
 #include "base/crc32c.h"
 
 namespace kvorum::backend {
+namespace {
+
+/// Saving less than a third is not worth decompressing on each read.
+size_t MaxFrameBytes(std::string_view record, std::string_view field) {
+  return field.size() - record.size() / 3;
+}
+
+}  // namespace
+
+Bytes Compressor::FrameOf(std::string_view record, const compression::FrameCompressor& frames) {
+  const std::string_view field = ValueField(record);
+  if (field.size() < record.size() / 2 || compression::LooksRandom(field)) return {};
+  return frames.Compress(field, MaxFrameBytes(record, field));
+}
 
 std::string_view Compressor::Compress(std::string_view record, const compression::CompressedValue* offered) {
   if (record.size() < kLeastBytes) return record;
@@ -15,8 +29,7 @@ std::string_view Compressor::Compress(std::string_view record, const compression
   if (compression::LooksRandom(field)) return record;
   if (frames_ == nullptr || known_dictionaries_ != dictionaries_.size())
     Use(dictionaries_.newest().dictionary);
-  // Saving less than a third is not worth decompressing on each read.
-  const Bytes frame = frames_->Compress(field, field.size() - record.size() / 3);
+  const Bytes frame = frames_->Compress(field, MaxFrameBytes(record, field));
   const std::string_view stored =
       frame.is_null() ? record : Combine(record, field, frame.view(), frames_->dictionary()).value_or(record);
   if (!is_pinned_) Sample(field, frame.size());

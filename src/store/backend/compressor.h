@@ -28,6 +28,9 @@ class Compressor {
                       uint64_t first_bytes = compression::kDefaultFirstIntervalBytes)
       : dictionaries_(*dictionaries), sampler_(first_bytes) {}
 
+  /// The compressed value of `record`; null unless compression pays. Thread-safe.
+  static Bytes FrameOf(std::string_view record, const compression::FrameCompressor& frames);
+
   /// Returns the bytes to store: `record` itself, unless compression pays. `offered` is null, or the record's
   /// value in compressed form.
   std::string_view Compress(std::string_view record, const compression::CompressedValue* offered = nullptr);

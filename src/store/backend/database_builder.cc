@@ -24,10 +24,11 @@ DatabaseBuilder::~DatabaseBuilder() {
   if (txn_ != nullptr) mdb_txn_abort(txn_);
 }
 
-absl::Status DatabaseBuilder::Put(Bucket bucket, std::string_view key, std::string_view value) {
+absl::Status DatabaseBuilder::Put(Bucket bucket, std::string_view key, std::string_view value,
+                                  const compression::CompressedValue* offered) {
   if (bucket == Bucket::kMeta && (key == kConsistentIndexKey || key == kTermKey)) return absl::OkStatus();
   KVORUM_ASSIGN_OR_RETURN(const Table table, TableOf(bucket));
-  KVORUM_RETURN_IF_ERROR(PutRecord(table, key, value, Place::kBehindAll));
+  KVORUM_RETURN_IF_ERROR(PutRecord(table, key, value, Place::kBehindAll, offered));
   return Count(key.size() + value.size());
 }
 

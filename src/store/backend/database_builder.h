@@ -28,7 +28,8 @@ class DatabaseBuilder {
   void Follow(DictionaryPlan plan) { env_->compression().Follow(std::move(plan)); }
 
   /// Ignores the records of the applied position. REQUIRES: keys ascend within `bucket`
-  absl::Status Put(Bucket bucket, std::string_view key, std::string_view value);
+  absl::Status Put(Bucket bucket, std::string_view key, std::string_view value,
+                   const compression::CompressedValue* offered = nullptr);
   /// The same for a compressed record of Bucket::kKey, which keeps its frame.
   absl::Status PutCompressed(std::string_view key, const CompressedRecord& record,
                              const compression::SharedDictionary& dictionary);

@@ -35,6 +35,8 @@ struct LmdbOptions {
   uint64_t replace_step_bytes = kGentleStepBytes;
   static constexpr uint64_t kGentleStepBytes = 1 << 20;
   static constexpr uint64_t kQuickStepBytes = 4 << 20;  ///< where nobody waits
+  /// Further threads on which Replace compresses. They take cores from a member that serves.
+  size_t replace_threads = 0;
   /// Whether Replace may go on writing in the very file that it is given. The caller then removes the old
   /// name.
   bool takes_files = true;

@@ -12,6 +12,7 @@
 #include "fmt/format.h"
 #include "store/backend/backend_format.h"
 #include "store/backend/database_builder.h"
+#include "store/backend/frame_pipeline.h"
 
 namespace kvorum::backend {
 namespace {
@@ -271,6 +272,11 @@ absl::StatusOr<std::shared_ptr<LmdbEnv>> Rewriter::Copy(ReadView& content, Appli
                           DatabaseBuilder::Create(directory, options_.map_size_bytes,
                                                   options_.replace_step_bytes, backlog_.compresses()));
   KVORUM_ASSIGN_OR_RETURN(DictionaryPlan plan, PlanDictionaries(&content));
+  FramePipeline keys(
+      plan, options_.replace_threads,
+      [&builder](std::string_view key, std::string_view record, const compression::CompressedValue* offered) {
+        return builder->Put(Bucket::kKey, key, record, offered);
+      });
   builder->Follow(std::move(plan));
   const auto may_continue = [this] {
     absl::MutexLock lock(&mutex_);
@@ -283,12 +289,13 @@ absl::StatusOr<std::shared_ptr<LmdbEnv>> Rewriter::Copy(ReadView& content, Appli
     uint64_t records = 0;
     const absl::Status scanned =
         content.Scan(bucket, "", "", [&](std::string_view key, std::string_view value) {
-          status = builder->Put(bucket, key, value);
+          status = bucket == Bucket::kKey ? keys.Add(key, value) : builder->Put(bucket, key, value);
           if (status.ok() && ++records % 1024 == 0) status = may_continue();
           return status.ok();
         });
     KVORUM_RETURN_IF_ERROR(status);
     KVORUM_RETURN_IF_ERROR(scanned);
+    KVORUM_RETURN_IF_ERROR(keys.Finish());
   }
   return builder->Finish(position);
 }
