@@ -127,7 +127,7 @@ absl::StatusOr<bootstrap::Prepared> Server::Prepare(const bootstrap::Options& op
   std::string last_logged;
   MonotonicTime next_warning;
   const auto rest = [&](const absl::Status& waiting, std::chrono::nanoseconds span) {
-    const std::string reason(waiting.message());
+    const std::string reason = WithNoteOnFlags(config_, std::string(waiting.message()));
     listeners_.Excuse(reason, waiting_.report ? health::EncodeReport(waiting_).SerializeAsString() : "");
     if (std::exchange(last_logged, reason) != reason || SystemClock().Now() >= next_warning) {
       next_warning = SystemClock().Now() + kWarningInterval;

@@ -194,6 +194,11 @@ void FollowMemoryLimit(const MemoryBudget& budget, Logger* logger, Executor* exe
   executor->PostAfter(std::chrono::seconds(1), [=] { FollowMemoryLimit(budget, logger, executor); });
 }
 
+std::string WithNoteOnFlags(const config::Config& config, const std::string& message) {
+  if (config.config_file.empty() || message.find(" --") == std::string::npos) return message;
+  return fmt::format("{} (this member ignores flags: set them as keys in {})", message, config.config_file);
+}
+
 uint64_t MapSize(const config::Config& config) {
   static_assert(4 * settings::kAlwaysMappedQuota == backend::LmdbOptions::kUsualMapBytes);
   const int64_t quota = OrDefault(config.quota_backend_bytes, kDefaultQuotaBytes);

@@ -28,6 +28,9 @@ std::shared_ptr<admission::Admission> NewAdmission(const config::Config& config,
 /// Address space for the database file.
 uint64_t MapSize(const config::Config& config);
 
+/// Adds a note to a message that names flags, if the member has a configuration file and so ignores flags.
+std::string WithNoteOnFlags(const config::Config& config, const std::string& message);
+
 /// For flags whose zero stands for the default.
 template <typename T>
 T OrDefault(T value, T fallback) {

@@ -47,7 +47,7 @@ class LoggingInClient(SecureClient):
         try:
             return super().call(path, body, timeout)
         except Refused as error:
-            if error.message not in ("etcdserver: user name is empty", "etcdserver: invalid auth token"):
+            if error.message not in ("etcdserver: user name is empty", "etcdserver: permission denied", "etcdserver: invalid auth token"):
                 raise
         self.token = None
         self.token = super().call("auth/authenticate", {"name": "root", "password": PASSWORD}, timeout)["token"]

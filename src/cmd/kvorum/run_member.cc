@@ -193,11 +193,8 @@ class MemberProcess {
     _exit(kExitFailure);
   }
 
-  /// The advice in an error names flags, which have no effect beside a configuration file.
   std::string Explained(const absl::Status& error) const {
-    const std::string text(error.message());
-    if (config_.config_file.empty() || text.find(" --") == std::string::npos) return text;
-    return fmt::format("{} (this member ignores flags: set them as keys in {})", text, config_.config_file);
+    return server::WithNoteOnFlags(config_, std::string(error.message()));
   }
 
   void LogConsoleUrl(const member::Member& member) {

@@ -15,6 +15,10 @@ std::string SettingFor(const Profile& member, std::string_view name, std::string
 std::string SettingFor(const ClusterHealth& health, std::string_view name, std::string_view value) {
   const auto has_file = [](const MemberHealth& member) { return !member.profile().config_file.empty(); };
   const auto found = std::ranges::find_if(health.members, has_file);
+  const auto has_report = [](const MemberHealth& member) { return member.report.has_value(); };
+  // etcd does not tell how it was configured.
+  if (std::ranges::none_of(health.members, has_report) && found == health.members.end() && value.empty())
+    return fmt::format("`{}` (a flag, or a key of the configuration file)", name);
   return SettingFor(found == health.members.end() ? Profile() : found->profile(), name, value);
 }
 

@@ -86,7 +86,7 @@ class Site(contextlib.ExitStack):
         print([(one["code"], one["what"]) for one in found or []], flush=True)
         for one in found if found and self.is_packaged else ():
             text = re.sub(r"`kvorum(ctl|utl) [^`]*`", "", one["what"] + one["advice"])
-            assert not set(re.findall(r"--[a-z-]+", text)) - {"--endpoints"}, f"the members would ignore this flag: {one}"
+            assert "set them as keys in" in text or not set(re.findall(r"--[a-z-]+", text)) - {"--endpoints"}, f"the members would ignore this flag: {one}"
         return found
 
     def fill(self, values):
@@ -252,7 +252,7 @@ def five_machines(site):
 @row("few-voters", name="after a removal")
 def a_missing_voter(site):
     gone = site.start("jjj")[2]
-    site.cluster.settles()
+    wait_until(lambda: "tolerates 1 failure" in site.run("status").stdout, "all three vote")
     gone.kill()
     site.do("member", "remove", gone.name)
     wait_until(lambda: "WARNING: the cluster wants 3 voters" in site.run("doctor").stdout, "the problem is no mere note")
