@@ -68,9 +68,10 @@ struct CallRequest final : http::Request {
     path = route.method;
     authority = outer.authority;
     remote = outer.remote;
-    secure = outer.secure;
+    // Even a certificate without a name is a login, so another site's request counts as plaintext.
+    secure = outer.secure && !IsForAnotherSite(outer);
     client = outer.client;
-    if (!IsForAnotherSite(outer)) common_name = outer.common_name;
+    if (secure) common_name = outer.common_name;
     Add("content-type", "application/grpc");
     Add("te", "trailers");
     std::string forwarded_for;

@@ -82,6 +82,15 @@ def test_a_certificate_without_a_name_has_no_permission(new_cluster, kind):
     assert refused.returncode != 0 and "permission denied" in refused.stderr, refused
 
 
+def test_a_page_of_another_site_cannot_use_the_browsers_certificate(new_cluster):
+    (member,) = new_cluster(["kvorum"], cluster_class=packaged(Cluster)).start().members
+    for origin, is_allowed in ((f"https://{member.endpoint}", True), ("https://other.example", False)):
+        for path in ("cluster/member/list", "auth/user/list"):
+            connection = member.client().connect(cluster.PATIENCE)
+            connection.request("POST", f"/v3/{path}", "{}", {"Origin": origin})
+            assert (connection.getresponse().status == 200) == is_allowed, (origin, path)
+
+
 def test_an_unavailable_cipher_suite_is_skipped():
     with SecureCluster(["kvorum"], flags=[f"--cipher-suites={TRIPLE_DES},TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384"]) as members:
         (member,) = members.start().members
