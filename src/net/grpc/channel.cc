@@ -24,6 +24,7 @@ constexpr auto kShortestDial = std::chrono::seconds(1);
 /// A stream whose user is behind keeps at most this much.
 constexpr uint32_t kStreamWindow = 1 << 20;
 
+constexpr size_t kMaxDialsAfterFallback = 2;
 constexpr auto kMaxPingInterval = std::chrono::hours(2);
 /// An encoded HealthCheckResponse with the status NOT_SERVING.
 constexpr std::string_view kNotServing = "\x08\x02";
@@ -146,7 +147,13 @@ class Channel::Impl final : public std::enable_shared_from_this<Impl> {
   std::chrono::nanoseconds back_off_ = kFirstBackOff;
   Executor::TimerId dial_timer_ = 0;  // of the attempt, or of the pause before the next
   absl::Status last_error_;
-  size_t not_serving_ = 0;  // servers that were skipped since the last connection
+  /// The search for a server that serves: see ChannelOptions::prefers_serving.
+  struct Search {
+    size_t dials = 0;
+    std::optional<size_t> fallback{};  ///< the first endpoint that responded, but does not serve
+    size_t last_dial = SIZE_MAX;       ///< the dial after which the fallback is taken
+    bool is_over = false;
+  } search_;
   std::chrono::nanoseconds min_ping_interval_ = ConnectionLimits().min_ping_interval;
 
   WaitingList waiting_;
@@ -282,6 +289,7 @@ void Channel::Impl::Dial() {
   const uint64_t attempt = ++attempt_;
   next_ %= endpoints_.size();
   dialled_ = endpoints_[next_++];
+  ++search_.dials;
   const Target target = ParseEndpoint(dialled_, options_.tls != nullptr);
   const MonotonicTime deadline = loop_.clock().Now() + DialTime();
   dial_timer_ = loop_.PostAt(deadline, [this, attempt] {
@@ -322,14 +330,17 @@ void Channel::Impl::OnDialled(uint64_t attempt,
 
 void Channel::Impl::CheckHealth(uint64_t attempt) {
   if (attempt != attempt_ || candidate_ == nullptr) return;
-  if (!options_.prefers_serving || endpoints_.size() < 2 || not_serving_ >= endpoints_.size())
-    return OnReady(attempt);
+  if (!options_.prefers_serving || endpoints_.size() < 2 || search_.is_over) return OnReady(attempt);
   const auto on_answer = [weak = weak_from_this(), attempt](const absl::Status& status,
                                                             std::string_view response) {
     const auto self = weak.lock();
     if (self == nullptr || attempt != self->attempt_) return;
     if (!status.ok() || response != kNotServing) return self->OnReady(attempt);
-    ++self->not_serving_;
+    if (Search& search = self->search_; !search.fallback) {
+      search.fallback = self->next_ - 1;
+      // Without a quorum nobody serves, and each silent machine costs a timeout.
+      search.last_dial = std::min(self->endpoints_.size(), search.dials + kMaxDialsAfterFallback);
+    }
     self->OnDialFailed(absl::UnavailableError(fmt::format("dial {}: not serving", self->dialled_)));
   };
   // The dial's timer expires first. The deadline only lets the connection close afterwards.
@@ -338,7 +349,7 @@ void Channel::Impl::CheckHealth(uint64_t attempt) {
 
 void Channel::Impl::OnReady(uint64_t attempt) {
   if (attempt != attempt_ || candidate_ == nullptr) return;
-  not_serving_ = 0;
+  search_ = {};
   ++attempt_;
   dialling_ = false;
   loop_.CancelTimer(std::exchange(dial_timer_, 0));
@@ -366,7 +377,14 @@ void Channel::Impl::OnDialFailed(const absl::Status& error) {
   last_error_ = error;
   KVORUM_LOG(*options_.logger, kDebug, "failed to connect to server", {"endpoint", dialled_},
              {"error", Message(error)});
-  if (++failed_ < endpoints_.size()) return Dial();
+  if (search_.is_over) search_ = {};
+  if (search_.dials >= search_.last_dial) {
+    search_.is_over = true;
+    next_ = *search_.fallback;
+    return Dial();
+  }
+  if (++failed_ < endpoints_.size() || search_.fallback) return Dial();
+  search_ = {};
   failed_ = 0;
   const auto jitter = back_off_ / 5;
   const auto pause = back_off_ - jitter +

@@ -22,7 +22,7 @@ struct ChannelOptions {
   std::chrono::nanoseconds keepalive_time{0};  ///< an idle connection is pinged after this; 0: never
   std::chrono::nanoseconds keepalive_timeout = std::chrono::seconds(20);
   bool keepalive_without_calls = false;
-  /// Skips a server whose gRPC health service reports NOT_SERVING, unless all reachable servers do.
+  /// Skips a server whose gRPC health service reports NOT_SERVING, unless the next two do not serve either.
   bool prefers_serving = false;
   size_t max_receive_bytes = 0x7fffffff;  ///< of one message; more: ResourceExhausted
   size_t max_send_bytes = 0x7fffffff;

@@ -58,6 +58,17 @@ def test_a_leader_whose_disk_hangs_hands_over_and_says_why():
         members.check_same()
 
 
+def test_kvorumctl_falls_back_on_a_member_that_does_not_serve(new_cluster):
+    members = new_cluster(["kvorum"] * 3).start()
+    survivor, *silent = members.members
+    survivor.client().put("k", "kept")
+    for member in silent:
+        member.signal(signal.SIGSTOP)
+    wait_until(lambda: "\x08\x02" in grpc(survivor.client_port, "/grpc.health.v1.Health/Check", fields()), "NOT_SERVING")
+    # One round of dials takes 6 s, and a second round would be too late.
+    assert "kept" in Tool(members.members, members.folder).run("get", "k", "--consistency=s", "--dial-timeout=9s", "--command-timeout=11s")
+
+
 def test_a_member_whose_disk_hangs_can_be_stopped():
     with can_hang(cluster.Cluster(["kvorum"] * 3)) as members:
         sick, other = members.start().followers()
