@@ -143,7 +143,8 @@ class RangeStreamHandler final : public grpc::StreamHandler {
       if (!chunk) return Wait();
       const bool is_slow =
           chunk->ok() && (*chunk)->records.size() >= kLargeChunkBytes && (*chunk)->records.is_compressed();
-      if (is_slow && !tight()) return EncodeOnBulkThread(*std::move(chunk));
+      if (auto memory = is_slow ? ReserveForBulkThread() : std::nullopt)
+        return EncodeOnBulkThread(*std::move(chunk), *std::move(memory));
       const std::string header = HeaderOf(*chunk);
       if (!Send(EncodeChunk(*std::move(chunk), header))) return;
     }
@@ -164,24 +165,35 @@ class RangeStreamHandler final : public grpc::StreamHandler {
     return header;
   }
 
+  /// A chunk on another thread is not in the connection's buffer yet, so the chunk needs a reservation.
+  std::optional<admission::Reservation> ReserveForBulkThread() {
+    if (client_ == nullptr) return admission::Reservation();
+    if (tight()) return std::nullopt;
+    auto memory = client_->admission().responses().TryReserve(ChunkBytes()).value_or(nullptr);
+    return memory == nullptr ? std::nullopt : std::optional(std::move(memory));
+  }
+
   /// Another core decompresses a chunk while this thread encrypts and sends the previous one.
-  void EncodeOnBulkThread(absl::StatusOr<reads::RangeAnswer> chunk) {
+  void EncodeOnBulkThread(absl::StatusOr<reads::RangeAnswer> chunk, admission::Reservation memory) {
     waiting_ = true;
     std::string header = HeaderOf(chunk);
     core_->workers().NextBulk().Post([this, alive = alive_.handle(), &loop = writer_.loop(),
-                                      header = std::move(header), chunk = std::move(chunk)]() mutable {
-      loop.Post([this, alive = std::move(alive), message = EncodeChunk(std::move(chunk), header)]() mutable {
-        if (alive && !ended_) OnEncoded(std::move(message));
+                                      header = std::move(header), chunk = std::move(chunk),
+                                      memory = std::move(memory)]() mutable {
+      loop.Post([this, alive = std::move(alive), memory = std::move(memory),
+                 message = EncodeChunk(std::move(chunk), header)]() mutable {
+        if (alive && !ended_) OnEncoded(std::move(message), std::move(memory));
       });
     });
   }
 
-  void OnEncoded(absl::StatusOr<ChunkMessage> message) {
+  void OnEncoded(absl::StatusOr<ChunkMessage> message, admission::Reservation memory) {
     waiting_ = false;
     if (message.ok() && !message->is_last && !tight() && writer_.Room() > 0) {
       auto next = NextChunk();
-      next ? EncodeOnBulkThread(*std::move(next)) : Wait();
+      next ? EncodeOnBulkThread(*std::move(next), std::exchange(memory, nullptr)) : Wait();
     }
+    memory = nullptr;
     if (Send(std::move(message))) Pump();
   }
 

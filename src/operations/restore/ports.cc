@@ -1,5 +1,6 @@
 #include "operations/restore/ports.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/await_status.h"
@@ -15,6 +16,8 @@ using backend::LmdbOptions;
 
 /// How much data may wait to be written to disk while more is decompressed.
 constexpr uint64_t kBufferBytes = 16 << 20;
+/// The one thread that writes could not keep up with more.
+constexpr size_t kMaxThreads = 8;
 
 class InFiles final : public DatabaseFactory {
  public:
@@ -49,7 +52,7 @@ class InFiles final : public DatabaseFactory {
                                      .buffer_limit_bytes = kBufferBytes,
                                      .map_size_bytes = LmdbOptions::MapSizeFor(order.bytes),
                                      .replace_step_bytes = LmdbOptions::kQuickStepBytes,
-                                     .replace_threads = CpuLimit(),
+                                     .replace_threads = std::min(CpuLimit(), kMaxThreads),
                                      .takes_files = false,
                                      .durable_at_close = true,
                                      .compression = order.compression,
