@@ -59,6 +59,11 @@ class ProbeFindings {
   }
 
   void Unreached(const health::MemberHealth& seen, bool are_others_reached) {
+    if (probe_.error.find("not supported for learner") != std::string::npos) {
+      return Add(Code::kNotChecked, Severity::kNote,
+                 fmt::format("{} is a learner, and accepts no login with a password", NameOf(probe_)),
+                 "To check a learner, use a client certificate for the user root.");
+    }
     Add(Code::kNotChecked,
         are_others_reached && !probe_.is_wrong_member ? Severity::kWarning : Severity::kNote,
         fmt::format("{} is healthy, but its client URL is unreachable from here: {}", NameOf(probe_),

@@ -376,10 +376,11 @@ def a_learner(site):
     yield
 
 
-@row("member-stalled", also=A_FAILED_VOTER)
+@row("member-stalled", *STABLE_LEADER, also=A_FAILED_VOTER)
 @row("member-hung", also=A_FAILED_VOTER)
-def a_hanging_disk(site):
-    first, _, last = site.make("kkk")
+def a_hanging_disk(site, *flags):
+    """A stall counts as a hang after seven election timeouts, and `doctor` must run before that."""
+    first, _, last = site.make("kkk", *flags)
     hang = Path(site.cluster.folder, "hang")
     last.sync_milliseconds, last.environment = 1, {"KVORUM_HANG_FILE": str(hang)}
     site.start()
@@ -431,6 +432,7 @@ def leaked_connections(site):
         for number in range(1900):
             source = (f"127.1.{number // 250}.{number % 250 + 1}", 0)
             connection = leaked.enter_context(socket.create_connection(("127.0.0.1", member.client_port), cluster.PATIENCE, source))
+            connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             with contextlib.suppress(OSError):  # the member refuses the last connections
                 if context:
                     connection = leaked.enter_context(context.wrap_socket(connection, server_hostname="127.0.0.1"))
