@@ -87,6 +87,9 @@ class MemberProblems {
   }
 
   std::string RemedyForUnreachable() const {
+    if (member_.error.find("certificate") != std::string::npos)
+      return "Renew or correct the peer certificate that the error names. The members need no restart for "
+             "that.";
     std::string restart =
         "Check the machine and the server log, and restart the member with its existing data directory.";
     if (health_.service() != ClusterHealth::Service::kAvailable) return restart;
@@ -256,8 +259,7 @@ class MemberProblems {
       Add(Code::kArchiveCutShort, Severity::kWarning,
           fmt::format("the size limit of {} has removed recent history from the archive", name_),
           fmt::format("Restart the members with a higher {}. If less history is enough, set a shorter {}.",
-                      SettingFor(member_.profile(), "archive-keep-bytes"),
-                      SettingFor(member_.profile(), "archive-keep")));
+                      SettingFor(health_, "archive-keep-bytes"), SettingFor(health_, "archive-keep")));
     }
   }
 
@@ -283,8 +285,9 @@ void AddMemberProblems(const ClusterHealth& health, const MemberHealth& member,
 std::string RemedyForFullDatabase(const ClusterHealth& health) {
   return fmt::format(
       "To keep all keys and old revisions, {}{}.\n"
-      "To free space instead, delete the keys that you do not need. The following commands discard all old "
-      "revisions; ignore their errors about members that are down.",
+      "To free space instead, delete the keys that you do not need. The next steps discard all old "
+      "revisions, "
+      "and may report errors about members that are down.",
       FindMemberWithoutSettings(health) == nullptr
           ? "raise the quota with `kvorumctl settings set quota-backend-bytes SIZE`"
           : "restart all members with a higher " + SettingFor(health, settings::kQuota),

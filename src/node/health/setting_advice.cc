@@ -19,7 +19,9 @@ std::string SettingFor(const ClusterHealth& health, std::string_view name, std::
   // etcd does not tell how it was configured.
   if (std::ranges::none_of(health.members, has_report) && found == health.members.end() && value.empty())
     return fmt::format("`{}` (a flag, or a key of the configuration file)", name);
-  return SettingFor(found == health.members.end() ? Profile() : found->profile(), name, value);
+  if (found == health.members.end()) return SettingFor(Profile(), name, value);
+  // The members' files may have different paths.
+  return fmt::format("`{}{}{}` in the configuration file", name, value.empty() ? "" : ": ", value);
 }
 
 }  // namespace kvorum::health

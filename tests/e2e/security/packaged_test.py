@@ -44,6 +44,8 @@ def test_a_login_does_not_hide_why_there_is_no_answer(new_cluster, command):
     check("server gave HTTP response to HTTPS client", f"https://{plain.endpoints()}", tls)
     check("certificate signed by unknown authority", endpoint, [f"--cacert={members.peer_authority.file}", *tls[1:]])
     check("certificate required", endpoint, tls[:1])
+    certificate, key = members.authority.make("expired", age_days=2, until=time.time() - 3600)
+    check("tls: expired certificate", endpoint, [tls[0], f"--cert={certificate}", f"--key={key}"])
     members.authority.make("server", "IP:10.0.0.1")
     check("certificate is valid for 10.0.0.1, not 127.0.0.1", endpoint, tls)
     members.authority.make("server", LOCAL, age_days=2, until=time.time() - 3600)
@@ -55,6 +57,21 @@ def test_the_server_log_warns_of_an_expiring_certificate(new_cluster):
     members.authority.make("server", LOCAL, days=3, age_days=90)
     (member,) = members.start().members
     wait_until(lambda: "a certificate needs renewal" in member.log(), "the warning")
+
+
+def test_no_member_may_stop_once_the_peer_certificates_have_expired(new_cluster):
+    members = new_cluster(["kvorum"] * 3, cluster.STABLE_LEADER, cluster_class=packaged(Cluster)).start()
+
+    def answer():
+        done = subprocess.run([KVORUMCTL, f"--endpoints={members.endpoints()}", *members.etcdctl_flags, *cluster.LONG_TIMEOUTS, "status", "m2"],
+                              capture_output=True, text=True, check=False)
+        return done.returncode, "peer certificate of" in done.stdout
+
+    wait_until(lambda: answer() == (0, False), "m2 may stop")
+    members.peer_authority.make("peer", LOCAL, age_days=2, until=time.time() - 3600)
+    wait_until(lambda: answer() == (1, True), "m2 must not stop")
+    members.peer_authority.make("peer", LOCAL)
+    wait_until(lambda: answer() == (0, False), "m2 may stop again")
 
 
 def test_the_file_has_a_key_for_the_crl(new_cluster):
