@@ -5,8 +5,8 @@ import re
 import tempfile
 from pathlib import Path
 
+import daemons
 import pytest
-from conda_packages import conda_program
 from containers import run
 from kubernetes import program
 
@@ -63,7 +63,8 @@ def test_the_alerts_fire_for_the_job_of_the_pod_monitor(tmp_path):
     check = {"expr": f"count by (job) ({fired})", "eval_time": "15m", "exp_samples": [{"labels": '{job="space/store"}', "value": 1}]}
     test = {"rule_files": ["rules.json"], "tests": [{"interval": "1m", "input_series": series, "promql_expr_test": [check]}]}
     (tmp_path / "test.json").write_text(json.dumps(test))
-    assert "SUCCESS" in run(conda_program("prometheus", "promtool"), "test", "rules", tmp_path / "test.json")
+    daemons.add_to_path()
+    assert "SUCCESS" in run("promtool", "test", "rules", tmp_path / "test.json")
 
 
 def test_rendering_is_deterministic_and_has_no_key_and_no_hook():
