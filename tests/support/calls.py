@@ -65,7 +65,8 @@ def secure(member):
 
 def metric(member, name):
     """The metric's value, or None."""
-    connection = http.client.HTTPConnection("127.0.0.1", member.client_port, timeout=PATIENCE)
+    is_secure = getattr(member, "client_scheme", "http") == "https"
+    connection = member.client().connect(PATIENCE) if is_secure else http.client.HTTPConnection("127.0.0.1", member.client_port, timeout=PATIENCE)
     try:
         connection.request("GET", "/metrics")
         found = re.search(rf"^{re.escape(name)} (\S+)$", connection.getresponse().read().decode(), re.MULTILINE)

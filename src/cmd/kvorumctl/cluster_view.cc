@@ -247,8 +247,9 @@ std::optional<PublicStatus> ReadPublicStatus(const cli::Settings& settings) {
                                  : "The other members may still have quorum: pass all members in "
                                    "--endpoints. If no member has a leader: ") +
                         health::AdviceOn(health::ClusterHealth::Service::kUnknown),
-              .committed_index =
-                  static_cast<uint64_t>(metrics->Sum("etcd_server_proposals_committed_total"))};
+              .committed_index = static_cast<uint64_t>(metrics->Sum("etcd_server_proposals_committed_total")),
+              .voters =
+                  metrics->Sum("etcd_server_is_learner") > 0 ? 0 : metrics->Sum("kvorum_cluster_voters")};
         }
         const auto tolerance = metrics->Has("kvorum_cluster_failure_tolerance")
                                    ? static_cast<int>(metrics->Sum("kvorum_cluster_failure_tolerance"))
@@ -265,6 +266,13 @@ std::optional<PublicStatus> ReadPublicStatus(const cli::Settings& settings) {
   std::optional<PublicStatus> best;
   for (const std::optional<PublicStatus>& candidate : statuses) {
     if (candidate && (!best || (candidate->works && !best->works))) best = candidate;
+  }
+  // A quorum that responds here is running, so its members only cannot reach each other.
+  const auto leaderless = std::ranges::count_if(
+      statuses, [](const auto& one) { return one && one->voters > 0 && one->committed_index > 0; });
+  if (best && best->voters > 0 && 2 * static_cast<double>(leaderless) > best->voters) {
+    best->code = health::Code::kNoLeader;
+    best->advice = health::AdviceOn(health::ClusterHealth::Service::kNoLeader);
   }
   for (size_t i = 0; best && i < statuses.size(); ++i) {
     const std::string& endpoint = settings.cluster.endpoints[i];
