@@ -203,6 +203,24 @@ def copy_to_namespace(release, namespace):
     create(lambda kind: kind == "StatefulSet")
 
 
+def test_new_volumes_meet_the_disk_rule_and_old_ones_keep_their_size():
+    def test(folder):
+        release = release_on(folder)
+
+        def size():
+            return release.group()["spec"]["volumeClaimTemplates"][0]["spec"]["resources"]["requests"]["storage"]
+
+        assert not helm("install", "other", release.chart, "--namespace=other", "--create-namespace", "--set=members=1")
+        assert "storage: 13Gi" in run(program("helm"), "get", "manifest", "other", "--namespace=other")
+        assert not helm("uninstall", "other", "--namespace=other")
+        assert not release.upgrade("storage.size=10Gi")  # the default of earlier charts
+        assert not release.upgrade() and size() == "10Gi" and release.settles() == 3
+        release.remove()
+        assert not release.upgrade() and size() == "10Gi", "the claims outlive the release"
+
+    with_nodes(test)
+
+
 def test_a_copy_in_another_namespace_stays_a_copy():
     def test(folder):
         release = release_on(folder, kind=RenderedRelease)
