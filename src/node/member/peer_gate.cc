@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/planted_bug.h"
+#include "consensus/raft/raft.h"
 #include "consensus/replication/errors.h"
 #include "node/member/failure.h"
 #include "node/recovery/claims.h"
