@@ -178,7 +178,8 @@ TEST_F(ConfigLoad, AFileReplacesFlagsAndEnvironment) {
       Messages(loaded),
       ElementsAre("info loaded server configuration, other configuration command line flags and environment "
                   "variables will be ignored if provided path=c.yml",
-                  "warn ignoring flags beside the configuration file flags=--name --max-snapshots"));
+                  "warn ignoring flags beside the configuration file flags=--name --max-snapshots "
+                  "keys-to-set-in-the-file=name max-snapshots"));
 }
 
 TEST_F(ConfigLoad, AFileThatIsNotThereIsNamed) {
