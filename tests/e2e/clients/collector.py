@@ -4,12 +4,11 @@ import concurrent.futures
 import json
 import sys
 
+import grpc
 from opentelemetry.proto.collector.trace.v1 import (
     trace_service_pb2,
     trace_service_pb2_grpc,
 )
-
-import grpc
 
 
 def attributes(owner):

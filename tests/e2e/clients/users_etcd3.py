@@ -4,7 +4,6 @@ import queue
 import sys
 
 import etcd3
-
 import grpc
 
 
