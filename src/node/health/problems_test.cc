@@ -164,6 +164,15 @@ std::vector<Row> RowsOfMember() {
        {"critical certificate-expires 2"}},
       {"VVV", [](auto&, auto& m2) { m2.vitals->is_archive_failing = true; }, {"warning archive-failing 2"}},
       {"VVV", [](auto&, auto& m2) { m2.vitals->archive_lag = 100; }, {"warning archive-behind 2"}},
+      {"VVV",
+       [](auto&, auto& m2) { m2.vitals->is_archive_cut_short = true; },
+       {"warning archive-cut-short 2"}},
+      {"VVV",
+       [](auto& all, auto&) {
+         all.settings.Set(settings::kArchive, {.number = 1});
+         for (MemberHealth& member : all.members) member.report->vitals->lacks_archive = true;
+       },
+       {"critical archive-stopped 0"}},
       {"VVV", [](auto&, auto& m2) { m2.vitals->is_v2_open = true; }, {"warning v2-open 2"}},
   };
 }
