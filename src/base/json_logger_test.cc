@@ -234,7 +234,8 @@ TEST(BaseRotatingSink, CreatesItsFolderAndPrivateFiles) {
   Folder folder;
   auto sink = OpenRotatingSink(folder / "new/logs/k.log", {.max_size_bytes = 10, .compress = true});
   ASSERT_TRUE(sink.ok()) << sink.status();
-  for (const char* line : {"line one\n", "line two\n"}) ASSERT_TRUE((*sink)->Write(LogLevel::kInfo, line).ok());
+  for (const char* line : {"line one\n", "line two\n"})
+    ASSERT_TRUE((*sink)->Write(LogLevel::kInfo, line).ok());
   sink->reset();
   std::vector<std::filesystem::perms> modes;
   for (const auto& file : std::filesystem::directory_iterator(folder / "new/logs"))
