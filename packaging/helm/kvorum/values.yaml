@@ -1,5 +1,7 @@
 # docs/guide/helm.md is the manual of this chart.
-nameOverride: ""      # replaces "kvorum" in names and labels
+
+# As subcharts of one release, two instances of this chart need different values of nameOverride or fullnameOverride.
+nameOverride: ""      # replaces "kvorum" in names and labels. Empty: fullnameOverride, if you give that
 fullnameOverride: ""  # the name of the StatefulSet and the service. Neither value can change after the install
 
 global:
@@ -60,6 +62,7 @@ monitoring:
   prometheusRule: false  # Kvorum's alerts, for the job of that PodMonitor
   labels: {}         # of both
 
+# A policy of your own has to let the members and the chart's jobs reach the members at the ports 2379 and 2380.
 networkPolicy:
   enabled: true
   clients:  # who may connect: the pods of this namespace
@@ -90,7 +93,9 @@ podLabels: {}          # of all pods, including those of jobs
 podAnnotations: {}
 jobPodLabels: {}       # of the jobs' pods only, such as {sidecar.istio.io/inject: "false"}
 jobPodAnnotations: {}
-openShift: auto  # true leaves the default IDs below to OpenShift; auto does so if the cluster has OpenShift's API
+# true leaves the default user and group IDs below to OpenShift. auto does so if the cluster has the API
+# security.openshift.io/v1, which helm template cannot see: set true there.
+openShift: auto
 podSecurityContext:
   runAsUser: 65532
   runAsGroup: 65532
