@@ -37,11 +37,11 @@ namespace kvorum::recovery {
 // all data directories are stale: the most advanced member keeps its files, and the others resync.
 //
 // Not covered:
-// - with more than three voters, a candidate or leader with such a vote that is paused for the whole wait,
-//   and resumes before receiving any message;
-// - a change of the voters that responders with Kvorum 0.4 or earlier have stored, but not applied, unless
-//   another member's list or the identity file (Peers::applied_index) shows that change;
-// - entries that every member of their majority has lost, not counting members that no longer vote;
+// - with more than three voters, a candidate or deposed leader that is paused for the whole wait, and
+//   resumes before receiving any message;
+// - entries that every member of their majority has lost, not counting members that no longer vote. One loss
+//   is enough just after a change to two voters, if the previous voters have committed further entries.
+//   Waiting would not help: see "Lost and stale data" in docs/internals/architecture.md;
 // - a stale data directory that has every index that the peers remember (replication::AckedIndexes).
 //
 // References: Alagappan et al., "Protocol-Aware Recovery for Consensus-Based Storage", FAST 2018; Michael et

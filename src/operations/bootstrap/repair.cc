@@ -24,7 +24,6 @@ namespace {
 using recovery::OwnLog;
 using Stage = Repair::Stage;
 using Evidence = Repair::Evidence;
-using Urls = std::vector<std::string>;
 
 /// Long enough to read a whole database.
 constexpr std::chrono::minutes kVerifyTimeout(10);
@@ -212,20 +211,14 @@ class Repairer {
     return SameUrls(options_, member.peer_urls, options_.advertise_peer_urls).ok();
   }
 
-  /// Fills `answers_` from `known`, and from any further members that the newest list names.
-  void FetchLists(std::set<Urls> known) {
-    for (std::vector<Urls> next(known.begin(), known.end()); !next.empty();) {
-      auto reports = CallEach<health::Report>(options_, next, &member::PeerCalls::Report)->All();
-      auto lists = CallEach<member::PeerMembers>(options_, next, &member::PeerCalls::Members)->All();
-      for (size_t i = 0; i < next.size(); ++i)
-        answers_.push_back({std::move(reports[i]), std::move(lists[i])});
-      next.clear();
-      const PeerAnswer* const newest = FindNewest(known_, answers_);
-      if (newest == nullptr) return;
-      for (const cluster::Member& member : newest->members->members) {
-        if (known.insert(member.peer_urls).second && !IsSelf(member)) next.push_back(member.peer_urls);
-      }
-    }
+  std::vector<PeerAnswer> Ask(const std::vector<Urls>& addresses) const {
+    auto reports = CallEach<health::Report>(options_, addresses, &member::PeerCalls::Report)->All();
+    auto lists = CallEach<member::PeerMembers>(options_, addresses, &member::PeerCalls::Members)->All();
+    std::vector<PeerAnswer> answers;
+    answers.reserve(addresses.size());
+    for (size_t i = 0; i < addresses.size(); ++i)
+      answers.push_back({std::move(reports[i]), std::move(lists[i])});
+    return answers;
   }
 
   /// The member list of the peer with the highest applied index.
@@ -235,7 +228,9 @@ class Repairer {
       return absl::FailedPreconditionError(
           "the member list is lost (if the cluster has other members, list them in --initial-cluster)");
     if (known.empty() || options_.calls == nullptr) return recovery::OnlyVoterError();
-    FetchLists(known);
+    answers_ = CollectAnswers(
+        known_, known, [this](const cluster::Member& member) { return IsSelf(member); },
+        [this](const std::vector<Urls>& addresses) { return Ask(addresses); });
     const PeerAnswer* const newest = FindNewest(known_, answers_);
     if (newest == nullptr) {
       if (std::vector<cluster::Member> members = RememberedMembers(known_); !members.empty()) return members;

@@ -30,6 +30,23 @@ const PeerAnswer* FindNewest(const IdentityRecord& record, const std::vector<Pee
   return newest;
 }
 
+std::vector<PeerAnswer> CollectAnswers(
+    const IdentityRecord& record, std::set<Urls> known,
+    absl::FunctionRef<bool(const cluster::Member&)> is_self,
+    absl::FunctionRef<std::vector<PeerAnswer>(const std::vector<Urls>&)> ask) {
+  std::vector<PeerAnswer> answers;
+  for (std::vector<Urls> next(known.begin(), known.end()); !next.empty();) {
+    for (PeerAnswer& answer : ask(next)) answers.push_back(std::move(answer));
+    next.clear();
+    const PeerAnswer* const newest = FindNewest(record, answers);
+    if (newest == nullptr) break;
+    for (const cluster::Member& member : newest->members->members) {
+      if (known.insert(member.peer_urls).second && !is_self(member)) next.push_back(member.peer_urls);
+    }
+  }
+  return answers;
+}
+
 recovery::VoterLists VoterListsOf(const IdentityRecord& record, const std::vector<PeerAnswer>& answers) {
   recovery::VoterLists lists{.remembered = record.peers.value_or(Peers())};
   for (const PeerAnswer& answer : answers) {

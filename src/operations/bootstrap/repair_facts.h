@@ -1,7 +1,10 @@
 #pragma once
 
+#include <set>
+#include <string>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
 #include "node/member/ports.h"
 #include "node/recovery/voter_lists.h"
@@ -11,6 +14,8 @@ namespace kvorum::bootstrap {
 
 // Turns the other members' responses into the facts that recovery/repair.h judges.
 
+using Urls = std::vector<std::string>;
+
 /// The responses from one address.
 struct PeerAnswer {
   absl::StatusOr<health::Report> report;
@@ -18,6 +23,11 @@ struct PeerAnswer {
 };
 /// The member of the same cluster and history with the highest applied index; null if none has intact data.
 const PeerAnswer* FindNewest(const IdentityRecord& record, const std::vector<PeerAnswer>& answers);
+/// Asks the addresses in `known`, and then any further members that the newest list names.
+std::vector<PeerAnswer> CollectAnswers(
+    const IdentityRecord& record, std::set<Urls> known,
+    absl::FunctionRef<bool(const cluster::Member&)> is_self,
+    absl::FunctionRef<std::vector<PeerAnswer>(const std::vector<Urls>&)> ask);
 recovery::VoterLists VoterListsOf(const IdentityRecord& record, const std::vector<PeerAnswer>& answers);
 
 /// The members that the identity file lists, if any.

@@ -47,4 +47,15 @@ struct Scenario {
 /// The default scenarios take seconds, and the `deeper` ones minutes.
 std::vector<Scenario> Scenarios(bool deeper);
 
+/// A running cluster changes its voters and takes one write. At any point, m1 loses its WAL.
+struct RepairScenario {
+  std::string name;
+  std::string roles;       ///< for each machine: V for a voter, L for a learner
+  std::string releases{};  ///< for each machine: 1 for this release, 0 for 0.4, e for etcd; 1 by default
+  uint8_t max_changes = 1;
+  bool has_election = false;
+  bool has_stale_member = false;  ///< m2 is also rolled back, but m1 keeps its identity file
+};
+std::vector<RepairScenario> RepairScenarios(bool deeper);
+
 }  // namespace kvorum::explorer

@@ -10,7 +10,7 @@ namespace kvorum::explorer {
 
 struct Finding {
   size_t states = 0;
-  size_t undetectable = 0;         ///< states with two histories that no voter could have detected
+  size_t undetectable = 0;         ///< states with a violation that no voter could have detected
   std::string violation;           ///< empty if all properties hold
   std::vector<std::string> trace;  ///< a shortest path to the violation
 };
