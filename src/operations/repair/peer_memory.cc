@@ -61,6 +61,12 @@ void PeerMemory::Update() {
   const health::ClusterHealth health = member_.health().Current();
   // A member that is replaying the Raft log sees old memberships.
   if (!member_.status().ready) return;
+  // Two restores of one snapshot have the same history ID until a leader commits another. What a peer
+  // reported before this member first served may therefore describe the Raft log of an earlier attempt.
+  if (!known_.peers && !member_.history_id().source.empty()) {
+    const absl::MutexLock lock(&mutex_);
+    reported_.clear();
+  }
   Peers before = known_.peers.value_or(Peers());
   Peers peers{.compresses = backend_.compression().is_enabled(),
               .has_v2_keys = before.has_v2_keys || member_.v2_store().HasUserKeys()};

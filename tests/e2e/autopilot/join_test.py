@@ -237,19 +237,42 @@ def restore(fleet, member):
                     "--initial-advertise-peer-urls", member.peer_url], check=True, capture_output=True)
 
 
+def start_without_campaigning(fleet, member):
+    member.start(found_by=["--join", fleet.join], extra=["--election-timeout=50000", "--initial-election-tick-advance=false"])
+
+
+def leave_one_member_of_a_first_restore(fleet):
+    a, b, c = fleet.start().members
+    fleet.tool(a).run("snapshot", "save", "saved.db")
+    for member in fleet.members:
+        restore(fleet, member)
+    fleet.boot().members[2].client().put("k", "first attempt")
+    a.kill()
+    b.kill()
+    c.terminate()
+    Path(c.directory, "member/identity").unlink()  # with this file, c would report the others' data directories as stale
+    start_without_campaigning(fleet, c)
+    wait_until(lambda: c.log().count("now serving peer") == 2, "it runs, and does not campaign")
+    return a, b, c
+
+
+def test_the_log_of_a_first_restore_is_not_held_against_the_second():
+    with Fleet() as fleet:
+        a, b, c = leave_one_member_of_a_first_restore(fleet)
+        restore(fleet, a)
+        fleet.boot(a, wait=False)
+        wait_until(lambda: a.log().count("MsgPreVoteResp rejection") >= 2, "a has polled c for an election timeout")
+        for member in (c, b):
+            restore(fleet, member)
+        start_without_campaigning(fleet, b)
+        fleet.wait_ready([a, b])
+        fleet.boot(c)
+        assert [member.client().get("k") for member in fleet.members] == [None] * 3
+
+
 def test_a_commit_that_no_voter_has_is_not_waited_for():
     with Fleet() as fleet:
-        a, b, c = fleet.start().members
-        fleet.tool(a).run("snapshot", "save", "saved.db")
-        for member in fleet.members:
-            restore(fleet, member)
-        fleet.boot().members[2].client().put("k", "first attempt")
-        a.kill()
-        b.kill()
-        c.terminate()
-        Path(c.directory, "member/identity").unlink()  # with this file, c would report the others' data directories as stale
-        c.start(found_by=["--join", fleet.join], extra=["--election-timeout=50000", "--initial-election-tick-advance=false"])
-        wait_until(lambda: c.log().count("now serving peer") == 2, "it runs, and does not campaign")
+        a, _, _ = leave_one_member_of_a_first_restore(fleet)
         for member in fleet.members:
             restore(fleet, member)
             fleet.boot(member, wait=False)
