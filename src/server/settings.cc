@@ -56,7 +56,7 @@ member::MemberOptions MemberOptions(const config::Config& config) {
   options.serves_as_learner = options.profile.is_replica || !config.join.empty();
   // Converting a compressed WAL at each stop would drop the segments that the archive still needs.
   const bool needs_plain_wal = config.leave_for_etcd && !config.archive.empty();
-  options.allows_compression = (config.compression || !config.compression_given) && !needs_plain_wal;
+  options.allows_compression = config.compression && !needs_plain_wal;
   options.snapshot_count = config.snapshot_count;
   options.memory_gauge = &ProcessMemory();
   options.snapshot_catchup_entries = config.snapshot_catchup_entries;
@@ -119,7 +119,7 @@ absl::StatusOr<Assembly::Options> AssemblyOptions(const config::Config& config) 
       .archive_base_interval = config.archive_base_interval,
       .archive_keep = config.archive_keep,
       .archive_keep_bytes = config.archive_keep_bytes,
-      .archive_in_zstd = config.compression,
+      .archive_in_zstd = config.compression_requested,
       .archive_place = archive::ParseLocation(config.archive).value_or(archive::Location()).Text()};
 }
 

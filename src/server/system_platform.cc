@@ -56,7 +56,7 @@ absl::StatusOr<backend::Backend*> SystemPlatform::OpenBackend(const bootstrap::P
       DynamicLimit([budget = BudgetOf(config_)] { return budget.write_buffer_bytes() / 2; });
   options.map_size_bytes = MapSize(config_);
   // A forgotten flag must not let the next defragmentation make the database larger than its quota.
-  if (config_.compression || prepared.compressed_before) options.compression = true;
+  if (config_.compression_requested || prepared.compressed_before) options.compression = true;
   options.lock_in_memory = config_.memory_mlock;
   options.logger = parts_.logger;
   options.metrics = parts_.metrics;

@@ -405,7 +405,7 @@ absl::Status Build(const CommandLine& command_line, const Sources& sources, Load
   for (const char* name : {"auto-compaction-retention", "auto-maintenance"}) {
     if (!given(name)) config.absent_settings.emplace_back(name);
   }
-  config.compression_given = given("compression");
+  config.compression_requested = config.compression && given("compression");
   config.console_given = given("console");
   config.leave_for_etcd_given = given("leave-for-etcd");
   config.peer_urls_given = given("initial-advertise-peer-urls");

@@ -41,7 +41,7 @@ struct Config {
   uint64_t max_wals;
   bool memory_mlock;
   bool compression;
-  bool compression_given = false;
+  bool compression_requested = false;  ///< `compression` was given as true
   int64_t quota_backend_bytes;
   std::string backend_bbolt_freelist_type;
   Duration backend_batch_interval;

@@ -91,10 +91,10 @@ FlagSection MemberSection() {
            "Number of write-ahead log files to keep (0: all)."},
           {"memory-mlock", Kind::kBool, "false", "memory-mlock", &Config::memory_mlock,
            "Lock the database in memory, so that it is never swapped out."},
-          {"compression", Kind::kBool, "false", "compression", &Config::compression,
-           "A new cluster compresses values unless this flag is given as false, which also keeps this "
-           "member's WAL readable by etcd's tools. In a cluster without the setting compression, true "
-           "compresses the database."},
+          {"compression", Kind::kBool, "true", "compression", &Config::compression,
+           "Compress values in a new cluster. False also keeps this member's WAL readable by etcd's tools. "
+           "In a cluster without the setting compression, the database is compressed only if this flag is "
+           "given as true."},
           {"quota-backend-bytes", Kind::kInt, "0", "quota-backend-bytes", &Config::quota_backend_bytes,
            "Maximum size of the database in bytes. Beyond it, an alarm is raised and writes are refused (0: "
            "2 GiB; negative: no limit). A cluster setting: most members need the same value."},

@@ -67,7 +67,7 @@ Flags:
       --discovery-srv string                    domain name to query for SRV records describing cluster endpoints
       --discovery-srv-name string               service name to query when using DNS discovery
       --dns-server string                       address of the DNS server to ask, as in 127.0.0.1:53 (default: the system's)
-      --enable-pprof                            Enable runtime profiling data via HTTP server. Address is at client URL + "/debug/pprof/"
+      --enable-pprof                            accepted for compatibility with etcd, but has no effect
       --endpoints strings                       comma separated etcd cluster endpoints (default [127.0.0.1:2379])
       --endpoints-auto-sync-interval duration   etcd endpoints auto sync interval (disabled by default)
       --experimental-enable-grpc-logging        logging all grpc requests and responses

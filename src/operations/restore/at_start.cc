@@ -59,7 +59,7 @@ absl::Status RestoreByFlags(const config::Config& config, const Ports& ports, co
                          .bump_to = RevisionOfNow(ports.clock),
                          .mark_compacted = true,
                          .place = place};
-  if (config.compression) options.compression = true;
+  if (config.compression_requested) options.compression = true;
   if (place.restore_unix_seconds != 0) {
     KVORUM_LOG(
         ports.logger, kInfo, "looking for the requested point in time",
