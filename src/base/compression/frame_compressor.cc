@@ -3,8 +3,9 @@
 #include <algorithm>
 #include <array>
 #include <cstdint>
+#include <memory>
 #include <numeric>
-#include <string>
+#include <span>
 #include <utility>
 
 #include "base/check.h"
@@ -93,12 +94,14 @@ Bytes FrameCompressor::MakeFrame(std::string_view plain, size_t max_bytes, Liter
   ZSTD_CCtx_reset(context.get(), ZSTD_reset_session_only);
   ZSTD_CCtx_setParameter(context.get(), kLiteralCompressionMode, literals == Literals::kRaw ? 2 : 0);
   ZSTD_CCtx_refCDict(context.get(), prepared_.get());
-  std::string buffer(plain.size(), '\0');
+  const auto memory = std::make_unique_for_overwrite<char[]>(plain.size());
+  const std::span<char> buffer(memory.get(), plain.size());
   const size_t bytes =
       ZSTD_compress2(context.get(), buffer.data(), buffer.size(), plain.data(), plain.size());
   if (ZSTD_isError(bytes) != 0 || bytes > max_bytes) return {};
-  Bytes frame = Bytes::Copy(std::string_view(buffer).substr(0, bytes));
-  return Decompress(dictionary_.get(), frame.view(), buffer) && buffer == plain ? frame : Bytes();
+  Bytes frame = Bytes::Copy({buffer.data(), bytes});
+  if (!Decompress(dictionary_.get(), frame.view(), buffer)) return {};
+  return std::string_view(buffer.data(), buffer.size()) == plain ? frame : Bytes();
 }
 
 }  // namespace kvorum::compression

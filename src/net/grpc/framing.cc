@@ -119,6 +119,7 @@ absl::Status MessageReader::Feed(std::string_view data,
     const size_t wanted =
         buffer_.size() < kPrefixBytes ? kPrefixBytes : kPrefixBytes + ReadMessageSize(buffer_.data());
     const size_t n = std::min(data.size(), wanted - buffer_.size());
+    if (buffer_.size() + n > buffer_.capacity()) buffer_.reserve(std::min(wanted, 2 * (buffer_.size() + n)));
     buffer_.append(data.substr(0, n));
     data.remove_prefix(n);
     if (buffer_.size() < kPrefixBytes) return absl::OkStatus();
