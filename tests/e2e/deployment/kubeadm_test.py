@@ -29,6 +29,7 @@ pytestmark = [
 ]
 
 TIMEOUT_SECONDS = 3 * cluster.PATIENCE
+MANUAL = Path(__file__).resolve().parents[3] / "docs/guide/kubernetes.md"
 
 
 def images(folder):
@@ -54,11 +55,11 @@ class Node:
         return [*self.network.enter, "unshare", "--uts", "sh", "-ec", f'hostname {self.name}; {mounts} exec "$@"', "-",
                 program("kubeadm"), *words]
 
-    def init(self, *phase):
+    def init(self, *phase, **cluster_settings):
         settings = self.folder / "kubeadm.yaml"
         parts = [{"kind": "InitConfiguration", "localAPIEndpoint": {"advertiseAddress": self.network.address}},
                  {"kind": "ClusterConfiguration", "kubernetesVersion": f"v{VERSION}", "encryptionAlgorithm": "ECDSA-P256",
-                  "controlPlaneEndpoint": f"{self.network.address}:6443"}]
+                  "controlPlaneEndpoint": f"{self.network.address}:6443", **cluster_settings}]
         settings.write_text("\n---\n".join(json.dumps({"apiVersion": "kubeadm.k8s.io/v1beta4"} | one) for one in parts), encoding="ascii")
         run(*self.kubeadm("init", "phase", *phase, "--config", settings))
 
@@ -115,11 +116,11 @@ class FirstNode(Node):
     def has_all_objects(self):
         return run(*self.kubectl, "get", "configmaps", "-o", "name").split() == sorted(self.made)
 
-    def publish(self, node):
+    def publish(self, node, name="etcd"):
         """Publishes a static pod, as a kubelet does."""
-        pod = node.manifest("etcd")
-        pod["metadata"]["name"] = f"etcd-{node.name}"
-        pod["metadata"]["annotations"]["kubernetes.io/config.mirror"] = "1"
+        pod = node.manifest(name)
+        pod["metadata"]["name"] = f"{name}-{node.name}"
+        pod["metadata"].setdefault("annotations", {})["kubernetes.io/config.mirror"] = "1"
         pod["spec"]["nodeName"] = node.name
         run(*self.kubectl, "create", "-f", "-", text=json.dumps(pod))
 
@@ -193,18 +194,42 @@ def test_three_members_are_replaced_under_an_api_server():
     isolated(test)
 
 
+def test_kubeadm_upgrade_does_not_skip_the_tag_of_the_manual():
+    def test(folder):
+        ours, etcd = images(folder)
+        node = FirstNode(folder, etcd)
+        node.write()
+        node.init("etcd", "local", etcd={"local": {"imageTag": "3.7.1-0"}})
+        for phase in ("kubeconfig kubelet", "control-plane controller-manager", "control-plane scheduler", "upload-config kubelet"):
+            node.init(*phase.split())
+        tag = re.search(r"imageTag: (\S+)", MANUAL.read_text(encoding="utf-8"))[1].replace("VERSION", "1.0.0")
+        node.init("upload-config", "kubeadm", etcd={"local": {"imageTag": tag}})
+        metadata = {"name": node.name, "annotations": {"kubeadm.alpha.kubernetes.io/cri-socket": f"unix://{folder}/unused.sock"}}
+        run(*node.kubectl, "create", "-f", "-", text=json.dumps({"apiVersion": "v1", "kind": "Node", "metadata": metadata}))
+        for name in ("etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler"):
+            node.publish(node, name)
+        with Process(node.kubeadm("upgrade", "node", "phase", "control-plane", "--certificate-renewal=false"), folder) as kubeadm:
+            kubeadm.wait_for("Waiting for the kubelet to restart the component")
+            assert node.manifest("etcd")["spec"]["containers"][0]["image"].endswith(tag), kubeadm.output()
+        node.replace(ours)
+        node.write()
+        assert node.has_all_objects()
+
+    isolated(test)
+
+
 def test_kubeadm_goes_back_to_an_old_etcd_after_a_kill():
     """Runs the manual's commands under a real kubelet."""
     def test(folder):
         old = shutil.which("etcd")
-        manual = Path(__file__).resolve().parents[3].joinpath("docs/guide/kubernetes.md").read_text(encoding="utf-8")
+        manual = MANUAL.read_text(encoding="utf-8")
         release = re.search(r"Version: (3\.\d+)", run(old, "--version"))[1]
         Path("/etc/kubernetes/manifests").mkdir(parents=True)
         node = RealNode(folder, 0, [program("kubelet")], [next(Path(packages()).glob("kvorum-etcd-*.image.tar")),
                                                           image_of(folder / "old.tar", f"localhost/etcd:{release}.0-0", {"/usr/bin/etcd": old})],
                         staticPodPath="/etc/kubernetes/manifests")
         ours = next(name for name in node.ctr("images", "list", "--quiet").split() if "/kvorum-etcd:" in name and "@" not in name)
-        node.ctr("images", "tag", ours, "localhost/etcd:3.7.0-kvorum.VERSION")
+        node.ctr("images", "tag", ours, "localhost/etcd:3.7.99-kvorum.VERSION")
         patch = re.search(r"```yaml\n(spec:\n  initContainers.*?)```", manual, re.DOTALL)[1]
         (folder / "patches").mkdir()
         (folder / "patches/etcd.yaml").write_text(patch.replace("REGISTRY", "localhost").replace("3.5", release))
@@ -238,7 +263,7 @@ def test_kubeadm_goes_back_to_an_old_etcd_after_a_kill():
         kubeadm(f"{release}.0-0", "certs", "all")
         kubeadm(f"{release}.0-0", "etcd", "local")
         serves(release)
-        kubeadm("3.7.0-kvorum.VERSION", "etcd", "local")
+        kubeadm("3.7.99-kvorum.VERSION", "etcd", "local")
         serves("3.7")
         os.kill(server(), signal.SIGTERM)
         wait_until(lambda: "has no newer data" in node.logs("etcd-node0"), "a restart imports nothing", TIMEOUT_SECONDS)
