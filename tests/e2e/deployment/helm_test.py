@@ -181,6 +181,26 @@ def test_a_release_is_reinstalled_rolled_back_and_restored_from_a_snapshot():
     with_nodes(test)
 
 
+def test_a_release_recovers_from_quorum_loss():
+    def test(folder):
+        release = release_on(folder)
+        assert not release.upgrade() and release.settles() == 3 and release.ctl("put", "key", "kept", pod="kvorum-1")
+        kubectl("wait", "--for=jsonpath={.data.ETCD_INITIAL_CLUSTER_STATE}=existing", "configmap/kvorum-founded")
+        release.lose_volumes("kvorum-0", "kvorum-2")
+        wait_until(lambda: release.ctl("--command-timeout=3s", "get", "key", pod="kvorum-1") is None, "the quorum is lost")
+
+        kubectl("delete", "--wait=false", "pvc/data-kvorum-0", "pvc/data-kvorum-2")
+        assert not release.upgrade("extraArgs={--force-new-cluster}")
+        kubectl("delete", "pods", "--selector=app.kubernetes.io/name=kvorum")
+        wait_until(lambda: release.ctl("put", "other", "forced", pod="kvorum-1"), "the chosen member serves")
+        assert not helm("upgrade", "kvorum", release.chart, "--set-json", "extraArgs=[]")
+        kubectl("delete", "pods", "--selector=app.kubernetes.io/name=kvorum")
+        assert release.settles() == 3
+        assert {release.ctl("get", "--from-key", "key", pod=pod) for pod in release.pods()} == {"key\nkept\nother\nforced\n"}
+
+    with_nodes(test)
+
+
 def copy_to_namespace(release, namespace):
     """The objects and volumes, as a backup tool restores them into another namespace."""
     kubectl("create", "namespace", namespace)
