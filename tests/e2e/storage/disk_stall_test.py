@@ -52,7 +52,7 @@ def test_a_leader_whose_disk_hangs_hands_over_and_says_why():
             console = call(other, "console/members")
             assert why in json.dumps(console) and console.get("failure_tolerance", 0) == 0, console
             for _ in range(10):  # kvorumctl starts at a random endpoint
-                Tool(members.members, members.folder).run("put", "k", "v", "--command-timeout=30s")
+                Tool(members.members, members.folder).run("put", "k", "v", *cluster.LONG_TIMEOUTS)
             assert metric(sick, "kvorum_server_stalled") == 1 and page(other, "/health")[0] == 200
         wait_until(lambda: page(sick, "/health")[0] == 200, "it is well again")
         members.check_same()
