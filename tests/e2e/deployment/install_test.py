@@ -8,6 +8,7 @@ import json
 import os
 import re
 import shutil
+import subprocess
 import tarfile
 import tempfile
 
@@ -336,6 +337,22 @@ def test_a_release_has_checksums_and_bills_of_materials() -> None:
     installed = run("dpkg-query", "--show", "--showformat=${Version}", "libssl3:amd64")
     for bill in bills:
         assert {one["name"]: one["version"] for one in json.loads(bill)["components"]}["libssl3"] == installed
+
+
+@pytest.mark.busy
+@pytest.mark.time_limit(600)
+@pytest.mark.needs("bare_system")
+def test_a_release_is_signed_with_the_given_key() -> None:
+    with tempfile.TemporaryDirectory() as home:  # GnuPG's agent ends when this folder is removed
+        release = [os.path.join(ROOT, "scripts", "release"), "--as-built", "--arch", "amd64", "--output", f"{home}/files", "--sign", "second"]
+        variables = {"GNUPGHOME": home, "GZIP": "-1", "DPKG_DEB_COMPRESSOR_TYPE": "none"}
+        refused = subprocess.run(release, env=os.environ | variables, capture_output=True, text=True, check=False)
+        assert "no secret key for second" in refused.stderr and not os.path.exists(f"{home}/files")
+        for name in ("first", "second"):
+            run("gpg", "--batch", "--passphrase=", "--quick-generate-key", name, "ed25519", **variables)
+        run(*release, **variables)
+        verified = run("env", "--chdir", f"{home}/files", "gpg", "--status-fd=1", "--verify", "SHA256SUMS.asc", "SHA256SUMS", **variables)
+        assert re.search(r"GOODSIG \w+ second", verified)
 
 
 @pytest.mark.busy
