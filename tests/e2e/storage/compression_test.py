@@ -349,10 +349,14 @@ def test_memory_is_bounded_by_plain_sizes(new_cluster):
     with at_most(100):
         assert member.client().prefix("big/0") == {f"big/{key:03}": value for key in range(100)}
     watch = member.client().connect(cluster.PATIENCE)
-    watch.request("POST", "/v3/watch", json.dumps({"create_request": everything | {"prev_kv": True}}))
+    watch.request("POST", "/v3/watch", json.dumps({"create_request": everything | {"prev_kv": True, "fragment": True}}))
     answers = watch.getresponse()
     assert json.loads(answers.readline())["result"]["created"]
     Tool([member], members.folder).run("settings", "set", "compression", "off")  # the records stay compressed
-    with at_most(700):
+    deleted = []
+    with at_most(150):
         call(member, "kv/deleterange", everything)
-        assert "without prev_kv" in json.loads(answers.readline())["result"]["cancel_reason"]
+        while len(deleted) < 300:
+            events = json.loads(answers.readline())["result"]["events"]
+            deleted += [(plain(one["prev_kv"]["key"]), plain(one["prev_kv"]["value"]) == value) for one in events]
+    assert deleted == [(f"big/{key:03}", True) for key in range(300)]
