@@ -31,9 +31,11 @@ bool FitsOneChunk(const admission::Client* client, size_t bytes) {
   if (client == nullptr || bytes <= kSmallMessageBytes) return true;
   admission::Admission& admission = client->admission();
   if (admission.tight() && !admission.plentiful()) return false;
-  return bytes <= kUsualBytes ||
-         admission.responses().TryReserve(kMemoryPerByte * static_cast<int64_t>(bytes)).value_or(nullptr) !=
-             nullptr;
+  if (bytes <= kUsualBytes) return true;
+  // A reservation may exceed the budget, but that would get other clients refused.
+  const int64_t needed_bytes = kMemoryPerByte * static_cast<int64_t>(bytes);
+  return needed_bytes <= admission.limit_bytes() &&
+         admission.responses().TryReserve(needed_bytes).value_or(nullptr) != nullptr;
 }
 
 http::Headers JsonHead() {

@@ -264,6 +264,17 @@ def test_a_revision_larger_than_the_memory_limit_reaches_its_watcher():
         storm(member, "watch", 3, functools.partial(ask, grpc_words(member, "Watch/Watch"), watch, 800_000_000))
 
 
+def test_json_watchers_of_a_large_revision_are_all_served():
+    """One such message fits into memory as a single chunk, but all of them do not."""
+    with limited_member() as member:
+        fill(member, 50, 1_000_000)
+        everything = {"key": text64("d/"), "range_end": text64("d0")}
+        watch = json.dumps({"create_request": everything | {"prev_kv": True, "start_revision": member.client().revision() + 1}})
+        call(member, "kv/deleterange", everything)
+        storm(member, "watch", 20, functools.partial(ask, [f"http://{member.endpoint}/v3/watch"], watch.encode(), 60_000_000))
+        assert metric(member, "kvorum_requests_refused_total") == 0
+
+
 def test_five_thousand_tls_clients_keep_a_lease_and_a_watch():
     def frame(kind, flags, stream, data):
         return len(data).to_bytes(3, "big") + bytes([kind, flags]) + stream.to_bytes(4, "big") + data
