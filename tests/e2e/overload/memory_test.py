@@ -113,7 +113,7 @@ def ask(words, body, enough_bytes=0):
 
 
 @contextlib.contextmanager
-def measured(member, what, failures=()):
+def measured(member, what, failures=(), max_bytes=LIMIT):
     done, peak = threading.Event(), 0
 
     def sample():
@@ -129,13 +129,13 @@ def measured(member, what, failures=()):
             done.set()
     sampling.result()
     print(f"{peak >> 20:4} MiB, {len(failures)} failed: {what:.150}", flush=True)
-    assert peak < LIMIT
+    assert peak < max_bytes
     assert not failures or (peak >= LIMIT // 2 and metric(member, "kvorum_requests_refused_total") > 0), failures[0]
 
 
-def storm(member, what, clients, one_call, counts=bool):
+def storm(member, what, clients, one_call, counts=bool, max_bytes=LIMIT):
     failures = []
-    with measured(member, what, failures), concurrent.futures.ThreadPoolExecutor(clients) as pool:
+    with measured(member, what, failures, max_bytes), concurrent.futures.ThreadPoolExecutor(clients) as pool:
         failures += filter(counts, pool.map(lambda _: one_call(), range(clients)))
 
 
@@ -271,8 +271,8 @@ def test_json_watchers_of_a_large_revision_are_all_served():
         everything = {"key": text64("d/"), "range_end": text64("d0")}
         watch = json.dumps({"create_request": everything | {"prev_kv": True, "start_revision": member.client().revision() + 1}})
         call(member, "kv/deleterange", everything)
-        storm(member, "watch", 20, functools.partial(ask, [f"http://{member.endpoint}/v3/watch"], watch.encode(), 60_000_000))
-        assert metric(member, "kvorum_requests_refused_total") == 0
+        storm(member, "watch", 20, functools.partial(ask, [f"http://{member.endpoint}/v3/watch"], watch.encode(), 60_000_000),
+              max_bytes=LIMIT // 4)
 
 
 def test_five_thousand_tls_clients_keep_a_lease_and_a_watch():
