@@ -406,7 +406,7 @@ std::vector<CommandFlag> NewMemberFlags(std::vector<CommandFlag> more) {
        "member",
        true},
       {"bump-revision", "0", "How much to increase the latest revision after restore"},
-      {"compression", "false", "Whether to compress the values (default: as the source did)", true},
+      {"compression", "", "Whether to compress the values (default: as the source did)", true},
       {"mark-compacted", "false", "Mark the latest revision after restore as the point of compaction", true}};
   flags.insert(flags.end(), more.begin(), more.end());
   return flags;
@@ -512,9 +512,9 @@ const std::vector<Command>& Commands() {
       {{"defrag"},
        "--data-dir {dir}",
        "Frees the unused disk space in the database of a stopped member",
-       OfEtcdutl({{"data-dir", "", "Path to the data directory"},
-                  {"compression", "false",
-                   "Whether to compress the values (default: keep the current setting)", true}}),
+       OfEtcdutl(
+           {{"data-dir", "", "Path to the data directory"},
+            {"compression", "", "Whether to compress the values (default: keep the current setting)", true}}),
        &DefragmentCommand},
       {{"hashkv"},
        "<snapshot file | data directory | archive>",

@@ -111,6 +111,7 @@ TEST(KvorumutlCommands, SayWhatIsWrongWithEtcdutlsTextsAndStatuses) {
   }
   EXPECT_THAT(RunWords({"version"}).out, HasSubstr("API version: 3.7\n"));
   EXPECT_THAT(RunWords({"snapshot", "restore", "--help"}).out, HasSubstr("--mark-compacted"));
+  EXPECT_THAT(RunWords({"defrag", "--help"}).out, HasSubstr("--compression\n"));
 }
 
 }  // namespace

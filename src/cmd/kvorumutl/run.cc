@@ -18,15 +18,18 @@ std::string NameOf(const Command& command) {
   return name;
 }
 
+/// A switch without a default value depends on the data, as its help text says.
+std::string DefaultOf(const CommandFlag& flag) {
+  if (!flag.is_switch) return fmt::format("=\"{}\"", flag.default_value);
+  return flag.default_value.empty() ? "" : fmt::format("={}", flag.default_value);
+}
+
 std::string Help(const Command& command) {
   std::string text = fmt::format("{}\n\nUsage:\n  {} {}\n", command.summary, NameOf(command), command.usage);
   if (!command.flags.empty()) text += "\nFlags:\n";
   for (const CommandFlag& flag : command.flags) {
     const std::string shorthand = flag.shorthand == 0 ? "    " : fmt::format("-{}, ", flag.shorthand);
-    text += fmt::format(
-        "  {}--{}={}\n          {}\n", shorthand, flag.name,
-        flag.is_switch ? std::string(flag.default_value) : fmt::format("\"{}\"", flag.default_value),
-        flag.help);
+    text += fmt::format("  {}--{}{}\n          {}\n", shorthand, flag.name, DefaultOf(flag), flag.help);
   }
   return text;
 }
