@@ -53,6 +53,26 @@ def names_and_revoked_ones():
         lives(cluster)
 
 
+def a_revocation_refuses_only_new_connections():
+    def version(connection):
+        connection.request("GET", "/version")
+        return connection.getresponse().read()
+
+    for kind in ("etcd", "kvorum"):
+        with SecureCluster([kind], flags=["--client-crl-file={folder}/ca.crl"]) as cluster:
+            cluster.start()
+            client = cluster.members[0].client()
+            old, new = client.connect(PATIENCE), client.connect(PATIENCE)
+            before = version(old)
+            cluster.authority.revoke("client")
+            assert version(old) == before, kind
+            try:
+                answer = version(new)
+            except OSError:
+                continue
+            raise AssertionError(f"{kind} answered a revoked client: {answer}")
+
+
 def made_certificates():
     with mixed(("--auto-tls",), ("--peer-auto-tls",)) as cluster:
         cluster.trust(certificate=None, anybody=True)
@@ -83,8 +103,8 @@ def records_are_read_alike():
     finds_by_records(MIXED, DNS_PORT)
 
 
-TESTS = [certificates_on_both_sides, names_and_revoked_ones, made_certificates,
-         the_certificates_that_etcd_made_are_taken, records_are_read_alike]
+TESTS = [certificates_on_both_sides, names_and_revoked_ones, a_revocation_refuses_only_new_connections,
+         made_certificates, the_certificates_that_etcd_made_are_taken, records_are_read_alike]
 
 if __name__ == "__main__":
     run_tests(TESTS)
