@@ -167,7 +167,9 @@ function(kvorum_fuzzer name)
   target_precompile_headers(${name} REUSE_FROM kvorum_pch)
   target_link_libraries(${name} PRIVATE ${ARG_LIBS} kvorum_pch)
   target_link_options(${name} PRIVATE -fsanitize=fuzzer)
-  set_property(TARGET ${ARG_LIBS} kvorum_base PROPERTY KVORUM_FUZZED ON)
+  # Deferred, because a later folder may define a library. EVAL expands the names now.
+  cmake_language(EVAL CODE "cmake_language(DEFER DIRECTORY [[${PROJECT_SOURCE_DIR}]]
+                            CALL set_property TARGET ${ARG_LIBS} kvorum_base PROPERTY KVORUM_FUZZED ON)")
   file(MAKE_DIRECTORY ${PROJECT_BINARY_DIR}/fuzz/${name})
   # libFuzzer's exit status for a finding is 77, which means "skipped" here.
   set(fuzz ${name} -timeout=10 -rss_limit_mb=2048 -print_final_stats=0 -error_exitcode=1
