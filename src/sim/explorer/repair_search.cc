@@ -157,7 +157,7 @@ class RepairSearch {
     if (scenario_.has_stale_member) {
       // Only the identity file can show what a stale member has forgotten.
       voters = model_.MembershipAfter(state, state.members[0].applied).voters;
-      if (voters >> 1 == decision.membership.voters >> 1) return false;
+      if ((voters >> 1) == (decision.membership.voters >> 1)) return false;
     }
     for (size_t i = 1; i < model_.size(); ++i) {
       const bool is_asked = attempt.responders[i] && !runs_etcd_[i] && decision.membership.members[i];
