@@ -4,7 +4,7 @@
 #include <cstring>
 #include <iostream>
 #include <memory>
-#include <ranges>
+#include <span>
 #include <sstream>
 #include <string>
 #include <vector>
@@ -32,9 +32,9 @@ int main(int argc, char** argv) {
   const auto has_no_result = [](const std::string& word) {
     return word == "restore" || word == "defrag" || word == "migrate";
   };
-  kvorum::utl::TerminalLogger plain(std::ranges::any_of(words | std::views::take(2), has_no_result)
-                                        ? kvorum::LogLevel::kInfo
-                                        : kvorum::LogLevel::kWarn);
+  const std::span command(words.data(), std::min<size_t>(words.size(), 2));
+  kvorum::utl::TerminalLogger plain(std::ranges::any_of(command, has_no_result) ? kvorum::LogLevel::kInfo
+                                                                                : kvorum::LogLevel::kWarn);
   kvorum::Logger& chosen = kvorum::cli::IsTerminal(2) ? static_cast<kvorum::Logger&>(plain) : logger;
   int status = kvorum::utl::RunCommand(
       words, {.out = std::cout, .error = error, .env = kvorum::PosixEnv(), .logger = chosen});
