@@ -7,7 +7,9 @@
 namespace kvorum::ctl {
 namespace {
 
+using ::testing::Contains;
 using ::testing::ElementsAre;
+using ::testing::Field;
 using ::testing::HasSubstr;
 using ::testing::IsEmpty;
 
@@ -62,6 +64,15 @@ TEST(KvorumctlFindings, KnowWhatWearsOut) {
   EXPECT_THAT(Texts(probes),
               ElementsAre(HasSubstr("the certificate of b has expired"), HasSubstr("expires in 20 days"),
                           HasSubstr("takes 1.0 GB, but only 300 MB are in use")));
+}
+
+TEST(KvorumctlFindings, AssumeNoFlagsOfMembersThatWereOnlyProbed) {
+  std::vector<MemberProbe> probes = Healthy(1);
+  probes[0].status.set_dbsize(950);
+  probes[0].status.set_dbsizeinuse(950);
+  probes[0].status.set_dbsizequota(1000);
+  EXPECT_THAT(Examine(HealthOf(probes), probes),
+              Contains(Field(&Problem::remedy, HasSubstr("a flag, or a key of the configuration file"))));
 }
 
 TEST(KvorumctlFindings, JudgeADiskByManyFlushes) {

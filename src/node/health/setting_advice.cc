@@ -15,9 +15,9 @@ std::string SettingFor(const Profile& member, std::string_view name, std::string
 std::string SettingFor(const ClusterHealth& health, std::string_view name, std::string_view value) {
   const auto has_file = [](const MemberHealth& member) { return !member.profile().config_file.empty(); };
   const auto found = std::ranges::find_if(health.members, has_file);
-  const auto has_report = [](const MemberHealth& member) { return member.report.has_value(); };
-  // etcd does not tell how it was configured.
-  if (std::ranges::none_of(health.members, has_report) && found == health.members.end() && value.empty())
+  const auto has_profile = [](const MemberHealth& member) { return member.profile().is_after_0_2; };
+  // etcd does not tell how it was configured, and a view through etcd has no member's profile.
+  if (std::ranges::none_of(health.members, has_profile) && found == health.members.end() && value.empty())
     return fmt::format("`{}` (a flag, or a key of the configuration file)", name);
   if (found == health.members.end()) return SettingFor(Profile(), name, value);
   // The members' files may have different paths.
