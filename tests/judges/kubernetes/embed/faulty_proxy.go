@@ -22,8 +22,9 @@ func startFaultyProxy(address, target string) (*http.Server, error) {
 	var protocols http.Protocols
 	protocols.SetUnencryptedHTTP2(true)
 	server := &http.Server{Protocols: &protocols, Handler: &httputil.ReverseProxy{
-		Transport:     &http.Transport{Protocols: &protocols},
-		FlushInterval: -1,
+		Transport:      &http.Transport{Protocols: &protocols},
+		FlushInterval:  -1,
+		ModifyResponse: moveStatusToTrailers,
 		Rewrite: func(request *httputil.ProxyRequest) {
 			request.SetURL(&url.URL{Scheme: "http", Host: target})
 			if request.In.URL.Path == pb.KV_RangeStream_FullMethodName {
@@ -33,6 +34,20 @@ func startFaultyProxy(address, target string) (*http.Server, error) {
 	}}
 	go server.Serve(listener)
 	return server, nil
+}
+
+// moveStatusToTrailers rewrites a response that consists of headers alone. The proxy may flush headers before
+// the stream ends, and a gRPC client then looks for the status only in the trailers.
+func moveStatusToTrailers(response *http.Response) error {
+	if response.Header.Get("Grpc-Status") == "" {
+		return nil
+	}
+	response.Trailer = http.Header{}
+	for _, name := range []string{"Grpc-Status", "Grpc-Message"} {
+		response.Trailer[name] = response.Header[name]
+		response.Header.Del(name)
+	}
+	return nil
 }
 
 // withoutRevision rewrites the gRPC frame of a range request.
