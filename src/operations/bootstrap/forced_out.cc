@@ -13,13 +13,16 @@ namespace {
 using member::Greeting;
 
 /// A member whose history was forced from this member's: a fellow at its own address, or a member that the
-/// forced cluster has added at a fellow's address. `url` is that address.
-const Greeting* FindForcedMember(const StartContext& start, const Addresses& fellows, std::string& url) {
+/// forced cluster has added at a fellow's address. `url` is that address. `served_beside` selects the
+/// forced histories beside which this member has served, or the others.
+const Greeting* FindForcedMember(const StartContext& start, const Addresses& fellows, bool served_beside,
+                                 std::string& url) {
   const auto is_forced_at = [&](const Greeting& peer, const std::string& asked) {
     url = asked;
     const bool is_new = peer.id != start.record.id && !fellows.contains(peer.id);
     return peer.cluster == start.record.cluster &&
            recovery::IsForcedFrom(start.record.history, peer.history) &&
+           start.record.HasServedBeside(peer.history.value) == served_beside &&
            std::ranges::any_of(fellows, [&](const auto& fellow) {
              return (is_new || fellow.first == peer.id) && std::ranges::count(fellow.second, asked) != 0;
            });
@@ -89,7 +92,9 @@ std::optional<Plan> YieldToForcedStart(StartContext& start) {
   const Addresses fellows = FellowMembers(start.local, start.flags);
   if (fellows.empty()) return std::nullopt;
   std::string url;
-  const Greeting* const forced = FindForcedMember(start, fellows, url);
+  // Having served beside one forced history is no reason to ignore another.
+  const Greeting* forced = FindForcedMember(start, fellows, /*served_beside=*/false, url);
+  if (forced == nullptr) forced = FindForcedMember(start, fellows, /*served_beside=*/true, url);
   if (forced == nullptr && !record.is_forced_out) return std::nullopt;
   const Greeting* const leader = start.heard.Find([forced](const Greeting& peer) {
     return forced != nullptr && peer.history == forced->history && peer.leader == peer.id;

@@ -10,14 +10,16 @@ using member::Greeting;
 using Action = Plan::Action;
 
 constexpr uint64_t kOwn = 5;
+constexpr uint64_t kForced = 9;
 
 struct StartCase {
   /// What responds at the addresses of the other voters. Of the own history: L leads, R runs without a
   /// leader, B has served beside the forced history, and S is starting. Of a forced history: F is the member
-  /// itself, P the same with autopilot paused, and D a copy of another member. X was restored, and - is
-  /// unreachable.
+  /// itself, P the same with autopilot paused, and D a copy of another member. G was forced separately, X was
+  /// restored, and - is unreachable.
   std::string_view found;
   bool has_yielded = false;
+  bool has_served_beside = false;  ///< the history of F
   bool uses_join = false;
   bool has_waited_long = false;
 };
@@ -31,8 +33,10 @@ Heard::Process ProcessOf(char state, const cluster::Member& at, const std::vecto
   peer.history = {.value = kOwn};
   peer.members = members;
   peer.reports_conflict = state == 'B';
-  if (std::string_view("FPDX").find(state) != std::string_view::npos) {
-    peer.history = {.value = 9, .parent = kOwn, .source = state == 'X' ? "revision 5" : ""};
+  if (std::string_view("FPDGX").find(state) != std::string_view::npos) {
+    peer.history = {.value = state == 'G' ? kForced + 1 : kForced,
+                    .parent = kOwn,
+                    .source = state == 'X' ? "revision 5" : ""};
     peer.members = {{.id = peer.id}};
     peer.leader = peer.id;
   }
@@ -55,6 +59,7 @@ Plan PlanOf(const StartCase& start) {
                               .peers = peers},
                    .has_log = true};
   if (start.has_yielded) local.record.YieldToForced(MemberId(2), "m2");
+  if (start.has_served_beside) local.record.ServeBeside(kForced);
   Flags flags{.uses_join = start.uses_join, .peer_urls = {"m1"}};
   flags.self.profile.peer_urls = flags.peer_urls;
   Heard heard{.has_waited_long = start.has_waited_long};
@@ -83,6 +88,15 @@ TEST(ForcedOut, AMemberRemembersThatWhileTheForcedMemberIsDown) {
     const Plan plan = PlanOf({.found = found, .has_yielded = true});
     EXPECT_EQ(plan.action, Action::kRestart) << found;
     EXPECT_EQ(plan.record.yielded_to, MemberId(0)) << found;
+  }
+}
+
+TEST(ForcedOut, HavingServedBesideOneForcedHistoryExcusesNoOther) {
+  EXPECT_EQ(PlanOf({.found = "F-", .has_served_beside = true}).action, Action::kRestart);
+  for (const std::string_view found : {"FG", "GF"}) {
+    const Plan plan = PlanOf({.found = found, .has_served_beside = true});
+    EXPECT_EQ(plan.action, Action::kRefuse) << found;
+    EXPECT_EQ(plan.record.yielded_to, MemberId(2 + found.find('G'))) << found;
   }
 }
 
