@@ -81,12 +81,28 @@ void Recorder::Handed(MemberId member, const Write& write) {
   pending.replaces = pending.kept < last;
   pending.last = log.model.last();
   pending.state = log.state;
-  if (pending.replaces) Note(member, DurabilityEvent::Kind::kReplaced, pending.kept, 0);
+  if (pending.replaces) Note(member, DurabilityEvent::Kind::kReplaced, pending.kept, log.state.term.value());
+  if (const std::optional<uint64_t> index = FirstContested(write))
+    Note(member, DurabilityEvent::Kind::kReplaced, std::max(*index - 1, pending.kept),
+         log.state.term.value());
   log.pending.push_back(pending);
   const bool votes = log.state.vote != vote && log.state.vote != raft::kNoNode;
   if (votes || pending.replaces || (write.snapshot && write.snapshot->index.value() == log.model.base())) {
     Rare(member);
   }
+}
+
+std::optional<uint64_t> Recorder::FirstContested(const Write& write) const {
+  const auto is_contested = [this](raft::Index index, raft::Term term) {
+    const auto sent = sent_terms_.find(index.value());
+    return sent != sent_terms_.end() && sent->second.size() > sent->second.count(term.value());
+  };
+  if (write.snapshot && is_contested(write.snapshot->index, write.snapshot->term))
+    return write.snapshot->index.value();
+  for (const raft::Entry& entry : write.entries) {
+    if (is_contested(entry.index, entry.term)) return entry.index.value();
+  }
+  return std::nullopt;
 }
 
 void Recorder::Synced(MemberId member, size_t writes) {
@@ -98,7 +114,8 @@ void Recorder::Synced(MemberId member, size_t writes) {
     Note(member, DurabilityEvent::Kind::kSynced, done.last, done.state.term.value(), done.state.vote.value());
   }
   for (const Pending& pending : log.pending) {
-    if (pending.replaces) Note(member, DurabilityEvent::Kind::kReplaced, pending.kept, 0);
+    if (pending.replaces)
+      Note(member, DurabilityEvent::Kind::kReplaced, pending.kept, pending.state.term.value());
   }
 }
 
@@ -114,6 +131,9 @@ void Recorder::Sent(const raft::Message& message) {
       if (message.reject) return;
       return Note(member, DurabilityEvent::Kind::kVoted, 0, message.term.value(), message.to.value());
     case raft::MessageType::kApp:
+      for (const raft::Entry& entry : message.entries)
+        sent_terms_[entry.index.value()].insert(entry.term.value());
+      [[fallthrough]];
     case raft::MessageType::kHeartbeat:
     case raft::MessageType::kSnap:
       return NoteLeader(message);

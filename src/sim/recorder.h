@@ -3,6 +3,8 @@
 #include <deque>
 #include <functional>
 #include <map>
+#include <optional>
+#include <set>
 #include <utility>
 
 #include "consensus/raft/storage.h"
@@ -63,6 +65,9 @@ class Recorder {
   };
 
   void NoteEntry(MemberId member, const raft::Entry& entry, Log* log);
+  /// The first index in `write` at which a leader has sent an entry of another term. The write may replace
+  /// that entry although the log never had it, because a member can take both entries in one turn.
+  std::optional<uint64_t> FirstContested(const Write& write) const;
   void Rare(MemberId member) {
     if (on_rare_) on_rare_(member);
   }
@@ -74,6 +79,7 @@ class Recorder {
 
   History* const history_;
   std::map<MemberId, Log> logs_;
+  std::map<uint64_t, std::set<uint64_t>> sent_terms_;  // of the entries that leaders have sent, by index
   uint64_t last_conf_change_ = 0;
   std::function<void(MemberId)> on_rare_;
   std::function<void(MemberId, uint64_t)> on_applied_;

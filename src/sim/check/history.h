@@ -188,7 +188,7 @@ struct DurabilityEvent {
   enum class Kind : uint8_t {
     kStarted,       ///< `index`, `term` and `vote`: what it read from its disk
     kForgot,        ///< its disk was emptied or set back
-    kReplaced,      ///< gave its log what replaces everything behind `index`; not synced yet
+    kReplaced,      ///< in `term`, gave its log what replaces everything after `index`; not synced yet
     kSynced,        ///< the log is on the disk up to `index`, and so is the hard state
     kSyncFailed,    ///< a write or sync of the log failed
     kAcknowledged,  ///< told the leader of `term` that it has `index`

@@ -103,7 +103,7 @@ class Durability {
         Started(event, reports);
         failed_ = false;
         furthest_ = 0;
-        replaced_ = kNothing;
+        replacements_.clear();
         [[fallthrough]];
       case DurabilityEvent::Kind::kSynced:
         if (failed_)
@@ -120,7 +120,7 @@ class Durability {
         return;
       case DurabilityEvent::Kind::kReplaced:
         kept_ = std::min(kept_, event.index);
-        replaced_ = std::min(replaced_, event.index);
+        replacements_.push_back(event);
         return;
       case DurabilityEvent::Kind::kSyncFailed:
         failed_ = true;
@@ -166,7 +166,9 @@ class Durability {
   /// A promise of an earlier term is the old leader's, who can do nothing with what was replaced since: its
   /// successor was elected by a majority without it. It may have been replaced before it came to the disk.
   bool WasReplaced(const DurabilityEvent& event) const {
-    return event.term < term_ && event.index > replaced_;
+    return std::ranges::any_of(replacements_, [&](const DurabilityEvent& replacement) {
+      return event.term < std::min(replacement.term, term_) && event.index > replacement.index;
+    });
   }
 
   void Started(const DurabilityEvent& event, Reports* reports) const {
@@ -184,13 +186,11 @@ class Durability {
     }
   }
 
-  static constexpr uint64_t kNothing = UINT64_MAX;
-
   bool failed_ = false;
   uint64_t index_ = 0;
-  uint64_t kept_ = 0;             // of that: what writes under way do not replace
-  uint64_t furthest_ = 0;         // `index_` ever was in this life
-  uint64_t replaced_ = kNothing;  // entries behind it were, in this life
+  uint64_t kept_ = 0;                          // of that: what writes under way do not replace
+  uint64_t furthest_ = 0;                      // `index_` ever was in this life
+  std::vector<DurabilityEvent> replacements_;  // since the last start
   uint64_t term_ = 0;
   uint64_t vote_ = 0;
   absl::flat_hash_map<uint64_t, uint64_t> votes_;  // by term, across restarts

@@ -115,7 +115,7 @@ TEST_F(MemberChecker, CatchesAnAcknowledgementBeforeTheSync) {
 
 TEST_F(MemberChecker, TakesLateAcknowledgementsOfWhatALaterLeaderReplaced) {
   Disk(Kind::kSynced, 6, 2);
-  Disk(Kind::kReplaced, 3, 0);
+  Disk(Kind::kReplaced, 3, 3);
   Disk(Kind::kSynced, 4, 3);
   Disk(Kind::kAcknowledged, 6, 2);
   Disk(Kind::kAcknowledged, 7, 2);  // it never came to the disk
@@ -129,6 +129,13 @@ TEST_F(MemberChecker, TakesLateAcknowledgementsOfWhatALaterLeaderReplaced) {
 
 TEST_F(MemberChecker, CatchesLateAcknowledgementsOfWhatNobodyReplaced) {
   Disk(Kind::kSynced, 3, 2);
+  Disk(Kind::kSynced, 3, 3);
+  Disk(Kind::kAcknowledged, 4, 2);
+  ExpectCaught("member 1 told that it has entry 4 in term 2, with 3 and term 3 on its disk");
+}
+
+TEST_F(MemberChecker, AReplacementExcusesOnlyAcknowledgementsOfEarlierTerms) {
+  Disk(Kind::kReplaced, 2, 2);
   Disk(Kind::kSynced, 3, 3);
   Disk(Kind::kAcknowledged, 4, 2);
   ExpectCaught("member 1 told that it has entry 4 in term 2, with 3 and term 3 on its disk");
@@ -181,7 +188,7 @@ TEST_F(MemberChecker, FindsAVoteThatARestartLost) {
 TEST_F(MemberChecker, LetsAWriteUnderWayReplaceWhatWasSynced) {
   Disk(Kind::kStarted, 0, 0);
   Disk(Kind::kSynced, 5, 2, 7);
-  Disk(Kind::kReplaced, 3, 0);
+  Disk(Kind::kReplaced, 3, 3);
   Disk(Kind::kStarted, 4, 3, 0);
   ExpectNothing();
 }
