@@ -13,16 +13,15 @@ namespace {
 using member::Greeting;
 
 /// A member whose history was forced from this member's: a fellow at its own address, or a member that the
-/// forced cluster has added at a fellow's address. `url` is that address. `served_beside` selects the
-/// forced histories beside which this member has served, or the others.
-const Greeting* FindForcedMember(const StartContext& start, const Addresses& fellows, bool served_beside,
-                                 std::string& url) {
+/// forced cluster has added at a fellow's address. `url` is that address. A history beside which this member
+/// has served does not count.
+const Greeting* FindForcedMember(const StartContext& start, const Addresses& fellows, std::string& url) {
   const auto is_forced_at = [&](const Greeting& peer, const std::string& asked) {
     url = asked;
     const bool is_new = peer.id != start.record.id && !fellows.contains(peer.id);
     return peer.cluster == start.record.cluster &&
            recovery::IsForcedFrom(start.record.history, peer.history) &&
-           start.record.HasServedBeside(peer.history.value) == served_beside &&
+           !start.record.HasServedBeside(peer.history.value) &&
            std::ranges::any_of(fellows, [&](const auto& fellow) {
              return (is_new || fellow.first == peer.id) && std::ranges::count(fellow.second, asked) != 0;
            });
@@ -92,9 +91,7 @@ std::optional<Plan> YieldToForcedStart(StartContext& start) {
   const Addresses fellows = FellowMembers(start.local, start.flags);
   if (fellows.empty()) return std::nullopt;
   std::string url;
-  // Having served beside one forced history is no reason to ignore another.
-  const Greeting* forced = FindForcedMember(start, fellows, /*served_beside=*/false, url);
-  if (forced == nullptr) forced = FindForcedMember(start, fellows, /*served_beside=*/true, url);
+  const Greeting* const forced = FindForcedMember(start, fellows, url);
   if (forced == nullptr && !record.is_forced_out) return std::nullopt;
   const Greeting* const leader = start.heard.Find([forced](const Greeting& peer) {
     return forced != nullptr && peer.history == forced->history && peer.leader == peer.id;
@@ -102,15 +99,14 @@ std::optional<Plan> YieldToForcedStart(StartContext& start) {
   const auto has_returned = [&](const Greeting& peer) {
     return peer.id == record.yielded_to && RunsOwnHistory(start, peer);
   };
-  const recovery::ForcedOutVerdict verdict = recovery::JudgeForcedOut(
-      {.meets_forced_member = forced != nullptr,
-       .has_yielded = record.is_forced_out,
-       .is_undone = std::ranges::any_of(start.heard.probed, has_returned),
-       .has_working_quorum =
-           HasWorkingQuorum(start) || (forced != nullptr && record.HasServedBeside(forced->history.value)),
-       .uses_join = start.flags.uses_join,
-       .would_be_admitted = leader != nullptr && leader->objection.empty(),
-       .may_find_quorum = MayFindQuorum(start, fellows)});
+  const recovery::ForcedOutVerdict verdict =
+      recovery::JudgeForcedOut({.meets_forced_member = forced != nullptr,
+                                .has_yielded = record.is_forced_out,
+                                .is_undone = std::ranges::any_of(start.heard.probed, has_returned),
+                                .has_working_quorum = HasWorkingQuorum(start),
+                                .uses_join = start.flags.uses_join,
+                                .would_be_admitted = leader != nullptr && leader->objection.empty(),
+                                .may_find_quorum = MayFindQuorum(start, fellows)});
   if (verdict == recovery::ForcedOutVerdict::kStart) {
     record.StopYielding();
     return std::nullopt;

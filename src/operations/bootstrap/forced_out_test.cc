@@ -98,6 +98,7 @@ TEST(ForcedOut, HavingServedBesideOneForcedHistoryExcusesNoOther) {
     EXPECT_EQ(plan.action, Action::kRefuse) << found;
     EXPECT_EQ(plan.record.yielded_to, MemberId(2 + found.find('G'))) << found;
   }
+  EXPECT_EQ(PlanOf({.found = "-F", .has_yielded = true, .has_served_beside = true}).action, Action::kRefuse);
 }
 
 TEST(ForcedOut, AMemberWithJoinLeavesOnlyIfItIsAdmittedAndNotNeeded) {

@@ -42,17 +42,21 @@ std::string_view CheckForcedOut(const IdentityRecord& before, const bootstrap::H
       heard.probed, [&](const Greeting& peer) { return is_own(peer) && peer.leader == peer.id; });
   if (has_leader && plan.record.is_forced_out && !before.is_forced_out)
     return "a member yields to a forced start although its own leader responds";
-  const Greeting* const forced = heard.Find([&before](const Greeting& peer) {
+  const auto is_forced = [&before](const Greeting& peer) {
     return peer.history.is_forced() && peer.history.parent == before.history.value && before.peers &&
            before.peers->others.contains(peer.id) &&
            before.peers->others.at(peer.id).urls == peer.profile.peer_urls;
-  });
-  const bool meets_forced = forced != nullptr;
-  if (meets_forced && before.HasServedBeside(forced->history.value)) {
-    const bool yields =
-        plan.record.is_forced_out && !before.is_forced_out && plan.record.yielded_to == forced->id;
-    return yields ? "a member yields to a forced start beside which it has served" : "";
-  }
+  };
+  const auto is_tolerated = [&](const Greeting& peer) {
+    return is_forced(peer) && before.HasServedBeside(peer.history.value);
+  };
+  const auto is_yielded_to = [&](const Greeting& peer) {
+    return is_tolerated(peer) && plan.record.yielded_to == peer.id;
+  };
+  if (plan.record.is_forced_out && !before.is_forced_out && heard.Find(is_yielded_to) != nullptr)
+    return "a member yields to a forced start beside which it has served";
+  const bool meets_forced =
+      heard.Find([&](const Greeting& peer) { return is_forced(peer) && !is_tolerated(peer); }) != nullptr;
   const bool has_company = std::ranges::any_of(heard.probed, [&](const bootstrap::Heard::Process& peer) {
     return is_own(peer) &&
            (peer.leader != MemberId(0) || peer.reports_conflict || peer.id == before.yielded_to);
