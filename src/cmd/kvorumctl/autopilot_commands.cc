@@ -115,14 +115,6 @@ absl::Status ShowCluster(Session& session, const ClusterView& view) {
                                                             : cli::ExitWith(cli::kExitError, "");
 }
 
-/// Open connections outlive a certificate, so the expiry shows only when a member restarts.
-bool HasExpiredPeerCertificate(const MemberHealth& member) {
-  if (!member.report || !member.report->vitals) return false;
-  const auto& certificates = member.report->vitals->certificates;
-  const auto peer = certificates.find("peer");
-  return certificates.contains("peer-ca") && peer != certificates.end() && peer->second.seconds_left <= 0;
-}
-
 /// While a machine is being replaced, two members have the same name.
 absl::Status ShowMember(Session& session, const ClusterHealth& health, const std::string& name) {
   std::optional<bool> may_stop;
@@ -132,9 +124,7 @@ absl::Status ShowMember(Session& session, const ClusterHealth& health, const std
   }
   if (!may_stop) return BadArguments(fmt::format("there is no member {}", Quoted(name)));
   std::string summary = health::Summary(health);
-  if (const auto expired = std::ranges::find_if(health.members, HasExpiredPeerCertificate);
-      expired != health.members.end() && health.members.size() > 1) {
-    may_stop = false;
+  if (const MemberHealth* const expired = health.FindExpiredPeer()) {
     summary =
         fmt::format("The peer certificate of {} has expired, so a restarted member could not reconnect. {}",
                     expired->label(), summary);

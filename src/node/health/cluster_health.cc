@@ -92,6 +92,16 @@ ClusterHealth::Service ClusterHealth::service() const {
   return IsQuorum(may_work_unseen) ? Service::kUnknown : Service::kDown;
 }
 
+const MemberHealth* ClusterHealth::FindExpiredPeer() const {
+  const auto found = std::ranges::find_if(members, [](const MemberHealth& member) {
+    if (!member.report || !member.report->vitals) return false;
+    const auto& certificates = member.report->vitals->certificates;
+    const auto peer = certificates.find("peer");
+    return certificates.contains("peer-ca") && peer != certificates.end() && peer->second.seconds_left <= 0;
+  });
+  return found == members.end() || members.size() == 1 ? nullptr : &*found;
+}
+
 int ClusterHealth::FailureTolerance() const {
   const auto spare_of = [this](const MemberHealth* centre, const MemberHealth* without) {
     const auto counts = [&](const MemberHealth& member) {

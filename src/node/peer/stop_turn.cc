@@ -20,7 +20,7 @@ bool LeavesQuorum(health::ClusterHealth health, const health::Answers<bool>& cla
     if (claim == claims.end() || claim->second.value_or(true)) member.answers = false;
   }
   const health::MemberHealth* const self = health.Find(health.local.id);
-  return self == nullptr || health.voters() < kMinVotersWithSpare || health.MayStop(*self);
+  return self == nullptr || health.voters() < kMinVotersWithSpare || health.KeepsQuorumWithout(*self);
 }
 
 }  // namespace

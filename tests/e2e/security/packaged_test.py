@@ -62,14 +62,18 @@ def test_the_server_log_warns_of_an_expiring_certificate(new_cluster):
 def test_no_member_may_stop_once_the_peer_certificates_have_expired(new_cluster):
     members = new_cluster(["kvorum"] * 3, cluster.STABLE_LEADER, cluster_class=packaged(Cluster)).start()
 
-    def answer():
-        done = subprocess.run([KVORUMCTL, f"--endpoints={members.endpoints()}", *members.etcdctl_flags, *cluster.LONG_TIMEOUTS, "status", "m2"],
+    def status(*arguments):
+        return subprocess.run([KVORUMCTL, f"--endpoints={members.endpoints()}", *members.etcdctl_flags, *cluster.LONG_TIMEOUTS, "status", *arguments],
                               capture_output=True, text=True, check=False)
+
+    def answer():
+        done = status("m2")
         return done.returncode, "peer certificate of" in done.stdout
 
     wait_until(lambda: answer() == (0, False), "m2 may stop")
     members.peer_authority.make("peer", LOCAL, age_days=2, until=time.time() - 3600)
     wait_until(lambda: answer() == (1, True), "m2 must not stop")
+    assert [member["may_stop"] for member in json.loads(status("-w", "json").stdout)["members"]] == [False] * 3
     members.peer_authority.make("peer", LOCAL)
     wait_until(lambda: answer() == (0, False), "m2 may stop again")
 
