@@ -44,7 +44,8 @@ struct Entry {
 struct Disk {
   uint32_t record = 0;
   LogId log = kNoLog;
-  LogId observed = kNoLog;  ///< for the checks: the newest log that the machine has had or learned of
+  LogId observed = kNoLog;       ///< for the checks: the newest log that the machine has had or learned of
+  uint32_t keeps_old_files = 0;  ///< were set aside after a forced start; no operator removes them
 };
 
 struct Machine {

@@ -15,6 +15,8 @@ using Action = bootstrap::Plan::Action;
 
 /// The size limit of the cache of outcomes.
 constexpr size_t kMaxCachedOutcomes = 1 << 20;
+/// More than the faults of any scenario explain. A machine that can rejoin without end has no last state.
+constexpr uint8_t kMaxIds = 6;
 
 bool Has(unsigned bits, size_t i) { return (bits >> i & 1U) != 0; }
 
@@ -29,6 +31,10 @@ std::string Names(unsigned bits) {
 template <typename T>
 void AppendBytes(std::string& key, const T& value) {
   key.append(reinterpret_cast<const char*>(&value), sizeof value);
+}
+
+bool IsLeavingForcedOut(const IdentityRecord& record) {
+  return record.stage == IdentityRecord::Stage::kLeaving && record.is_forced_out;
 }
 
 /// The rule for forced starts, from the responses of one attempt. Empty if `plan` keeps the rule.
@@ -131,7 +137,7 @@ const StartSteps::Outcome& StartSteps::Attempt(const World& world, size_t i, Rea
   for (size_t other = 0; other < model_.size(); ++other) {
     if (other == i || !Has(reach.answers | reach.calls, other)) continue;
     Contact contact = ContactOf(world, i, other);
-    contact.machine.disk.observed = contact.machine.was_wiped = 0;
+    contact.machine.disk.observed = contact.machine.disk.keeps_old_files = contact.machine.was_wiped = 0;
     AppendBytes(key, contact.machine);
     AppendBytes(key, contact.leader.value());
   }
@@ -271,14 +277,22 @@ void StartSteps::Execute(bootstrap::Plan plan, const World& world, size_t i, con
   recovery::CheckStep(model_.RecordOf(machine), record);
   outcome.description = fmt::format("{} {}", plan.action == Action::kWait ? "waits" : "stops:", plan.reason);
   outcome.names_command = !plan.advice.empty();
-  outcome.violation = CheckForcedOut(model_.RecordOf(machine), heard, plan);
+  const IdentityRecord& before = model_.RecordOf(machine);
+  outcome.violation = CheckForcedOut(before, heard, plan);
+  if (IsLeavingForcedOut(record) && !IsLeavingForcedOut(before) && machine.disk.keeps_old_files != 0) {
+    // As bootstrap::AwaitRemovalOfMismatchedFiles.
+    outcome.description = "waits for an operator to remove its old files";
+    outcome.names_command = true;
+    return outcome.stages.push_back(machine);
+  }
   if (plan.action == Action::kTakeNewId) {
+    if (IsLeavingForcedOut(before)) machine.disk.keeps_old_files = 1;
     outcome.description = fmt::format("takes the ID {:x}", record.id.value());
     machine.disk.log = kNoLog;
     while (model_[machine.disk.observed].index > 1)
       machine.disk.observed = model_[machine.disk.observed].before;
     outcome.stages.push_back(machine);
-    ++machine.ids;
+    if (++machine.ids > kMaxIds) outcome.violation = "a machine keeps taking new member IDs";
   }
   if (plan.action == Action::kRefuse) machine.forces = 0;
   write();
