@@ -332,7 +332,6 @@ void ForEachDisturbance(Model& model, const World& world, Visit visit) {
       next.has_copy = 1;
       visit({.world = next, .describe = [i] { return fmt::format("m{} is set back to its image", i + 1); }});
     }
-    if (model.scenario().orders_faults && i > world.faults) continue;
     if (world.faults < model.scenario().max_faults && model.IsOurs(i)) ForEachFault(model, world, i, visit);
   }
 }

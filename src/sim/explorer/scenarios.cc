@@ -23,7 +23,7 @@ std::vector<Scenario> Scenarios(bool deeper) {
         {"old-image", {first, first, first}, kRollBack, 1},
         {"lost-data", {all, all, all}, kWipe | kLoseLog | kCorruptLog | kRemove, 2, kBootstrapped},
         {"clones", {all, all, all, spare}, kClone, 1, kBootstrapped},
-        {"forcing", {all, all, all}, kForce | kWipe, 2, kBootstrapped, /*orders_faults=*/true},
+        {"forcing", {all, all, all}, kForce | kWipe, 2, kBootstrapped},
     };
   }
   return {

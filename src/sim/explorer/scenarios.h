@@ -42,9 +42,6 @@ struct Scenario {
   uint16_t faults = 0;
   uint8_t max_faults = 0;
   Begins begins = Begins::kEmpty;
-  /// The first fault hits m1, the second m1 or m2, and so on. Among equal machines, the other orders differ
-  /// only in the member IDs.
-  bool orders_faults = false;
 };
 
 /// The default scenarios take seconds, and the `deeper` ones minutes.
