@@ -36,8 +36,10 @@ absl::Status Empty(Env& env, const Directory& directory, const std::string& dest
   for (const std::string& name : *names) {
     if (!directory.is_own(name)) continue;
     const std::string path = fmt::format("{}/{}", directory.path, name);
-    KVORUM_RETURN_IF_ERROR(destination.empty() ? env.RemoveTree(path)
-                                               : env.Rename(path, fmt::format("{}/{}", destination, name)));
+    if (!destination.empty())
+      KVORUM_RETURN_IF_ERROR(env.Rename(path, fmt::format("{}/{}", destination, name)));
+    // Also after a move: a power failure can leave a file with both names, and rename() then changes nothing.
+    KVORUM_RETURN_IF_ERROR(env.RemoveTree(path));
   }
   if (!destination.empty()) KVORUM_RETURN_IF_ERROR(env.SyncDirectory(destination));
   return env.SyncDirectory(directory.path);
