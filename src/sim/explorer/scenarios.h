@@ -44,7 +44,7 @@ struct Scenario {
   Begins begins = Begins::kEmpty;
 };
 
-/// The default scenarios take seconds, and the `deeper` ones minutes.
+/// The default scenarios take seconds, and the `deeper` ones about half an hour together.
 std::vector<Scenario> Scenarios(bool deeper);
 
 /// A running cluster changes its voters and takes one write. At any point, m1 loses its WAL.
