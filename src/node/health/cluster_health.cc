@@ -92,6 +92,14 @@ ClusterHealth::Service ClusterHealth::service() const {
   return IsQuorum(may_work_unseen) ? Service::kUnknown : Service::kDown;
 }
 
+bool ClusterHealth::KeepsQuorumWithout(const MemberHealth& member) const {
+  return !member.votes() || CouldElectWithout(member, quorum());
+}
+
+bool ClusterHealth::MayStop(const MemberHealth& member) const {
+  return KeepsQuorumWithout(member) && FindExpiredPeer() == nullptr;
+}
+
 const MemberHealth* ClusterHealth::FindExpiredPeer() const {
   const auto found = std::ranges::find_if(members, [](const MemberHealth& member) {
     if (!member.report || !member.report->vitals) return false;

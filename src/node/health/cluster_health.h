@@ -268,16 +268,11 @@ struct ClusterHealth {
   /// How many more voters may fail before writes fail. Negative if fewer than a quorum are healthy.
   int FailureTolerance() const;
   /// Whether the cluster would keep quorum if this member stopped.
-  bool KeepsQuorumWithout(const MemberHealth& member) const {
-    return !member.votes() || CouldElectWithout(member, quorum());
-  }
-  /// A member whose expired peer certificate would keep a restarted member from reconnecting, or null. Open
-  /// connections outlive a certificate, so the cluster works until then.
+  bool KeepsQuorumWithout(const MemberHealth& member) const;
+  /// A member whose peer certificate has expired, or null. Open connections work, but a restart ends them.
   const MemberHealth* FindExpiredPeer() const;
-  /// Whether an operator may restart this member.
-  bool MayStop(const MemberHealth& member) const {
-    return KeepsQuorumWithout(member) && FindExpiredPeer() == nullptr;
-  }
+  /// Whether the cluster would keep quorum, and this member could reconnect after a restart.
+  bool MayStop(const MemberHealth& member) const;
   /// Whether the cluster would keep quorum if this member were removed, which may make the quorum smaller.
   bool MayRemove(const MemberHealth& member) const {
     return !member.votes() || CouldElectWithout(member, Majority(voters() - 1));
