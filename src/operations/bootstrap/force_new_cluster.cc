@@ -21,9 +21,19 @@ using cluster::Cluster;
 using raft::ConfChangeType;
 using raft::Index;
 
-bool IsAlone(const Cluster& cluster) {
-  const std::vector<cluster::Member> members = cluster.members();
-  return members.size() == 1 && members[0].id == cluster.local() && members[0].votes();
+bool IsSingleVoter(const std::vector<cluster::Member>& members, MemberId id) {
+  return members.size() == 1 && members[0].id == id && members[0].votes();
+}
+
+bool IsAlone(const Cluster& cluster) { return IsSingleVoter(cluster.members(), cluster.local()); }
+
+/// A member that was added and has never started has no name, and no data that could form a second cluster.
+bool IsOnlyStartedMember(const Cluster& cluster) {
+  std::vector<cluster::Member> members = cluster.members();
+  std::erase_if(members, [&cluster](const cluster::Member& member) {
+    return member.id != cluster.local() && member.name.empty();
+  });
+  return IsSingleVoter(members, cluster.local());
 }
 
 raft::Entry EntryOf(ConfChangeType type, MemberId id, std::string_view context) {
@@ -102,7 +112,7 @@ absl::Status ForceNewCluster(const Options& options, backend::Backend& backend, 
                {"number-of-discarded-entries", last.value() - commit.value()});
   }
   // An interrupted attempt may have removed the others already.
-  const bool removes_members = !IsAlone(cluster) || prepared.record->Get().is_forcing;
+  const bool removes_members = !IsOnlyStartedMember(cluster) || prepared.record->Get().is_forcing;
   if (!IsAlone(cluster)) {
     cluster::Member self = cluster.Find(start.id).value_or(
         cluster::Member{.id = start.id, .peer_urls = options.advertise_peer_urls});

@@ -227,6 +227,19 @@ TEST(ForcedScenarioWithoutJoin, MembersThatStartJustBeforeTheForcedOneElectNobod
   for (Node* node : site.others()) site.ExpectForcedOut(*node);
 }
 
+/// Adding a voter that never starts takes the quorum away again.
+TEST(ForcedScenarioWithoutJoin, OldMembersStopAfterAFailedMemberAddAndASecondForcedStart) {
+  for (const bool is_learner : {false, true}) {
+    Recovery site(/*uses_join=*/false, 3);
+    const std::vector<Node*> lost = site.others();
+    site.ForceAfterOutage();
+    site.scene.Add(is_learner);
+    site.Force();
+    site.PassAsOneCluster(lost, 10 * kSecond);
+    for (Node* node : lost) site.ExpectForcedOut(*node);
+  }
+}
+
 TEST(ForcedScenarioWithoutJoin, ALearnerOfALostQuorumStops) {
   Recovery site(/*uses_join=*/false, 3);
   const std::vector<Node*> lost = site.others();
