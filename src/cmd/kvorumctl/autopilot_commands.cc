@@ -125,9 +125,9 @@ absl::Status ShowMember(Session& session, const ClusterHealth& health, const std
   if (!may_stop) return BadArguments(fmt::format("there is no member {}", Quoted(name)));
   std::string summary = health::Summary(health);
   if (const MemberHealth* const expired = health.FindExpiredPeer()) {
-    summary =
-        fmt::format("The peer certificate of {} has expired, so a restarted member could not reconnect. {}",
-                    expired->label(), summary);
+    summary = fmt::format(
+        "The peer certificate of {} or a peer CA has expired, so a restarted member may not reconnect. {}",
+        expired->label(), summary);
   }
   session.PrintResult(
       cli::Shown(fmt::format("{} {}. {}", name, *may_stop ? "may be stopped now" : "must not be stopped now",

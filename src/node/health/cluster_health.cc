@@ -104,8 +104,9 @@ const MemberHealth* ClusterHealth::FindExpiredPeer() const {
   const auto found = std::ranges::find_if(members, [](const MemberHealth& member) {
     if (!member.report || !member.report->vitals) return false;
     const auto& certificates = member.report->vitals->certificates;
-    const auto peer = certificates.find("peer");
-    return certificates.contains("peer-ca") && peer != certificates.end() && peer->second.seconds_left <= 0;
+    return certificates.contains("peer-ca") && std::ranges::any_of(certificates, [](const auto& entry) {
+             return entry.first.starts_with("peer") && entry.second.seconds_left <= 0;
+           });
   });
   return found == members.end() || members.size() == 1 ? nullptr : &*found;
 }

@@ -76,6 +76,10 @@ def test_no_member_may_stop_once_the_peer_certificates_have_expired(new_cluster)
     assert [member["may_stop"] for member in json.loads(status("-w", "json").stdout)["members"]] == [False] * 3
     members.peer_authority.make("peer", LOCAL)
     wait_until(lambda: answer() == (0, False), "m2 may stop again")
+    authority = members.peer_authority
+    authority.openssl("x509", "-in", authority.file, "-key", authority.path(authority.name + ".key"), "-days", "0", "-out", authority.path("expired"))
+    os.replace(authority.path("expired"), authority.file)
+    wait_until(lambda: answer() == (1, True), "m2 must not stop once the CA has expired")
 
 
 def test_the_file_has_a_key_for_the_crl(new_cluster):
