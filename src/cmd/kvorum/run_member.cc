@@ -38,6 +38,12 @@ constexpr std::chrono::seconds kResolveTimeout(30);
 constexpr std::chrono::seconds kCloseTimeout(5);
 constexpr std::chrono::seconds kAddressInterval(1);
 
+/// Returns the exit status. systemd restarts a service that exits before it is ready, whatever the status.
+int ExitAsRemoved() {
+  NotifyReady();
+  return 0;
+}
+
 class MemberProcess {
  public:
   MemberProcess(const config::Config& config, JsonLogger& logger, const Restart& restart)
@@ -125,7 +131,7 @@ class MemberProcess {
     if (status == apply::RemovedError()) {
       KVORUM_LOG(logger_, kWarn, "server error", {"error", std::string(status.message())});
       KVORUM_LOG(logger_, kWarn, "data-dir used by this member must be removed");
-      return 0;
+      return ExitAsRemoved();
     }
     if (server::FallsBackToProxy(config_, status)) {
       KVORUM_LOG(logger_, kInfo, "discovery cluster is full, falling back to proxy",
@@ -160,7 +166,7 @@ class MemberProcess {
     server.reset();
     if (!removed && !conversion.version.empty()) LeaveForEtcd(config_, conversion, logger_);
     logger_.Flush();
-    if (removed) return 0;
+    if (removed) return ExitAsRemoved();
     DieBySignal(signal);
   }
 

@@ -14,6 +14,7 @@ from secure import SecureCluster
 from cluster import (
     KVORUM,
     PATIENCE,
+    Cluster,
     Member,
     noise,
     skip_unless,
@@ -141,6 +142,21 @@ def test_the_unit_allows_every_call_that_members_make() -> None:
     families = set(re.findall(r"^socket\((\w+)", trace, re.MULTILINE))
     assert families <= set(settings("RestrictAddressFamilies")[0].split()), families
     assert "PROT_WRITE|PROT_EXEC" not in trace, "MemoryDenyWriteExecute forbids this"
+
+
+def test_a_member_that_was_removed_while_down_is_not_restarted() -> None:
+    """systemd restarts a service of Type=notify that exits before it has reported that it is ready."""
+    with Cluster(["kvorum"] * 3) as cluster, socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as notify:
+        member = cluster.start().members[2]
+        member.terminate()
+        cluster.remove(member)
+        notify.bind(f"{cluster.folder}/notify")
+        notify.settimeout(PATIENCE)
+        member.environment = {"NOTIFY_SOCKET": notify.getsockname()}
+        for _ in range(2):  # the member hears of its removal, and then remembers the removal
+            member.start()
+            wait_until(lambda: notify.recv(4096) == b"READY=1", "the member reports that it is ready")
+            assert member.wait() == 0
 
 
 def test_a_purge_empties_mounted_disks() -> None:
