@@ -3,6 +3,7 @@
 #include "fmt/format.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "node/health/setting_advice.h"
 
 namespace kvorum::ctl {
 namespace {
@@ -73,6 +74,11 @@ TEST(KvorumctlFindings, AssumeNoFlagsOfMembersThatWereOnlyProbed) {
   probes[0].status.set_dbsizequota(1000);
   EXPECT_THAT(Examine(HealthOf(probes), probes),
               Contains(Field(&Problem::remedy, HasSubstr("a flag, or a key of the configuration file"))));
+}
+
+TEST(KvorumctlFindings, NameBothFormsOfASettingForAMemberThatWasOnlyProbed) {
+  EXPECT_EQ(health::SettingFor(health::Profile(), "enable-v2", "false"),
+            "--enable-v2=false (or `enable-v2: false` in the configuration file)");
 }
 
 TEST(KvorumctlFindings, JudgeADiskByManyFlushes) {
