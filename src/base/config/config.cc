@@ -302,10 +302,11 @@ absl::Status ReadVersionLimit(const std::vector<std::string>& environment, Setti
   return absl::OkStatus();
 }
 
-/// KVORUM_DEFAULT_DATA_DIR and the like, for flags that are not set otherwise. The container image needs
-/// them, because a flag conflicts with its ETCD_ variable instead of overriding it.
-absl::Status ReadDefaults(const std::vector<std::string>& environment, Settings* settings) {
-  for (const std::string_view name : {"data-dir", "listen-client-urls", "advertise-client-urls"}) {
+/// KVORUM_DEFAULT_DATA_DIR and the like, for flags that are not set otherwise. The container image and
+/// `kvorum adopt` need them, because a flag conflicts with its ETCD_ variable instead of overriding it.
+absl::Status ReadDefaults(std::initializer_list<std::string_view> names,
+                          const std::vector<std::string>& environment, Settings* settings) {
+  for (const std::string_view name : names) {
     const Flag* const flag = FindFlag(name);
     // --join finds an address that the other machines can reach.
     if (settings->contains(flag) || (name == "advertise-client-urls" && settings->contains(FindFlag("join"))))
@@ -359,6 +360,7 @@ absl::Status Gather(const CommandLine& command_line, const Sources& sources, con
                       "variables will be ignored if provided",
                       {{"path", file}}});
     KVORUM_RETURN_IF_ERROR(AddRestoreFlags(command_line, sources.environment, settings, notes));
+    KVORUM_RETURN_IF_ERROR(ReadDefaults({"enable-v2"}, sources.environment, settings));
     return ReadVersionLimit(sources.environment, settings);
   }
   for (const auto& [flag, text] : command_line.flags) {
@@ -371,7 +373,8 @@ absl::Status Gather(const CommandLine& command_line, const Sources& sources, con
     settings->insert_or_assign(flag, std::move(value));
   }
   KVORUM_RETURN_IF_ERROR(ReadEnvironment(sources.environment, settings, notes));
-  return ReadDefaults(sources.environment, settings);
+  return ReadDefaults({"data-dir", "listen-client-urls", "advertise-client-urls", "enable-v2"},
+                      sources.environment, settings);
 }
 
 absl::Status Build(const CommandLine& command_line, const Sources& sources, Loaded* out) {

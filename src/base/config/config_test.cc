@@ -135,6 +135,15 @@ TEST_F(ConfigLoad, FlagsAndVariablesOverrideTheDefaultsOfTheImage) {
   EXPECT_EQ(settings({}), "/f http://0.0.0.0:1 http://127.0.0.1:1");
 }
 
+TEST_F(ConfigLoad, TheV2DefaultOfAnAdoptedServiceCountsBesideAFile) {
+  sources_.environment = {"KVORUM_DEFAULT_ENABLE_V2=false"};
+  files_ = {{"/silent.yaml", "name: a"}, {"/on.yaml", "enable-v2: true"}};
+  EXPECT_FALSE(Good({}).enable_v2);
+  EXPECT_FALSE(Good({"--config-file=/silent.yaml"}).enable_v2);
+  EXPECT_TRUE(Good({"--enable-v2"}).enable_v2);
+  EXPECT_TRUE(Good({"--config-file=/on.yaml"}).enable_v2);
+}
+
 TEST_F(ConfigLoad, ShowsNoPasswordOfTheEnvironment) {
   sources_.environment = {"ETCD_DISCOVERY_USER=u:secret", "ETCD_DISCOVERY_PASSWORD=secret"};
   for (const std::string& message : Messages(Load({}))) EXPECT_THAT(message, Not(HasSubstr("secret")));

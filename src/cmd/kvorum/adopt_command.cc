@@ -187,8 +187,11 @@ class Adoption {
   }
 
   absl::Status GoBack() {
-    const bool active = HasSystemd() && RunProgram({"systemctl", "is-active", "--quiet", service_}) == 0;
-    const bool failed = HasSystemd() && RunProgram({"systemctl", "is-failed", "--quiet", service_}) == 0;
+    std::string state;
+    if (HasSystemd()) RunProgram({"systemctl", "is-active", service_}, &state);
+    // A service is also "activating" between two automatic restarts.
+    const bool active = state == "active\n" || state == "activating\n" || state == "reloading\n";
+    const bool failed = state == "failed\n";
     if (HasSystemd()) RunProgram({"systemctl", "stop", service_});
     if (absl::Status migrated = MigrateAsOwner(); !migrated.ok()) {
       if (active) RunProgram({"systemctl", "start", service_});
@@ -283,6 +286,7 @@ class Adoption {
         "# Runs Kvorum instead of etcd {}. `kvorum adopt --back` removes this "
         "file.\n[Service]\nExecStart=\nExecStart={}\n",
         etcd_.version, CommandWith(etcd_.files, root_.empty() ? own_path_ : "/usr/bin/kvorum"));
+    text += "# The v2 API is off by default, as in etcd.\nEnvironment=KVORUM_DEFAULT_ENABLE_V2=false\n";
     if (etcd_.release < kOwnRelease) {
       text += fmt::format("# Lets members of etcd {0} join, so that you can go back.\nEnvironment={1}={0}\n",
                           Text(etcd_.release), kVersionLimit);

@@ -208,6 +208,8 @@ for way in --yes --back; do
   versions
   [ $way = --yes ] || continue
   if apt remove kvorum; then exit 1; fi  # the services need it
+  { printf 'GET /v2/keys HTTP/1.0\\r\\n\\r\\n' >&0; read -r _ code _; } <> /dev/tcp/127.0.1.1/2379
+  [ "$code" = 404 ]  # etcd had the v2 API off
   process=$(systemctl show etcd-1 --property MainPID --value)
   apt install /files/newer/kvorum_*.deb
   [ "$(systemctl show etcd-1 --property MainPID --value)" != "$process" ]
@@ -219,6 +221,22 @@ kill $writer; wait $writer || true
 kvorumctl get key --prefix --keys-only | grep . | sort > kept
 sort written | comm -23 - kept > lost
 [ ! -s lost ] && [ "$(wc -l < written)" -gt 100 ]
+""")
+
+
+@pytest.mark.needs("bare_system")
+def test_going_back_between_two_restarts_starts_etcd() -> None:
+    run_script("""
+apt install etcd-server etcd-client
+apt install ./kvorum_*.deb
+kvorum adopt --yes
+printf '[Service]\\nRestart=always\\nRestartSec=1h\\n' > /etc/systemd/system/etcd.service.d/slow.conf
+systemctl daemon-reload
+systemctl kill --signal KILL etcd
+until [ "$(systemctl show etcd --property SubState --value)" = auto-restart ]; do sleep 0.05; done
+kvorum adopt --back
+systemctl is-active etcd
+etcdctl put greeting hello
 """)
 
 
