@@ -76,10 +76,10 @@ def try_as_a_new_user(release, *, keeps_git):
         system = new_system(release, folder)
         with timed("installing"):
             interrupt_the_installation(system)
-        with timed("scripts/run, until the first put"):
-            run_and_put(system)
         if not keeps_git:
             as_user(system, "rm -rf .git")
+        with timed("scripts/run, until the first put"):
+            run_and_put(system)
         with timed("scripts/test"):
             run_the_tests(system)
         with timed("scripts/package"):
@@ -87,7 +87,7 @@ def try_as_a_new_user(release, *, keeps_git):
 
 
 def test_on_debian_12():
-    """Removes .git before the tests and the packaging, to imitate a source archive."""
+    """Removes .git before the first build, to imitate a source archive."""
     try_as_a_new_user(12, keeps_git=False)
 
 
