@@ -233,6 +233,7 @@ TEST(ForcedScenarioWithoutJoin, OldMembersStopAfterAFailedMemberAddAndASecondFor
     Recovery site(/*uses_join=*/false, 3);
     const std::vector<Node*> lost = site.others();
     site.ForceAfterOutage();
+    for (Node* node : lost) site.scene.Leave(*node);
     site.scene.Add(is_learner);
     site.Force();
     site.PassAsOneCluster(lost, 10 * kSecond);
