@@ -232,6 +232,7 @@ apt install ./kvorum_*.deb
 kvorum adopt --yes
 printf '[Service]\\nRestart=always\\nRestartSec=1h\\n' > /etc/systemd/system/etcd.service.d/slow.conf
 systemctl daemon-reload
+systemctl restart etcd  # commits the database, which going back requires
 kill -KILL "$(systemctl show etcd --property MainPID --value)"
 until [ "$(systemctl show etcd --property SubState --value)" = auto-restart ]; do sleep 0.05; done
 kvorum adopt --back
