@@ -19,6 +19,11 @@ void NoticeBoard::SetConflicts(std::vector<std::string> conflicts) {
   conflicts_ = std::move(conflicts);
 }
 
+void NoticeBoard::SetAncestors(std::vector<uint64_t> ancestors) {
+  const absl::MutexLock lock(&mutex_);
+  ancestors_ = std::move(ancestors);
+}
+
 void NoticeBoard::SetDisks(const Disks& disks) {
   const absl::MutexLock lock(&mutex_);
   disks_ = disks;
@@ -46,6 +51,7 @@ void NoticeBoard::AddTo(ClusterHealth::Local& local) const {
   }
   local.report.revision_ages = revision_ages_;
   local.report.conflicts = conflicts_;
+  local.report.ancestors = ancestors_;
   local.report.disks = disks_;
   local.report.vitals = vitals_;
   local.report.reclaims_space = local.leading_for && reclaims_space_;

@@ -20,6 +20,7 @@ class NoticeBoard {
   void SetActivity(Topic topic, std::string text);
   void SetRevisionAges(RevisionAges ages);
   void SetConflicts(std::vector<std::string> conflicts);
+  void SetAncestors(std::vector<uint64_t> ancestors);
   void SetDisks(const Disks& disks);
   void SetVitals(Vitals vitals);
   void SetReclaimsSpace(bool reclaims_space);
@@ -33,6 +34,7 @@ class NoticeBoard {
   std::map<Topic, std::string> activities_ ABSL_GUARDED_BY(mutex_);
   RevisionAges revision_ages_ ABSL_GUARDED_BY(mutex_);
   std::vector<std::string> conflicts_ ABSL_GUARDED_BY(mutex_);
+  std::vector<uint64_t> ancestors_ ABSL_GUARDED_BY(mutex_);
   Disks disks_ ABSL_GUARDED_BY(mutex_);
   std::optional<Vitals> vitals_ ABSL_GUARDED_BY(mutex_);
   bool reclaims_space_ ABSL_GUARDED_BY(mutex_) = false;

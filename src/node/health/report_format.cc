@@ -237,6 +237,7 @@ kvorumpb::MemberReport EncodeReport(const MemberHealth& member) {
   if (report.history) encoded.set_history(identity::Encode(*report.history));
   for (const std::string& conflict : report.conflicts) encoded.add_conflicts(ToUtf8(conflict));
   encoded.set_data_summary(ToUtf8(report.data_summary));
+  encoded.mutable_ancestors()->Add(report.ancestors.begin(), report.ancestors.end());
   encoded.set_settings(settings::Encode(report.settings));
   if (report.vitals) Encode(*report.vitals, *encoded.mutable_vitals());
   encoded.set_clock_unix_seconds(UnixSeconds(report.clock));
@@ -304,6 +305,7 @@ Report DecodeReport(const kvorumpb::MemberReport& encoded) {
           .history = identity::ParseHistoryId(encoded.history()),
           .conflicts = {encoded.conflicts().begin(), encoded.conflicts().end()},
           .data_summary = encoded.data_summary().substr(0, kMaxSummaryBytes),
+          .ancestors = {encoded.ancestors().begin(), encoded.ancestors().end()},
           .settings = settings::Decode(encoded.settings()).value_or(settings::Settings()),
           .clock = TimeOf(encoded.clock_unix_seconds()),
           .vitals = encoded.has_vitals() ? std::optional(Decode(encoded.vitals())) : std::nullopt,

@@ -1,5 +1,7 @@
 #include "node/recovery/forced_start.h"
 
+#include <algorithm>
+
 namespace kvorum::recovery {
 
 identity::HistoryId ForcedHistory(const identity::HistoryId& old, bool removes_members, uint64_t unused_id) {
@@ -10,8 +12,10 @@ identity::HistoryId ForcedHistory(const identity::HistoryId& old, bool removes_m
           .parent = parent == 0 ? unused_id : parent};
 }
 
-bool IsForcedFrom(const identity::HistoryId& own, const identity::HistoryId& other) {
-  return other.is_forced() && other.parent == own.value && other.value != own.value;
+bool IsForcedFrom(const identity::HistoryId& own, const identity::HistoryId& other,
+                  std::span<const uint64_t> ancestors) {
+  const bool descends = other.parent == own.value || std::ranges::count(ancestors, own.value) != 0;
+  return other.is_forced() && descends && other.value != own.value;
 }
 
 bool IsSameForcedStart(uint64_t history, uint64_t other) {

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <span>
 
 #include "store/identity/history_id.h"
 
@@ -20,7 +21,9 @@ bool IsSameForcedStart(uint64_t history, uint64_t other);
 
 /// Whether a forced start began `other` from `own`. That is evidence only if `other` was reported at a fellow
 /// member's peer URL, under that member's ID or under one that the forced cluster has added since.
-bool IsForcedFrom(const identity::HistoryId& own, const identity::HistoryId& other);
+/// `ancestors` are those that the other member has reported (IdentityRecord::ancestors).
+bool IsForcedFrom(const identity::HistoryId& own, const identity::HistoryId& other,
+                  std::span<const uint64_t> ancestors = {});
 
 /// What a starting member has found at the addresses of the other members.
 struct ForcedOutFacts {

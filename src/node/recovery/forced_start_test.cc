@@ -1,8 +1,10 @@
 #include "node/recovery/forced_start.h"
 
 #include <utility>
+#include <vector>
 
 #include "gtest/gtest.h"
+#include "node/recovery/identity_record.h"
 
 namespace kvorum::recovery {
 namespace {
@@ -30,6 +32,24 @@ TEST(ForcedStart, NamesTheHistoryThatHadTheOtherMembers) {
   EXPECT_FALSE(IsForcedFrom(original, restored));
   EXPECT_FALSE(IsForcedFrom(forced, original));
   EXPECT_FALSE(IsForcedFrom(forced, ForcedHistory(original, /*removes_members=*/true, 9)));
+}
+
+TEST(ForcedStart, IsRecognizedByTheLatestAncestorsAndByNoOtherHistory) {
+  std::vector<HistoryId> earlier;
+  IdentityRecord record{.history = {.value = 1}};
+  for (uint64_t unused_id = 3; unused_id < 23; ++unused_id) {
+    earlier.push_back(record.history);
+    record.CompleteForcedStart(ForcedHistory(record.history, /*removes_members=*/true, unused_id));
+    // A leftover flag takes no place in the list.
+    record.CompleteForcedStart(ForcedHistory(record.history, /*removes_members=*/false, unused_id));
+  }
+  const auto is_recognized = [&record](const HistoryId& own) {
+    return IsForcedFrom(own, record.history, record.ancestors);
+  };
+  for (size_t i = 0; i < earlier.size(); ++i) EXPECT_EQ(is_recognized(earlier[i]), i >= 3) << i;
+  EXPECT_FALSE(is_recognized(record.history));
+  EXPECT_FALSE(is_recognized(HistoryId()));
+  EXPECT_FALSE(is_recognized({.value = 99, .parent = earlier[10].value, .source = "revision 5"}));
 }
 
 TEST(ForcedStart, StopsMembersThatHaveNoWorkingQuorum) {

@@ -23,10 +23,23 @@ bool MayFollow(Repair::Stage before, Repair::Stage after) {
          (before == kDone && after == kNone);
 }
 
+void AddLatest(std::vector<uint64_t>& histories, uint64_t history) {
+  constexpr size_t kMaxHistories = 16;
+  if (histories.size() >= kMaxHistories) histories.erase(histories.begin());
+  histories.push_back(history);
+}
+
 }  // namespace
 
 bool Peers::has_voter() const {
   return std::ranges::any_of(others, [](const auto& other) { return other.second.votes; });
+}
+
+void IdentityRecord::CompleteForcedStart(const identity::HistoryId& forced) {
+  if (history.parent != 0 && history.parent != forced.parent) AddLatest(ancestors, history.parent);
+  history = forced;
+  is_forcing = false;
+  StopYielding();
 }
 
 bool IdentityRecord::HasServedBeside(uint64_t forced_history) const {
@@ -34,10 +47,7 @@ bool IdentityRecord::HasServedBeside(uint64_t forced_history) const {
 }
 
 void IdentityRecord::ServeBeside(uint64_t forced_history) {
-  constexpr size_t kMaxHistories = 16;
-  if (HasServedBeside(forced_history)) return;
-  if (served_beside.size() >= kMaxHistories) served_beside.erase(served_beside.begin());
-  served_beside.push_back(forced_history);
+  if (!HasServedBeside(forced_history)) AddLatest(served_beside, forced_history);
 }
 
 void CheckStep(const IdentityRecord& before, const IdentityRecord& after) {

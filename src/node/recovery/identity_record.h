@@ -89,6 +89,8 @@ struct IdentityRecord {
   MemberId id{};
   ClusterId cluster{};  ///< in kEmpty: a cluster that the machine has been in contact with
   identity::HistoryId history{};
+  /// The latest histories before the parent of `history`. Only a machine that was forced knows any.
+  std::vector<uint64_t> ancestors{};
   bool is_forcing = false;    ///< the WAL may already belong to the next history
   std::string token{};        ///< see member::Terms
   bool requires_tls = false;  ///< settings::kPeerEncryption, for the time before the database is open
@@ -118,6 +120,7 @@ struct IdentityRecord {
   bool waits_for_cluster() const {
     return stage == Stage::kEmpty && proposal == ClusterId(0) && !initial_members.empty();
   }
+  void CompleteForcedStart(const identity::HistoryId& forced);
   void YieldToForced(MemberId member, const std::string& url) {
     yielded_to = member;
     yielded_to_url = url;

@@ -176,10 +176,10 @@ absl::Status RecordMembership(const Options& options, bool is_forced, Prepared& 
       record.stage = IdentityRecord::Stage::kMember;
     record.id = prepared.start.id;
     record.cluster = prepared.start.cluster_id;
-    record.history = prepared.start.history;
     if (is_forced) {
-      record.is_forcing = false;
-      record.StopYielding();
+      record.CompleteForcedStart(prepared.start.history);
+    } else {
+      record.history = prepared.start.history;
     }
     if (!options.join) return;
     record.peer_urls = options.join->self.profile.peer_urls;

@@ -16,22 +16,23 @@ using member::Greeting;
 /// forced cluster has added at a fellow's address. `url` is that address. A history beside which this member
 /// has served does not count.
 const Greeting* FindForcedMember(const StartContext& start, const Addresses& fellows, std::string& url) {
-  const auto is_forced_at = [&](const Greeting& peer, const std::string& asked) {
+  const auto is_forced_at = [&](const Greeting& peer, const std::string& asked,
+                                std::span<const uint64_t> ancestors) {
     url = asked;
     const bool is_new = peer.id != start.record.id && !fellows.contains(peer.id);
     return peer.cluster == start.record.cluster &&
-           recovery::IsForcedFrom(start.record.history, peer.history) &&
+           recovery::IsForcedFrom(start.record.history, peer.history, ancestors) &&
            !start.record.HasServedBeside(peer.history.value) &&
            std::ranges::any_of(fellows, [&](const auto& fellow) {
              return (is_new || fellow.first == peer.id) && std::ranges::count(fellow.second, asked) != 0;
            });
   };
-  for (const Greeting& peer : start.heard.probed) {
-    if (is_forced_at(peer, peer.url())) return &peer;
+  for (const Heard::Process& peer : start.heard.probed) {
+    if (is_forced_at(peer, peer.url(), peer.ancestors)) return &peer;
   }
   // Only a handshake shows the history of a member that is starting.
   for (const Heard::Reply& reply : start.heard.replies) {
-    if (reply.greeting.ok() && is_forced_at(*reply.greeting, reply.url)) return &*reply.greeting;
+    if (reply.greeting.ok() && is_forced_at(*reply.greeting, reply.url, {})) return &*reply.greeting;
   }
   return nullptr;
 }

@@ -154,6 +154,7 @@ std::string EncodeIdentity(const IdentityRecord& record) {
   out.set_id(record.id.value());
   out.set_cluster(record.cluster.value());
   if (!record.history.empty()) out.set_history(identity::Encode(record.history));
+  out.mutable_ancestors()->Add(record.ancestors.begin(), record.ancestors.end());
   out.set_is_forcing(record.is_forcing);
   out.set_token(record.token);
   out.set_requires_tls(record.requires_tls);
@@ -186,6 +187,7 @@ std::optional<IdentityRecord> DecodeIdentity(std::string_view content) {
                         .id = MemberId(in->id()),
                         .cluster = ClusterId(in->cluster()),
                         .history = identity::ParseHistoryId(in->history()).value_or(identity::HistoryId()),
+                        .ancestors = {in->ancestors().begin(), in->ancestors().end()},
                         .is_forcing = in->is_forcing(),
                         .token = in->token(),
                         .requires_tls = in->requires_tls(),

@@ -57,6 +57,7 @@ TEST_F(RecordFileTest, IsNotReadAfterAFlippedBit) {
   IdentityRecord record = Read();
   record.history = {.value = 2, .parent = 3, .source = "revision 4"};
   record.is_forcing = record.requires_tls = record.is_restore_pending = true;
+  record.ancestors = {6, 7};
   record.token = "\xff";
   record.YieldToForced(MemberId(5), "http://m5");
   const std::string content = EncodeIdentity(record);

@@ -64,7 +64,8 @@ struct Heard {
     absl::StatusOr<member::Greeting> greeting;
   };
   struct Process : member::Greeting {
-    bool reports_conflict = false;  ///< see maintenance::ConflictReporter
+    bool reports_conflict = false;      ///< see maintenance::ConflictReporter
+    std::vector<uint64_t> ancestors{};  ///< see IdentityRecord::ancestors
   };
   std::vector<Reply> replies{};
   std::vector<member::Greeting> calls{};  ///< received from members since the process started

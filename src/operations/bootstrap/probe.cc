@@ -36,7 +36,8 @@ std::vector<Heard::Process> Probe(const Options& options, const IdentityRecord& 
                       .profile = {.peer_urls = urls, .zone = ""},
                       .members = std::move(list.members),
                       .leader = report.leader},
-                     !report.conflicts.empty()});
+                     !report.conflicts.empty(),
+                     report.ancestors});
   }
   return found;
 }

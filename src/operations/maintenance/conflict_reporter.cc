@@ -111,7 +111,8 @@ void ConflictReporter::OnReport(const Key& key, Entry& entry, const health::Repo
            std::ranges::count(old.peer_urls, key.second) != 0;
   };
   const bool counts = is_fellow || std::ranges::any_of(member_.cluster().members(), is_replaced_there);
-  entry.forced_history = counts && recovery::IsForcedFrom(member_.history_id(), history) ? history.value : 0;
+  const bool is_forced = recovery::IsForcedFrom(member_.history_id(), history, report.ancestors);
+  entry.forced_history = counts && is_forced ? history.value : 0;
   if (entry.forced_history == 0 || HasServedBeside(history.value)) return;
   WatchLeader();
   const MonotonicTime now = executor_.clock().Now();

@@ -178,6 +178,7 @@ absl::Status Assembly::OpenParts(bootstrap::Prepared prepared) {
   member_options.profile.retention = options_.maintenance.retention.Encode();
   KVORUM_ASSIGN_OR_RETURN(
       member_, member::Member::Create(std::move(member_options), ports, std::move(prepared.start)));
+  member_->notices().SetAncestors(record_->Get().ancestors);
   maintenance_ = std::make_unique<maintenance::Maintenance>(
       options_.maintenance,
       maintenance::Maintenance::Ports{

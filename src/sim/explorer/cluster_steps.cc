@@ -164,7 +164,7 @@ void MeetForced(Model& model, const World& world, size_t i, size_t other, bool i
   const Machine& machine = world.machines[i];
   const IdentityRecord& forced = model.RecordOf(world.machines[other]);
   if (world.machines[other].runs == 0 || machine.has_served_beside != 0 ||
-      !recovery::IsForcedFrom(model.RecordOf(machine).history, forced.history))
+      !recovery::IsForcedFrom(model.RecordOf(machine).history, forced.history, forced.ancestors))
     return;
   const cluster::Member* const fellow = model[machine.disk.log].Find(forced.id);
   const std::string url = Model::UrlOf(static_cast<int>(other) + 1);

@@ -49,8 +49,12 @@ std::string_view CheckForcedOut(const IdentityRecord& before, const bootstrap::H
   if (has_leader && plan.record.is_forced_out && !before.is_forced_out)
     return "a member yields to a forced start although its own leader responds";
   const auto is_forced = [&before](const Greeting& peer) {
-    return peer.history.is_forced() && peer.history.parent == before.history.value && before.peers &&
-           before.peers->others.contains(peer.id) &&
+    // In the model, each forced start appends one byte to the history ID: the ID of the forced member.
+    const bool was_forced_again = peer.stage == Greeting::Stage::kRunning && before.history.is_committed() &&
+                                  peer.history.parent >> 8 == before.history.value &&
+                                  peer.history.value == (peer.history.parent << 8 | peer.id.value());
+    return peer.history.is_forced() && (peer.history.parent == before.history.value || was_forced_again) &&
+           before.peers && before.peers->others.contains(peer.id) &&
            before.peers->others.at(peer.id).urls == peer.profile.peer_urls;
   };
   const auto is_tolerated = [&](const Greeting& peer) {
@@ -195,7 +199,8 @@ void StartSteps::Probe(const World& world, size_t i, const Machine& machine, boo
         *std::ranges::find(heard.replies, urls.front(), &bootstrap::Heard::Reply::url)->greeting;
     const Contact contact = ContactOf(world, i, static_cast<size_t>(urls.front().back() - '1'));
     if (answer.stage == Greeting::Stage::kRunning)
-      heard.probed.push_back({answer, contact.machine.has_served_beside != 0});
+      heard.probed.push_back(
+          {answer, contact.machine.has_served_beside != 0, model_.RecordOf(contact.machine).ancestors});
   }
 }
 
@@ -265,9 +270,7 @@ void StartSteps::Execute(bootstrap::Plan plan, const World& world, size_t i, con
     record.stage = IdentityRecord::Stage::kMember;
     record.peer_urls = model_.FlagsOf(i, machine).self.profile.peer_urls;
     if (std::exchange(machine.forces, 0) != 0) {
-      record.history = model_[log].history;
-      record.is_forcing = false;
-      record.StopYielding();
+      record.CompleteForcedStart(model_[log].history);
       machine.disk.observed = log;
     }
     machine.runs = 1;

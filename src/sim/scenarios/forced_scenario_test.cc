@@ -38,6 +38,15 @@ class Recovery {
     Force();
   }
 
+  /// The forced cluster gets a second voter, loses that voter, and is forced again.
+  void RebuildAndForceAgain() {
+    Node& added = uses_join_ ? scene.AddWithJoin({}) : scene.Add();
+    scene.Start(added);
+    scene.Let(10 * kSecond);
+    scene.Leave(added);
+    Force();
+  }
+
   /// A supervisor keeps `nodes` running, and none of them may begin to serve the old history.
   void PassAsOneCluster(const std::vector<Node*>& nodes, Instant span) {
     for (const Instant end = scene.scheduler().now() + span; scene.scheduler().now() < end;) {
@@ -155,6 +164,42 @@ TEST_P(ForcedScenario, NoRestartEndsAClusterThatHasServedBesideTheForcedMember) 
   site.scene.node(1).Kill(false);
   Supervise(site.scene, {&site.forced(), &site.scene.node(2)}, 40 * kSecond);
   expect_old_side();
+}
+
+TEST_P(ForcedScenario, OldMembersStopAfterSeveralRecoveries) {
+  for (const int rebuilds : {1, 2}) {
+    SCOPED_TRACE(rebuilds);
+    Recovery site(GetParam(), 3);
+    const std::vector<Node*> lost = site.others();
+    site.ForceAfterOutage();
+    for (Node* node : lost) site.scene.Leave(*node);
+    for (int i = 0; i < rebuilds; ++i) site.RebuildAndForceAgain();
+    site.PassAsOneCluster(lost, 50 * kSecond);
+    for (Node* node : lost) site.ExpectForcedOut(*node);
+  }
+}
+
+TEST_P(ForcedScenario, NoRestartEndsAClusterThatHasServedBesideASecondRecovery) {
+  Recovery site(GetParam(), 3);
+  const std::vector<Node*> lost = site.others();
+  site.ForceAfterOutage();
+  for (Node* node : lost) site.scene.Leave(*node);
+  site.RebuildAndForceAgain();
+  for (Node* node : lost) {
+    site.scene.network().Cut(node->host(), site.forced().host());
+    site.scene.network().Cut(site.forced().host(), node->host());
+  }
+  Supervise(site.scene, lost, 40 * kSecond);
+  for (Node* node : lost) ASSERT_EQ(site.scene.Get(*node, "side"), "old");
+  site.scene.network().HealAll();
+  site.scene.Let(10 * kSecond);
+  for (Node* node : lost) node->Kill(/*power_cut=*/true);
+  Supervise(site.scene, lost, 40 * kSecond);
+  for (Node* node : lost) {
+    ASSERT_TRUE(node->ready()) << node->name();
+    EXPECT_EQ(site.scene.Get(*node, "side"), "old");
+    EXPECT_TRUE(ReportsConflict(*node));
+  }
 }
 
 TEST_P(ForcedScenario, TheOldMembersGoOnOnceTheForcedStartIsUndone) {

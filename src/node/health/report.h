@@ -1,0 +1,171 @@
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/clock.h"
+#include "base/ids.h"
+#include "node/health/revision_ages.h"
+#include "node/health/vitals.h"
+#include "store/cluster/cluster.h"
+#include "store/identity/history_id.h"
+#include "store/settings/settings.h"
+
+namespace kvorum::health {
+
+/// The versions that a member reports. etcd members report them too.
+struct Versions {
+  std::string server;   ///< "3.7.1"
+  std::string cluster;  ///< "3.7.0", or "not_decided"
+  std::string kvorum;   ///< Kvorum's own version; empty for a member of etcd
+  MemberId member;      ///< the member that responded; 0 if the response has no ID
+  cluster::Abilities abilities;
+};
+
+/// How long a member has been waiting for the slowest of its parts.
+struct Stall {
+  enum class Part : uint8_t { kNone, kLog, kDatabase, kApply, kRaft };
+  enum class Degree : uint8_t {
+    kSlow,     ///< slow at worst; the member still serves clients
+    kStalled,  ///< clients should use another member
+    kHung,     ///< stalled for longer than any request waits
+  };
+  Part part = Part::kNone;
+  Degree degree = Degree::kSlow;
+  std::chrono::nanoseconds time{0};
+  std::chrono::nanoseconds recent_max{0};  ///< the longest recent stall; capped after a recovery
+
+  /// The reason in words for the operator; empty below kStalled.
+  std::string_view Why() const { return degree == Degree::kSlow ? "" : Describe(part); }
+  static std::string_view Describe(Part part);
+};
+
+/// The last time that a member resynced its data from the other members.
+struct Repair {
+  uint64_t count = 0;  ///< 0: never
+  WallTime time{};
+  std::string reason{};
+  bool operator==(const Repair&) const = default;
+};
+
+/// A hash of all replicated state after one log entry.
+struct Digest {
+  uint64_t index = 0;
+  uint32_t hash = 0;
+};
+
+/// How far a member's data can be trusted.
+struct alignas(4) Integrity {
+  bool is_copy = false;            ///< the data came from one other member; the rest have not confirmed it
+  bool has_hash_mismatch = false;  ///< hash mismatch with a voter, and no quorum agrees on one hash
+  bool claims_repair = false;      ///< the member is about to stop for a repair
+  bool is_doomed = false;          ///< a restart would fail, and no other member could repair this one
+};
+
+inline constexpr std::string_view kUnrepairableMessage =
+    "files are corrupt or missing: do not stop this member; save a snapshot now and restore from that "
+    "snapshot";
+
+/// How far a member's Raft log reaches.
+struct LogReach {
+  // The last entry of the Raft log, or of the log that the member has lost.
+  uint64_t last_term = 0;
+  uint64_t last_index = 0;
+  uint64_t acked_index = 0;  ///< see replication::AckedIndexes
+  /// The member is not running, but waits for its repair. The last entry is then that of the old log, or 0 if
+  /// the old log cannot be read.
+  bool is_waiting = false;
+  bool is_refilling = false;  ///< the member lost its log and has not yet received as much again
+  /// No later entry of the log changes the membership. 0 from releases up to 0.4.
+  uint64_t membership_index = 0;
+};
+
+/// The flags that give a member's location and intended role.
+struct Profile {
+  std::vector<std::string> peer_urls;  ///< sorted; the current URLs, even if the membership has others
+  std::string zone;
+  uint32_t leader_priority = 1;  ///< 0: an arbiter
+  bool is_replica = false;
+  uint32_t voters = 0;  ///< the number of voters that the member asks for; 0 without --join
+  static constexpr uint32_t kAsManyAsFit = settings::kAsManyAsFit;
+  static constexpr uint32_t kDefaultVoters = 3;
+  bool maintains_space = false;
+  bool are_voters_given = false;
+  int64_t retention = 0;    ///< --auto-compaction-retention, as settings::kRetention
+  int64_t quota_bytes = 0;  ///< --quota-backend-bytes; 0 from releases up to 0.3, which ignore the settings
+  /// Releases up to 0.2 report neither `retention` nor Report::unreached, and their compaction ignores
+  /// history holds.
+  bool is_after_0_2 = false;
+  std::vector<std::string> absent_flags{};  ///< the settings whose value here is only the default
+  std::string config_file{};                ///< if set, the member ignores flags
+
+  /// Whether --voters was set. Release 0.2 does not report that, so any non-default value counts as set.
+  bool has_explicit_voters() const { return are_voters_given || voters != kDefaultVoters; }
+};
+
+/// A member's replication progress, as the leader sees it.
+struct Progress {
+  std::chrono::nanoseconds since_contact{0};
+  std::chrono::nanoseconds behind_for{0};  ///< since the member last had the leader's whole log
+  // Whether `since_contact` and `behind_for`, respectively, are below the leader's limit.
+  bool is_heard = false;
+  bool confirms = false;
+};
+
+/// What a member reports about its own state.
+struct Report {
+  MemberId leader;  ///< 0 if the member knows no leader
+  uint64_t term = 0;
+  uint64_t committed_index = 0;
+  uint64_t applied_index = 0;
+  int64_t database_bytes = 0;
+  int64_t database_bytes_in_use = 0;
+  int64_t quota_bytes = 0;  ///< the quota that the member enforces
+  WallTime started{};
+  /// Earlier releases report neither this field nor the following ones.
+  std::optional<LogReach> log;
+  Stall stall;
+  Repair repair;
+  ClusterId cluster;
+  MemberId id;
+  Profile profile{};
+  bool is_starting = false;  ///< the member has not caught up since startup
+  bool is_defragmenting = false;
+  /// Only from the leader: what autopilot is doing or waiting for, and why.
+  std::vector<std::string> activities{};
+  /// Only from the leader, which includes itself. A member is missing while it is too early to judge.
+  std::map<MemberId, Progress> followers{};
+  Disks disks{};
+  int64_t compact_revision = 0;
+  std::optional<WallTime> history_from{};
+  bool awaits_vote = false;  ///< the member may be needed as a voter, and is not ready until promoted
+  /// Members that do not respond to this member, and to which this member has no connection.
+  std::vector<MemberId> unreached{};
+  std::vector<Digest> digests{};  ///< the last few, oldest first
+  bool is_hashing = false;
+  Integrity integrity{};
+  std::optional<identity::HistoryId> history{};  ///< missing from releases up to 0.3
+  std::vector<std::string> conflicts{};          ///< see maintenance::ConflictReporter
+  std::string data_summary{};         ///< only in answers to other members; see member::DescribeData
+  std::vector<uint64_t> ancestors{};  ///< see recovery::IdentityRecord::ancestors
+  settings::Settings settings{};
+  WallTime clock{};  ///< when the report was made, to the second; 0 from releases up to 0.3
+  std::optional<Vitals> vitals{};
+  bool reclaims_space = false;   ///< only from the leader: compactions can keep the database within the quota
+  RevisionAges revision_ages{};  ///< only with a retention by age
+
+  bool IsOfHistory(const identity::HistoryId& id) const { return !history || identity::Match(*history, id); }
+  /// The space for a second database, whose file can be twice the size of the bytes in use.
+  int64_t database_copy_bytes() const { return 2 * database_bytes_in_use; }
+  /// The free space that the data directory needs (docs/guide/production.md, "Disk space").
+  int64_t needed_disk_bytes() const {
+    return database_copy_bytes() + (disks.wal_free_bytes ? 0 : disks.wal_growth_bytes);
+  }
+  bool is_stalled_or_resyncing() const { return !stall.Why().empty() || (log && log->is_refilling); }
+};
+
+}  // namespace kvorum::health
