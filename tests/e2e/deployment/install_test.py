@@ -120,6 +120,9 @@ def test_the_package_and_the_tarball_have_the_manual(tmp_path) -> None:
     run("sh", "-ec", f"""cd {tmp_path}; python3 -B {ROOT}/packaging/manual.py expected
         dpkg-deb --extract {packages()}/kvorum_*.deb package; diff -r expected package/usr/share/doc/kvorum/manual
         tar -xzf {packages()}/kvorum-*.tar.gz; diff -r expected kvorum-*/share/doc/kvorum/manual""")
+    (changelog,) = tmp_path.glob("kvorum-*/share/doc/kvorum/CHANGELOG.md")
+    links = re.findall(r"\]\(([^#)]+)", changelog.read_text(encoding="utf-8"))
+    assert links and all((changelog.parent / link).is_file() for link in links), links
 
 
 # Runs the unit's command in the unit's directory, without systemd.
