@@ -6,6 +6,7 @@ import subprocess
 from pathlib import Path
 
 import etcd_release
+import kvorum_release
 import pytest
 from autopilot_test import Fleet, logs
 from history_test import await_history, history_of
@@ -72,6 +73,60 @@ def test_the_old_majority_stays_out_until_it_is_added_again(new_cluster):
     for member in old:
         add_again(members, member, survivor)
         assert member.client().get("k") == "forced"
+
+
+def has_ancestors(member):
+    """Field 26 of proto/record.proto."""
+    with Path(member.directory, "member/identity").open("rb") as file:
+        return bool(re.search(r"^  26\b", subprocess.check_output(["protoc", "--decode_raw"], stdin=file, text=True), re.MULTILINE))
+
+
+def recover_twice(members, survivor):
+    force_after_outage(members, survivor)
+    members.members = [survivor]
+    members.add("kvorum")
+    members.wait_ready()
+    survivor.client().put("k", "rebuilt")
+    # A forced start reads from the database whether the new member has ever started, and a clean stop commits the database.
+    survivor.terminate()
+    survivor.start()
+    members.wait_ready()
+    force_after_outage(members, survivor)
+    assert has_ancestors(survivor)
+
+
+@pytest.mark.part("recovery")
+def test_the_original_members_stay_out_after_two_recoveries(new_cluster):
+    members = new_cluster(["kvorum"] * 3, flags=cluster.STABLE_LEADER).start()
+    survivor, *old = members.members
+    recover_twice(members, survivor)
+    members.members += old
+    for member in old:
+        member.start()
+    assert all(is_forced_out(member) for member in old)
+
+
+@pytest.mark.part("releases")
+@pytest.mark.needs("kvorum_release_1.0.0-rc.1")
+def test_the_release_candidate_serves_a_twice_forced_member_and_drops_its_ancestors(new_cluster):
+    members = new_cluster(["kvorum"] * 3, flags=cluster.STABLE_LEADER).start()
+    survivor = members.members[0]
+    recover_twice(members, survivor)
+    members.members = [survivor]
+
+    def restart_as(program):
+        survivor.terminate()
+        survivor.program = program
+        survivor.start()
+        members.wait_ready()
+        assert survivor.client().get("k") == "forced"
+
+    restart_as(cluster.KVORUM)
+    assert has_ancestors(survivor)
+    history = history_of(survivor)
+    restart_as(kvorum_release.program("1.0.0-rc.1"))
+    restart_as(cluster.KVORUM)
+    assert history_of(survivor) == history and not has_ancestors(survivor)
 
 
 def test_a_mistaken_forced_start_is_undone_as_the_message_says(new_cluster):
