@@ -52,15 +52,18 @@ TEST(BaseThreadExecutor, RunsTimersByDeadline) {
   ThreadExecutor executor("timers");
   std::vector<int> order;
   absl::Notification done;
-  const MonotonicTime now = executor.clock().Now();
-  executor.PostAt(now + std::chrono::milliseconds(3), [&] {
-    order.push_back(3);
-    done.Notify();
-  });
-  executor.PostAt(now + std::chrono::milliseconds(1), [&] { order.push_back(1); });
-  executor.PostAt(now + std::chrono::milliseconds(2), [&] {
-    EXPECT_GE(executor.clock().Now(), now + std::chrono::milliseconds(2));
-    order.push_back(2);
+  // On the executor's thread, so that no timer runs before all are set.
+  executor.Post([&] {
+    const MonotonicTime now = executor.clock().Now();
+    executor.PostAt(now + std::chrono::milliseconds(3), [&] {
+      order.push_back(3);
+      done.Notify();
+    });
+    executor.PostAt(now + std::chrono::milliseconds(1), [&] { order.push_back(1); });
+    executor.PostAt(now + std::chrono::milliseconds(2), [&] {
+      EXPECT_GE(executor.clock().Now(), now + std::chrono::milliseconds(2));
+      order.push_back(2);
+    });
   });
   ASSERT_TRUE(done.WaitForNotificationWithTimeout(kBound));
   EXPECT_THAT(order, ElementsAre(1, 2, 3));

@@ -94,13 +94,16 @@ TEST(HttpLoop, TimersRunByDeadlineAndCancelledOnesDoNot) {
   SystemLoop loop("test");
   std::vector<int> order;
   absl::Notification last;
-  const MonotonicTime now = loop.clock().Now();
-  loop.PostAt(now + milliseconds(20), [&] {
-    order.push_back(2);
-    last.Notify();
+  // On the loop's thread, so that no timer runs before all are set.
+  RunOn(loop, [&] {
+    const MonotonicTime now = loop.clock().Now();
+    loop.PostAt(now + milliseconds(20), [&] {
+      order.push_back(2);
+      last.Notify();
+    });
+    loop.PostAt(now + milliseconds(10), [&] { order.push_back(1); });
+    loop.CancelTimer(loop.PostAt(now + milliseconds(5), [&] { order.push_back(0); }));
   });
-  loop.PostAt(now + milliseconds(10), [&] { order.push_back(1); });
-  loop.CancelTimer(loop.PostAt(now + milliseconds(5), [&] { order.push_back(0); }));
   last.WaitForNotification();
   RunOn(loop, [&] { EXPECT_EQ(order, (std::vector<int>{1, 2})); });
 }
