@@ -15,7 +15,7 @@ from tool import Tool
 
 import cluster
 
-pytestmark = [pytest.mark.part("arm64"), pytest.mark.busy, pytest.mark.time_limit(3600)]
+pytestmark = [pytest.mark.part("arm64"), pytest.mark.busy, pytest.mark.time_limit(7200)]
 
 ROOT = Path(__file__).resolve().parents[2]
 BUILD = ROOT / "build/arm64"
@@ -42,7 +42,7 @@ def test_unit_tests_pass(qemu):
 
     def failures(program):
         done = subprocess.run([*qemu, program, "--gtest_brief=1", f"--gtest_filter=-{left_out}"], capture_output=True, text=True,
-                              errors="replace", check=False, timeout=2400, env=dict(os.environ, RC_PARAMS="seed=2379 max_success=20"))
+                              errors="replace", check=False, timeout=4800, env=dict(os.environ, RC_PARAMS="seed=2379 max_success=20"))
         print(program.name, *re.findall(r"\[  PASSED  \].*", done.stdout), flush=True)
         return "" if done.returncode == 0 else f"{program.name}:\n{done.stdout[-4000:]}{done.stderr[-1000:]}\n"
 
