@@ -60,7 +60,7 @@ TEST(BaseThreadExecutor, RunsTimersByDeadline) {
       done.Notify();
     });
     executor.PostAt(now + std::chrono::milliseconds(1), [&] { order.push_back(1); });
-    executor.PostAt(now + std::chrono::milliseconds(2), [&] {
+    executor.PostAt(now + std::chrono::milliseconds(2), [&, now] {
       EXPECT_GE(executor.clock().Now(), now + std::chrono::milliseconds(2));
       order.push_back(2);
     });
