@@ -26,7 +26,7 @@ function(kvorum_report_variables test result)
   set(${result} "" PARENT_SCOPE)
   if(KVORUM_SANITIZE)
     file(MAKE_DIRECTORY ${PROJECT_BINARY_DIR}/reports)
-    set(${result} ASAN_OPTIONS=abort_on_error=1:${path}
+    set(${result} ASAN_OPTIONS=abort_on_error=1:detect_stack_use_after_return=1:${path}
         TSAN_OPTIONS=suppressions=${PROJECT_SOURCE_DIR}/tests/suite/tsan_suppressions.txt:${path} PARENT_SCOPE)
   endif()
 endfunction()

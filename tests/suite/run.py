@@ -181,7 +181,7 @@ def main() -> int:
 
     for name in [name for name in os.environ if name.startswith("GTEST_") or name == "KVORUM_PLANTED_BUG"]:
         del os.environ[name]  # a filter would make tests pass that have not run
-    os.environ.setdefault("ASAN_OPTIONS", "abort_on_error=1")
+    os.environ.setdefault("ASAN_OPTIONS", "abort_on_error=1:detect_stack_use_after_return=1")
     os.environ.setdefault("UBSAN_OPTIONS", "print_stacktrace=1")
     run = Run(options + ["-V"] * given.V, only_lists=given.N, shares_tests=not given.release_only)
     run.install(list(chosen.values()))

@@ -26,11 +26,12 @@ TEST(HttpLoop, RunsPostedTasksInOrder) {
 
 TEST(HttpLoop, NeverRunsATaskInsidePost) {
   SystemLoop loop("test");
+  bool ran = false;
   RunOn(loop, [&] {
-    bool ran = false;
     loop.Post([&ran] { ran = true; });
     EXPECT_FALSE(ran);
   });
+  RunOn(loop, [&] { EXPECT_TRUE(ran); });
 }
 
 TEST(HttpLoop, TakesPostsFromManyThreads) {
