@@ -307,7 +307,7 @@ absl::StatusOr<SslContext::Loaded> SslContext::Load() const {
   KVORUM_RETURN_IF_ERROR(LoadCertificate(context));
   std::vector<CrlPtr> lists;
   if (!options_.crl_file.empty()) {
-    KVORUM_ASSIGN_OR_RETURN(lists, ReadRevocationLists(options_.crl_file, *options_.logger));
+    KVORUM_ASSIGN_OR_RETURN(lists, ReadRevocationLists(options_.crl_file));
   }
   loaded.revoked = std::make_shared<const RevokedSerials>(SerialsOf(lists));
   KVORUM_RETURN_IF_ERROR(LoadCas(context, lists));

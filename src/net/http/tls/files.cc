@@ -63,19 +63,28 @@ std::vector<PemBlock> ReadBlocks(const std::string& path, std::string_view conte
   return blocks;
 }
 
+/// Whether a PEM file has more than `blocks` intact blocks and comments: a malformed block, or binary data.
+bool HasUnreadParts(std::string_view content, size_t blocks) {
+  const auto is_binary = [](unsigned char byte) { return byte < '\t'; };  // the tags of DER, and UTF-16
+  return std::ranges::any_of(content, is_binary) ||
+         std::max({Count(content, "-----BEGIN"), Count(content, "-----END"), Count(content, "BEGIN X509")}) >
+             blocks;
+}
+
+/// Returns the object, or null, and the bytes that follow the object.
 template <auto Parse>
 auto Parsed(const std::string& der) {
-  const auto* bytes = reinterpret_cast<const unsigned char*>(der.data());
-  const auto* const end = bytes + der.size();
+  const auto* const begin = reinterpret_cast<const unsigned char*>(der.data());
+  const auto* bytes = begin;
   auto* const object = Parse(nullptr, &bytes, static_cast<long>(der.size()));
   ERR_clear_error();
-  return std::pair(object, object != nullptr && bytes == end);
+  return std::pair(object, std::string_view(der).substr(static_cast<size_t>(bytes - begin)));
 }
 
 absl::StatusOr<X509Ptr> ParseCertificate(const PemBlock& block, const std::string& path) {
-  auto [object, whole] = Parsed<d2i_X509>(block.der);
+  auto [object, rest] = Parsed<d2i_X509>(block.der);
   X509Ptr certificate(object);
-  if (certificate != nullptr && whole) return certificate;
+  if (certificate != nullptr && rest.empty()) return certificate;
   return TlsFileError(
       "x509: malformed certificate", path,
       block.type == kCertificate ? "" : fmt::format("it has a block of the type {}", block.type));
@@ -182,20 +191,27 @@ absl::StatusOr<std::vector<X509Ptr>> ReadCas(const std::string& path, Logger& lo
   return cas;
 }
 
-absl::StatusOr<std::vector<CrlPtr>> ReadRevocationLists(const std::string& path, Logger& logger) {
+absl::StatusOr<std::vector<CrlPtr>> ReadRevocationLists(const std::string& path) {
   KVORUM_ASSIGN_OR_RETURN(const std::string content, ReadWhole(path));
-  std::vector<PemBlock> blocks = ReadBlocks(path, content, logger);
+  std::vector<PemBlock> blocks = ReadPem(content);
   const bool pem = !blocks.empty();
+  if (pem && HasUnreadParts(content, blocks.size()))
+    return TlsFileError("x509: malformed crl", path, "only a part of the file is valid PEM");
   if (!pem) blocks.push_back({.type = "X509 CRL", .encrypted = false, .der = content});
   std::vector<CrlPtr> lists;
   for (const PemBlock& block : blocks) {
-    CrlPtr list(Parsed<d2i_X509_CRL>(block.der).first);
+    const auto [object, rest] = Parsed<d2i_X509_CRL>(block.der);
+    CrlPtr list(object);
     if (list == nullptr) {
       return TlsFileError("x509: malformed crl", path,
                           pem ? fmt::format("it has a block of the type {}", block.type)
                           : content.starts_with('0') ? ""  // DER of something else
                                                      : WhyNoPem(content));
     }
+    // A DER file may end with a line break, as etcd allows.
+    if (rest.find_first_not_of(" \t\r\n") != std::string_view::npos)
+      return TlsFileError("x509: malformed crl", path,
+                          "data follows the CRL; several CRLs need a PEM block each");
     lists.push_back(std::move(list));
   }
   return lists;

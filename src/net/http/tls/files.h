@@ -29,7 +29,8 @@ absl::StatusOr<CertificateAndKey> ReadCertificateAndKey(const std::string& cert_
                                                         const std::string& key_file, Logger& logger);
 /// Returns at least one certificate.
 absl::StatusOr<std::vector<X509Ptr>> ReadCas(const std::string& path, Logger& logger);
-/// Accepts PEM or DER. Returns at least one list.
-absl::StatusOr<std::vector<CrlPtr>> ReadRevocationLists(const std::string& path, Logger& logger);
+/// Accepts PEM or DER. Returns at least one list. A file that can be read only in part is an error, because
+/// the other part may revoke certificates.
+absl::StatusOr<std::vector<CrlPtr>> ReadRevocationLists(const std::string& path);
 
 }  // namespace kvorum::http

@@ -388,6 +388,37 @@ TEST_F(TlsTest, RefusesProtocolsThatItDoesNotSpeak) {
   EXPECT_TRUE(log_.Await("tls: client requested unsupported application protocols"));
 }
 
+TEST_F(TlsTest, RefusesACrlFileThatCanBeReadOnlyInPart) {
+  TestCertificates files;
+  files.Make("a", "");
+  const std::string pem = Shell("cat " + files / "ca.crl");
+  const std::string der = Shell("openssl crl -outform DER -in " + files / "ca.crl");
+  const auto load = [&files](const std::string& content) {
+    files.Write("lists", content);
+    const TlsOptions options{
+        .cert_file = files / "a.pem", .key_file = files / "a.key", .crl_file = files / "lists"};
+    return std::string(TlsContext::ForServer(options).status().message());
+  };
+  const std::string described = Shell("openssl crl -text -in " + files / "ca.crl");
+  for (const std::string& intact : {pem + pem, described + "# ------\n" + described, der, der + "\n"})
+    EXPECT_EQ(load(intact), "") << intact;
+
+  const std::string first_half = pem.substr(0, pem.size() / 2);
+  const std::string second_half = pem.substr(pem.size() / 2);
+  const std::vector<std::string> partial = {
+      "\xef\xbb\xbf" + pem + pem,  // a byte order mark
+      pem + first_half,
+      second_half + pem,
+      pem + first_half + "!" + second_half,
+      pem.substr(0, pem.size() - 1) + pem + pem,  // joined without a line break
+      der + der,
+      der + "\n" + pem,
+      pem + der,
+  };
+  for (const std::string& content : partial)
+    EXPECT_THAT(load(content), HasSubstr("x509: malformed crl")) << content;
+}
+
 TEST(TlsContextTest, SaysWhatItCannotUse) {
   TestCertificates files;
   files.Make("a", "");
