@@ -87,20 +87,21 @@ def fields(*values):
     return message
 
 
-def start_grpc(port, method, message, token=None):
-    """A gRPC call with one request, as a process whose output is the headers, the responses and the trailers."""
+def start_grpc(port, method, message, token=None, tls=()):
+    """A gRPC call with one request, as a process whose output is the headers, the responses and the trailers.
+    `tls`: curl's arguments for a port with TLS."""
     process = subprocess.Popen(
         ["curl", "-siN", "--noproxy", "*", "--http2-prior-knowledge", "-H", "content-type: application/grpc", "-H",
          "te: trailers", *(["-H", f"token: {token}"] if token else []), "--data-binary", "@-",
-         f"http://127.0.0.1:{port}{method}"], stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+         *tls, f"{'https' if tls else 'http'}://127.0.0.1:{port}{method}"], stdin=subprocess.PIPE, stdout=subprocess.PIPE)
     process.stdin.write(len(message).to_bytes(5, "big") + message)
     process.stdin.close()
     return process
 
 
-def grpc(port, method, message, token=None, endless=False):
+def grpc(port, method, message, token=None, endless=False, tls=()):
     """The output of a gRPC call, as text. An `endless` call is read up to the first response."""
-    with start_grpc(port, method, message, token) as process:
+    with start_grpc(port, method, message, token, tls) as process:
         output = b""
         while piece := process.stdout.read1():
             output += piece

@@ -7,7 +7,7 @@ kvorum_library(api_gateway
     routes.cc
     transcoder.cc
     websocket.cc
-  USES base admission http grpc
+  USES base api_methods admission http grpc
   LIBS kvorum_proto Boost::json OpenSSL::Crypto wslay
   TESTS
     gateway_test.cc

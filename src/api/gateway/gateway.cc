@@ -68,8 +68,9 @@ struct CallRequest final : http::Request {
     path = route.method;
     authority = outer.authority;
     remote = outer.remote;
-    // Even a certificate without a name is a login, so another site's request counts as plaintext.
-    secure = outer.secure && !IsForAnotherSite(outer);
+    // Every secure call counts as a login by certificate. As in etcd, a JSON caller whose certificate has no
+    // name is not logged in. Neither is the page of another site.
+    secure = outer.secure && !outer.common_name.empty() && !IsForAnotherSite(outer);
     client = outer.client;
     if (secure) common_name = outer.common_name;
     Add("content-type", "application/grpc");
@@ -245,7 +246,7 @@ class Gateway final : public http::Handler {
       ReplyFailure(writer, absl::InvalidArgumentError(fmt::format("invalid grpc-timeout: {}", *timeout)));
       return std::make_unique<NullSink>();
     }
-    if (MayTakeLong(request.path)) writer.ExpectLongWait();
+    if (route->may_take_long) writer.ExpectLongWait();
     auto sink = std::make_unique<CallSink>(*route, options_.max_request_bytes, writer, request.client.get());
     sink->Begin(*options_.grpc, request);
     return sink;

@@ -307,6 +307,10 @@ TEST(ApiGatewayRoutes, KnowsItsPathsAndNoOthers) {
   EXPECT_FALSE(FindRoute("/v3/election/observe")->client_streams);
   EXPECT_EQ(FindRoute("/v3/kv/rangestream"), nullptr);
   EXPECT_EQ(FindRoute("/v3/kv/range/"), nullptr);
+  EXPECT_EQ(FindRoute("/v3/"), nullptr);
+  EXPECT_TRUE(MayTakeLong("/v3beta/lock/lock"));
+  EXPECT_FALSE(MayTakeLong("/v3/lock/unlock"));
+  EXPECT_FALSE(MayTakeLong("/v2/lock/lock"));
 }
 
 }  // namespace

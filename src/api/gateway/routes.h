@@ -8,14 +8,14 @@
 
 namespace kvorum::api_gateway {
 
-/// One path of the gateway and the method behind it.
+/// The method behind a path of the gateway.
 struct Route {
-  std::string_view path;    ///< "/v3/kv/range"
   std::string_view method;  ///< "/etcdserverpb.KV/Range"
   const google::protobuf::Descriptor* request = nullptr;
   const google::protobuf::Descriptor* response = nullptr;
   bool client_streams = false;
   bool server_streams = false;
+  bool may_take_long = false;  ///< before the first response
 };
 
 /// Null for a path that is none of the gateway's (docs/internals/etcd/v3-api.md, "Services"). Lives for the

@@ -4,8 +4,11 @@
 #include <memory>
 #include <string>
 
+#include "api/v3/errors.h"
+#include "base/check.h"
 #include "google/protobuf/descriptor.h"
 #include "google/protobuf/dynamic_message.h"
+#include "store/auth/errors.h"
 
 namespace kvorum::api_v3 {
 namespace {
@@ -15,22 +18,17 @@ using google::protobuf::Message;
 
 constexpr size_t kMaxRequestBytes = 1024;
 
-constexpr std::string_view kReads[] = {
-    "AuthStatus",      "Hash",       "HashKV",  "Leader",  "LeaseKeepAlive", "LeaseLeases",
-    "LeaseTimeToLive", "MemberList", "Observe", "Range",   "RangeStream",    "RoleGet",
-    "RoleList",        "Snapshot",   "Status",  "UserGet", "UserList",       "Watch",
-};
-
-/// "/etcdserverpb.KV/Put" to "Put".
-std::string_view NameOf(std::string_view method) { return method.substr(method.rfind('/') + 1); }
-
+/// `status` is in the form that the client gets.
 bool WasRefused(const absl::Status& status) {
+  if (status.ok()) return false;
   return absl::IsPermissionDenied(status) || absl::IsUnauthenticated(status) ||
-         status.message() == "etcdserver: user name is empty" ||
-         status.message().find("authentication failed") != absl::string_view::npos;
+         status == ToClientError(auth::UserEmptyError()) ||
+         status == ToClientError(auth::AuthenticationFailedError()) ||
+         status == ToClientError(auth::NoPasswordUserError());
 }
 
 bool IsSecret(const FieldDescriptor& field) {
+  if (field.full_name() == "kvorumpb.SettingsRequest.value") return false;
   const std::string_view name = field.name();
   return name == "value" || name == "password" || name == "hashedPassword" || name == "token";
 }
@@ -75,11 +73,13 @@ std::string TextOf(std::string_view method, std::string_view request) {
 }  // namespace
 
 void AuditLog::Record(const grpc::CallInfo& info, std::string_view user, std::string_view request,
-                      const absl::Status& status) {
+                      const absl::Status& status, int64_t revision) {
+  const api_methods::Method* const method = api_methods::FindMethod(info.method);
+  KVORUM_CHECK(method != nullptr, "{} has no row in api/methods", info.method);
   const bool refused = WasRefused(status);
-  const std::string_view name = NameOf(info.method);
-  const bool read = std::find(std::begin(kReads), std::end(kReads), name) != std::end(kReads);
-  if (scope_ == Scope::kChanges && read && !refused) return;
+  const bool is_change = method->MayChange(request);
+  const bool is_login = method->effect == api_methods::Effect::kLogin;
+  if (scope_ == Scope::kChanges && !is_change && !is_login && !refused) return;
   const std::string_view certificate =
       info.request == nullptr ? std::string_view() : info.request->common_name;
   logger_.Write(LogLevel::kInfo, __FILE__, __LINE__,
@@ -91,6 +91,7 @@ void AuditLog::Record(const grpc::CallInfo& info, std::string_view user, std::st
                  {"remote", info.remote},
                  {"method", info.method},
                  {"request", TextOf(info.method, request)},
+                 {"revision", is_change && status.ok() ? revision : int64_t{0}},
                  {"error", std::string(status.message())}});
 }
 

@@ -10,8 +10,8 @@
 
 namespace kvorum::api_v3 {
 
-/// Logs a line for each call, with the user, address, request and outcome. Never logs values, passwords or
-/// tokens. Thread-safe.
+/// Logs a line for each call, with the user, address, request and outcome. Never logs the values of keys,
+/// passwords or tokens. Thread-safe.
 class AuditLog {
  public:
   enum class Scope : uint8_t {
@@ -21,9 +21,9 @@ class AuditLog {
   /// `logger` is borrowed, and used only for the audit log.
   AuditLog(Logger* logger, Scope scope) : logger_(*logger), scope_(scope) {}
 
-  /// `user` is empty for an anonymous caller.
+  /// `user` is empty for an anonymous caller. `revision` is logged only for a change that succeeded.
   void Record(const grpc::CallInfo& info, std::string_view user, std::string_view request,
-              const absl::Status& status);
+              const absl::Status& status, int64_t revision);
 
  private:
   Logger& logger_;
@@ -33,18 +33,23 @@ class AuditLog {
 /// Records the outcome of calls in the audit log, under the caller's user name. Thread-safe.
 class Auditor {
  public:
-  /// Both arguments are borrowed. `log` is null if auditing is off.
-  Auditor(AuditLog* log, const Gate* gate) : log_(log), gate_(*gate) {}
+  /// All arguments are borrowed. `log` is null if auditing is off.
+  Auditor(AuditLog* log, const Gate* gate, member::Member* member)
+      : log_(log), gate_(*gate), member_(*member) {}
 
-  void Record(const grpc::CallInfo& info, std::string_view request, const absl::Status& status) const {
+  /// `revision` is the response header's. If that has none, the member's current revision is logged.
+  void Record(const grpc::CallInfo& info, std::string_view request, const absl::Status& status,
+              int64_t revision = 0) const {
     if (log_ == nullptr) return;
     const absl::StatusOr<auth::Identity> caller = gate_.Identify(info);
-    log_->Record(info, caller.ok() ? caller->user : "", request, status);
+    log_->Record(info, caller.ok() ? caller->user : "", request, status,
+                 revision != 0 ? revision : member_.current_revision());
   }
 
  private:
   AuditLog* const log_;
   const Gate& gate_;
+  member::Member& member_;
 };
 
 }  // namespace kvorum::api_v3

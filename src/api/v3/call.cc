@@ -23,6 +23,7 @@ bool IsSet(std::string_view request, uint32_t flag) {
 }  // namespace
 
 void Call::Reply(int64_t revision, uint64_t term, std::string_view body) {
+  revision_ = revision;
   const ResponseHeader header = core_->header();
   const size_t size = header.Size(revision, term) + body.size();
   call_->Reply(size, [&](char* out) {
@@ -35,6 +36,7 @@ void Call::Reply(int64_t revision, uint64_t term, std::string_view body) {
 void Call::ReplyWithBody(int64_t revision, uint64_t term, std::string body) {
   if (!has_reservation() || std::ssize(body) <= admission::ResponseMemory::kUnreservedBytes)
     return Reply(revision, term, body);
+  revision_ = revision;
   std::string head;
   core_->header().Append(head, revision, term);
   Reply(SourceOf(std::move(head), std::move(body)), 0);
@@ -77,23 +79,23 @@ void Call::FailWith(const absl::Status& status) {
 MonotonicTime Call::Measure(const absl::Status& status, std::string_view body, size_t size, int64_t count) {
   const MonotonicTime now = core_->Now();
   const auto elapsed = now - start_;
-  core_->auditor().Record(call_->info(), call_->request(), status);
+  core_->auditor().Record(call_->info(), call_->request(), status, revision_);
   if (client_ != nullptr) {
     const std::string_view request = call_->request();
     client_->Count({.requests = 1,
                     .cost = admission::kRequestCost + cost_ + admission::TransferCost(request.size() + size),
                     .written_bytes = status.ok() ? static_cast<int64_t>(written_bytes_) : 0,
                     .sent_bytes = static_cast<int64_t>(size)},
-                   now, [&] { return FirstKeyOf(stats_->path, request); });
+                   now, [&] { return FirstKeyOf(*stats_->method, request); });
   }
   if (trace_ != nullptr)
-    core_->options().tracing->exporter.Add(trace_->End(stats_->path, start_, now, status));
+    core_->options().tracing->exporter.Add(trace_->End(stats_->method->name, start_, now, status));
   if (metrics::Histogram* histogram = status.ok() ? stats_->succeeded : stats_->failed)
     histogram->Observe(elapsed);
   const bool slow = elapsed > core_->options().warning_unary_request_duration;
   if (!slow && !core_->logger().Enabled(LogLevel::kDebug)) return now;
   LogRequestStats(core_->logger(), slow ? LogLevel::kWarn : LogLevel::kDebug,
-                  {.method = stats_->path,
+                  {.method = stats_->method->name,
                    .remote = call_->info().remote,
                    .duration = elapsed,
                    .request = call_->request(),

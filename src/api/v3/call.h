@@ -82,8 +82,9 @@ class Call {
   /// count. Gives the time at which it was answered.
   MonotonicTime ReplyInPlace(size_t size, int64_t count, absl::FunctionRef<void(char* out)> fill);
   void Reply(grpc::Payload response, int64_t count);
-  /// A whole response, with its header.
-  void Reply(const google::protobuf::MessageLite& response) {
+  /// A whole response, with its header, which has `revision`.
+  void Reply(int64_t revision, const google::protobuf::MessageLite& response) {
+    revision_ = revision;
     Reply(grpc::Payload{.head = response.SerializeAsString(), .shared = {}}, 0);
   }
   void Reply(std::unique_ptr<grpc::MessageSource> response, int64_t count);
@@ -105,6 +106,7 @@ class Call {
   admission::Client* client_ = call_->info().client();
   admission::Cost cost_ = 0;
   size_t written_bytes_ = 0;
+  int64_t revision_ = 0;  // of the response to a write, for the audit log
   admission::Reservation reservation_;
   std::chrono::nanoseconds memory_wait_{0};
   MonotonicTime start_;
@@ -126,7 +128,7 @@ template <typename Implementation>
 void AddUnary(Core* core, grpc::Server* server, std::string_view path, Implementation implementation) {
   MethodStats* stats = core->metrics().Find(path);
   KVORUM_CHECK(stats != nullptr, "{} is in no service", path);
-  const AccessRule rule = AccessRuleOf(path);
+  const AccessRule rule = stats->method->access;
   server->AddUnary(std::string(path),
                    [core, stats, rule, implementation](std::unique_ptr<grpc::UnaryCall> call) {
                      Call begun(core, stats, std::move(call));

@@ -18,16 +18,10 @@ bool IsKnownVersion(std::string_view version) {
   return known && known->major == own.major && known->minor <= own.minor;
 }
 
-/// Refuses a call if the connection holds too much memory. Lease renewals, health probes, `kvorumctl top` and
-/// the inner calls of an admitted call always pass.
+/// Refuses a call if the connection holds too much memory. The inner calls of an admitted call always pass.
 absl::Status CheckMemory(const grpc::CallInfo& info, grpc::MethodKind kind) {
   admission::Client* const client = info.client();
   if (client == nullptr || client->Fits(0) || IsInner(info)) return absl::OkStatus();
-  for (const std::string_view spared :
-       {"/etcdserverpb.Lease/LeaseKeepAlive", "/etcdserverpb.Maintenance/Status",
-        "/grpc.health.v1.Health/Check", "/kvorumpb.Console/Clients"}) {
-    if (info.method == spared) return absl::OkStatus();
-  }
   client->CountRefusal();
   return kind == grpc::MethodKind::kBidiStream ? StreamOverloadError() : admission::OverloadError();
 }
@@ -44,15 +38,13 @@ bool CallAdmission::Capable() {
 }
 
 absl::Status CallAdmission::Admit(const grpc::CallInfo& info, grpc::MethodKind kind) {
-  if (MethodStats* stats = metrics_.Find(info.method)) stats->started->Add();
+  static constexpr api_methods::Traits kNoTraits;
+  const MethodStats* const stats = metrics_.Find(info.method);
+  const api_methods::Traits& traits = stats == nullptr ? kNoTraits : stats->method->traits;
+  if (stats != nullptr) stats->started->Add();
   if (!Capable()) return NotCapableError();
-  KVORUM_RETURN_IF_ERROR(CheckMemory(info, kind));
-  // Only the Range handler sees whether a request is serializable, so that handler decides.
-  if (!member_.serves() && info.method != "/etcdserverpb.Maintenance/Status" &&
-      info.method != "/etcdserverpb.Maintenance/Snapshot" && info.method != "/etcdserverpb.KV/Range" &&
-      !info.method.starts_with("/kvorumpb.Console/")) {
-    return NotSupportedForLearnerError();
-  }
+  if (!traits.is_exempt_from_overload) KVORUM_RETURN_IF_ERROR(CheckMemory(info, kind));
+  if (!traits.runs_on_learner && !member_.serves()) return NotSupportedForLearnerError();
   const std::string_view* version = info.Find("client-api-version");
   if (version != nullptr && !IsUtf8(*version)) return InvalidClientApiVersionError();
   metrics_.CountRequest(kind, version);

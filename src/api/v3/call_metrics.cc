@@ -22,26 +22,6 @@ std::string_view KindName(bool client_streams, bool server_streams) {
   return server_streams ? "server_stream" : "unary";
 }
 
-/// The label `type` of etcd_server_request_duration_seconds (docs/internals/etcd/metrics.md, "Label values"),
-/// or empty.
-std::string_view RequestType(std::string_view method) {
-  static constexpr std::pair<std::string_view, std::string_view> kTypes[] = {
-      {"Range", "Range"},
-      {"Put", "Put"},
-      {"DeleteRange", "DeleteRange"},
-      {"Txn", "Txn"},
-      {"Compact", "Compaction"},
-      {"LeaseGrant", "LeaseGrant"},
-      {"LeaseRevoke", "LeaseRevoke"},
-      {"Alarm", "Alarm"},
-      {"AuthStatus", "AuthStatus"},
-  };
-  for (const auto& [name, type] : kTypes) {
-    if (name == method) return type;
-  }
-  return {};
-}
-
 metrics::Histogram& RangeDuration(metrics::Registry& registry, const std::string& success) {
   return registry
       .NewHistogramFamily("etcd_server_range_duration_seconds", "The latency distributions of txn.Range",
@@ -123,7 +103,8 @@ void CallMetrics::AddMethods(const ServicesOptions& options) {
   auto add = [&](std::string_view service, std::string_view method, std::string_view kind) {
     const std::vector<std::string> values = {std::string(kind), std::string(service), std::string(method)};
     auto stats = std::make_unique<MethodStats>();
-    stats->path = fmt::format("/{}/{}", service, method);
+    stats->method = api_methods::FindMethod(fmt::format("/{}/{}", service, method));
+    KVORUM_CHECK(stats->method != nullptr, "{}/{} has no row in api/methods", service, method);
     stats->started = &started.With(values);
     stats->received = &received.With(values);
     stats->sent = &sent.With(values);
@@ -142,11 +123,11 @@ void CallMetrics::AddMethods(const ServicesOptions& options) {
                                    std::vector<double>{.005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10})
                .With(values);
     }
-    if (const std::string_view type = RequestType(method); !type.empty()) {
+    if (const std::string_view type = stats->method->traits.duration_label; !type.empty()) {
       stats->succeeded = &duration.With({std::string(type), "true"});
       stats->failed = &duration.With({std::string(type), "false"});
     }
-    const std::string_view path = stats->path;
+    const std::string_view path = stats->method->name;
     methods_.emplace(path, std::move(stats));
   };
 

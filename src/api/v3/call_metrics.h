@@ -18,7 +18,7 @@ namespace kvorum::api_v3 {
 struct MethodStats {
   static constexpr size_t kCodes = 17;
 
-  std::string path;  ///< "/etcdserverpb.KV/Range"
+  const api_methods::Method* method = nullptr;
   metrics::Counter* started = nullptr;
   metrics::Counter* received = nullptr;
   metrics::Counter* sent = nullptr;
@@ -86,7 +86,7 @@ class CallMetrics {
 
   void AddMethods(const ServicesOptions& options);
 
-  /// Each key points to the `path` of its value. Constant after construction.
+  /// By the method's name. Constant after construction.
   absl::flat_hash_map<std::string_view, std::unique_ptr<MethodStats>> methods_;
   metrics::Counter& client_received_bytes_;
   metrics::Counter& client_sent_bytes_;

@@ -8,7 +8,7 @@ Core::Core(const ServicesOptions& options)
     : options_(options),
       header_(options.member->cluster_id(), options.member->id()),
       gate_(options.member, options.credentials),
-      auditor_(options.audit, &gate_),
+      auditor_(options.audit, &gate_, options.member),
       metrics_(options),
       admission_(options.member, &gate_, options.user_limits, &metrics_),
       workers_(options_.start_worker),
@@ -43,7 +43,8 @@ grpc::ServerOptions Services::ServerOptions() {
         tracing != nullptr && finished.kind != grpc::MethodKind::kUnary) {
       const MonotonicTime now = core->Now();
       if (const std::unique_ptr<tracing::Trace> trace = tracing->Begin(finished.info))
-        tracing->exporter.Add(trace->End(stats->path, now - finished.duration, now, {finished.code, ""}));
+        tracing->exporter.Add(
+            trace->End(stats->method->name, now - finished.duration, now, {finished.code, ""}));
     }
   };
   return options;

@@ -46,7 +46,7 @@ void Campaign(grpc::Server* server, Call call) {
     leader->set_key(place->key());
     leader->set_rev(place->revision());
     leader->set_lease(place->lease());
-    call.Reply(response);
+    call.Reply(response.header().revision(), response);
   });
 }
 
@@ -71,7 +71,7 @@ void Proclaim(grpc::Server* server, Call call) {
                            if (!done.succeeded()) return answered.FailWith(absl::UnknownError(kNotLeader));
                            v3electionpb::ProclaimResponse response;
                            *response.mutable_header() = done.header();
-                           answered.Reply(response);
+                           answered.Reply(response.header().revision(), response);
                          });
 }
 
@@ -86,7 +86,7 @@ void Resign(grpc::Server* server, Call call) {
                          [](Call answered, const TxnResponse& done) {
                            v3electionpb::ResignResponse response;
                            *response.mutable_header() = done.header();
-                           answered.Reply(response);
+                           answered.Reply(response.header().revision(), response);
                          });
 }
 
@@ -102,7 +102,7 @@ void Leader(grpc::Server* server, Call call) {
                              LeaderResponse response;
                              *response.mutable_header() = found.header();
                              *response.mutable_kv() = found.kvs(0);
-                             answered.Reply(response);
+                             answered.Reply(response.header().revision(), response);
                            });
 }
 

@@ -104,6 +104,8 @@ constexpr Row kTable[] = {
     {"etcdserver: too many requests", {kUnknown, "etcdserver: too many requests"}},
     {"etcdserver: re-configuration failed due to not enough started members",
      {kUnknown, "etcdserver: re-configuration failed due to not enough started members"}},
+    // etcd has no code for this error.
+    {"not a primary lessor", {kUnknown, "not a primary lessor"}},
 };
 
 const absl::flat_hash_map<std::string_view, ClientError>& Table() {
@@ -151,7 +153,8 @@ absl::Status ToClientError(const absl::Status& internal) {
   const auto row = Table().find(std::string_view(internal.message().data(), internal.message().size()));
   if (row != Table().end()) return MakeStatus(row->second);
   if (internal.code() == kCancelled || internal.code() == kDeadlineExceeded ||
-      internal.code() == kResourceExhausted || internal.code() == kDataLoss) {
+      internal.code() == kResourceExhausted || internal.code() == kDataLoss ||
+      internal.code() == kFailedPrecondition) {
     return internal;
   }
   return absl::UnknownError(internal.message());

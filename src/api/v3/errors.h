@@ -29,7 +29,8 @@ absl::Status MalformedRequestError();
 
 /// What a client gets for an error of the member, the store or the leases: looked up by its text in the
 /// tables of docs/internals/etcd/v3-errors.md. Texts that are not in it leave as Unknown with the raw text,
-/// except Canceled, DeadlineExceeded, ResourceExhausted and DataLoss, which keep their code. OK stays OK.
+/// except Canceled, DeadlineExceeded, ResourceExhausted, DataLoss and FailedPrecondition, which keep their
+/// code. FailedPrecondition tells a client that nothing was changed, which Unknown leaves open. OK stays OK.
 absl::Status ToClientError(const absl::Status& internal);
 
 /// Go's text of a gRPC error: "rpc error: code = OutOfRange desc = …", as watch responses carry it.

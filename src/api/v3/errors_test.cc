@@ -65,6 +65,13 @@ TEST(ApiV3Errors, TwoTextsLoseTheirCode) {
 TEST(ApiV3Errors, OtherTextsLeaveAsUnknown) {
   EXPECT_EQ(ToClientError(absl::FailedPreconditionError("not a primary lessor")),
             absl::UnknownError("not a primary lessor"));
+  EXPECT_EQ(ToClientError(absl::InternalError("another text")), absl::UnknownError("another text"));
+}
+
+// After Unknown, a client must assume that the change may have been made.
+TEST(ApiV3Errors, ARefusalKeepsItsCode) {
+  const absl::Status refusal = absl::FailedPreconditionError("a reason that etcd does not have");
+  EXPECT_EQ(ToClientError(refusal), refusal);
 }
 
 // Clients tell by the code that another member may have the answer.

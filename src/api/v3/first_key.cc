@@ -1,7 +1,5 @@
 #include "api/v3/first_key.h"
 
-#include <algorithm>
-#include <array>
 #include <cstdint>
 
 #include "base/wire.h"
@@ -35,14 +33,9 @@ std::string_view FirstKeyOfTxn(std::string_view txn) {
 
 }  // namespace
 
-std::string_view FirstKeyOf(std::string_view method, std::string_view request) {
-  static constexpr std::array<std::string_view, 8> kBeginWithKey = {
-      "/etcdserverpb.KV/Range",          "/etcdserverpb.KV/RangeStream",  "/etcdserverpb.KV/Put",
-      "/etcdserverpb.KV/DeleteRange",    "/v3lockpb.Lock/Lock",           "/v3lockpb.Lock/Unlock",
-      "/v3electionpb.Election/Campaign", "/v3electionpb.Election/Leader",
-  };
-  if (method == "/etcdserverpb.KV/Txn") return FirstKeyOfTxn(request);
-  if (std::ranges::find(kBeginWithKey, method) == kBeginWithKey.end()) return {};
+std::string_view FirstKeyOf(const api_methods::Method& method, std::string_view request) {
+  if (method.traits.key == api_methods::KeyPosition::kNowhere) return {};
+  if (method.traits.key == api_methods::KeyPosition::kTransaction) return FirstKeyOfTxn(request);
   return FirstField(request, 1).bytes;
 }
 

@@ -7,10 +7,12 @@
 namespace kvorum::api_v3 {
 namespace {
 
+using api_methods::FindMethod;
+
 TEST(FirstKey, OfATransactionIsInItsFirstComparisonOrOperation) {
   etcdserverpb::TxnRequest txn;
   const auto first_key = [&txn] {
-    return std::string(FirstKeyOf("/etcdserverpb.KV/Txn", txn.SerializeAsString()));
+    return std::string(FirstKeyOf(*FindMethod("/etcdserverpb.KV/Txn"), txn.SerializeAsString()));
   };
   EXPECT_EQ(first_key(), "");
   txn.add_failure()->mutable_request_txn()->add_success()->mutable_request_range()->set_key("nested");
@@ -22,9 +24,9 @@ TEST(FirstKey, OfATransactionIsInItsFirstComparisonOrOperation) {
 }
 
 TEST(FirstKey, IsNeverTakenFromARequestWithoutKeys) {
-  EXPECT_EQ(FirstKeyOf("/etcdserverpb.KV/Put", "\n\3key"), "key");
-  EXPECT_EQ(FirstKeyOf("/etcdserverpb.KV/Put", "\n\7key"), "");
-  EXPECT_EQ(FirstKeyOf("/etcdserverpb.Auth/Authenticate", "\n\4root"), "");
+  EXPECT_EQ(FirstKeyOf(*FindMethod("/etcdserverpb.KV/Put"), "\n\3key"), "key");
+  EXPECT_EQ(FirstKeyOf(*FindMethod("/etcdserverpb.KV/Put"), "\n\7key"), "");
+  EXPECT_EQ(FirstKeyOf(*FindMethod("/etcdserverpb.Auth/Authenticate"), "\n\4root"), "");
 }
 
 }  // namespace

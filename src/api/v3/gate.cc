@@ -5,8 +5,6 @@
 #include <vector>
 
 #include "base/status.h"
-#include "proto/console.pb.h"
-#include "proto/history.pb.h"
 #include "store/auth/errors.h"
 
 namespace kvorum::api_v3 {
@@ -25,61 +23,6 @@ std::optional<std::string_view> TokenOf(const grpc::CallInfo& info) {
 }
 
 }  // namespace
-
-AccessRule AccessRuleOf(std::string_view method) {
-  using enum Audience;
-  using enum Confirmation;
-  static constexpr std::pair<std::string_view, AccessRule> kListed[] = {
-      {"/etcdserverpb.KV/Range", {kByRequest, kNone}},
-      {"/etcdserverpb.KV/RangeStream", {kByRequest, kNone}},
-      {"/etcdserverpb.KV/Put", {kByRequest, kNone}},
-      {"/etcdserverpb.KV/DeleteRange", {kByRequest, kNone}},
-      {"/etcdserverpb.KV/Txn", {kByRequest, kNone}},
-      {"/etcdserverpb.Watch/Watch", {kByRequest, kNone}},
-      {"/etcdserverpb.Lease/LeaseGrant", {kUsers, kIfAuthEnabled}},
-      {"/etcdserverpb.Lease/LeaseRevoke", {kUsers, kIfAuthEnabled}},
-      {"/etcdserverpb.Lease/LeaseKeepAlive", {kByRequest, kNone}},
-      {"/etcdserverpb.Lease/LeaseTimeToLive", {kUsers, kIfAuthEnabled}},
-      {"/etcdserverpb.Lease/LeaseLeases", {kUsers, kIfAuthEnabled}},
-      {"/etcdserverpb.Cluster/MemberList", {kUsers, kNone}},
-      {"/etcdserverpb.Cluster/MemberAdd", {kAdministrators, kNone}},
-      {"/etcdserverpb.Cluster/MemberRemove", {kAdministrators, kNone}},
-      {"/etcdserverpb.Maintenance/Alarm", {kUsers, kAlways}},
-      {"/etcdserverpb.Maintenance/Status", {kUsers, kNone}},
-      {"/etcdserverpb.Maintenance/Defragment", {kAdministrators, kNone}},
-      {"/etcdserverpb.Maintenance/Hash", {kAdministrators, kNone}},
-      {"/etcdserverpb.Maintenance/HashKV", {kAdministrators, kNone}},
-      {"/etcdserverpb.Maintenance/Snapshot", {kAdministrators, kNone}},
-      {"/etcdserverpb.Auth/Authenticate", {kAnybody, kAlways}},
-      {"/etcdserverpb.Auth/AuthStatus", {kByRequest, kAlways}},
-      {"/etcdserverpb.Auth/UserGet", {kByRequest, kAlways}},
-      {"/etcdserverpb.Auth/RoleGet", {kByRequest, kAlways}},
-      {"/kvorumpb.History/Changes", {kByRequest, kNone}},
-      {"/kvorumpb.History/At", {kUsers, kAlways, kvorumpb::AtRequest::kSerializableFieldNumber}},
-      {"/kvorumpb.History/Hold", {kByRequest, kAlways}},
-      {"/kvorumpb.Console/Session", {kAnybody, kAlways, kvorumpb::SessionRequest::kSerializableFieldNumber}},
-      {"/kvorumpb.Console/Level", {kByRequest, kAlways, kvorumpb::LevelRequest::kSerializableFieldNumber}},
-      {"/kvorumpb.Console/Search", {kByRequest, kAlways, kvorumpb::SearchRequest::kSerializableFieldNumber}},
-      {"/kvorumpb.Console/Usage", {kByRequest, kAlways, kvorumpb::UsageRequest::kSerializableFieldNumber}},
-      {"/kvorumpb.Console/Recent", {kByRequest, kAlways, kvorumpb::RecentRequest::kSerializableFieldNumber}},
-      {"/kvorumpb.Console/Watchers", {kAdministrators, kNone}},
-      {"/kvorumpb.Console/Clients", {kAdministrators, kNone}},
-      {"/kvorumpb.Console/Members", {kUsers, kNone}},
-      {"/kvorumpb.Console/Pause", {kAdministrators, kAlways}},
-      {"/kvorumpb.Console/Settings", {kAdministrators, kAlways}},
-      {"/v3lockpb.Lock/Lock", {kByRequest, kNone}},
-      {"/v3lockpb.Lock/Unlock", {kByRequest, kNone}},
-      {"/v3electionpb.Election/Campaign", {kByRequest, kNone}},
-      {"/v3electionpb.Election/Proclaim", {kByRequest, kNone}},
-      {"/v3electionpb.Election/Leader", {kByRequest, kNone}},
-      {"/v3electionpb.Election/Observe", {kByRequest, kNone}},
-      {"/v3electionpb.Election/Resign", {kByRequest, kNone}},
-  };
-  for (const auto& [name, rule] : kListed) {
-    if (name == method) return rule;
-  }
-  return {};
-}
 
 absl::StatusOr<auth::Identity> Gate::Identify(const grpc::CallInfo& info) const {
   const auth::Store& store = member_.auth();
@@ -104,7 +47,8 @@ absl::StatusOr<auth::Identity> Gate::Identify(const grpc::CallInfo& info) const 
       info.Find("grpcgateway-accept") != nullptr) {
     return auth::Identity();
   }
-  // As in etcd, a certificate without a common name is a login without any permission.
+  // As in etcd, a certificate without a common name is a login without any permission. The JSON gateway does
+  // not pass such a certificate on.
   return auth::Identity{.user = std::string(info.request->common_name), .revision = revision};
 }
 

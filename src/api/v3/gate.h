@@ -7,6 +7,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "api/methods/methods.h"
 #include "net/grpc/server.h"
 #include "node/member/member.h"
 #include "store/auth/jwt.h"
@@ -14,34 +15,9 @@
 
 namespace kvorum::api_v3 {
 
-/// The callers that may use a method while authentication is on (docs/internals/etcd/v3-api.md,
-/// "Authentication").
-enum class Audience : uint8_t {
-  kAnybody,
-  kUsers,           ///< any authenticated user
-  kAdministrators,  ///< users with the role root
-  /// Depends on the request's keys. Reads need an auth::ReadPermit, and writes are checked when applied
-  /// (apply/auth_requests.h).
-  kByRequest,
-};
-
-/// Whether a call waits for a linearizable read before the caller is checked. Without that read, the member
-/// may not know that a password has changed, or that authentication is enabled.
-enum class Confirmation : uint8_t {
-  /// The Raft log or the handler orders the check, or the method is local and must work without a quorum.
-  kNone,
-  kIfAuthEnabled,  ///< while authentication is on, as far as this member knows
-  kAlways,
-};
-
-struct AccessRule {
-  Audience audience = Audience::kAdministrators;
-  Confirmation confirmation = Confirmation::kAlways;
-  /// The number of the request field that lets a caller skip the confirmation, or 0.
-  uint32_t serializable_field = 0;
-};
-/// A method that is not listed is for administrators, and always confirmed.
-AccessRule AccessRuleOf(std::string_view method);
+using api_methods::AccessRule;
+using api_methods::Audience;
+using api_methods::Confirmation;
 
 /// The accepted kinds of credentials.
 struct Credentials {

@@ -33,7 +33,7 @@ void Lock(grpc::Server* server, Call call) {
     LockResponse response;
     *response.mutable_header() = place->held();
     response.set_key(place->key());
-    call.Reply(response);
+    call.Reply(response.header().revision(), response);
   });
 }
 
@@ -48,7 +48,7 @@ void Unlock(grpc::Server* server, Call call) {
       [](Call answered, const etcdserverpb::DeleteRangeResponse& removed) {
         UnlockResponse response;
         *response.mutable_header() = removed.header();
-        answered.Reply(response);
+        answered.Reply(response.header().revision(), response);
       });
 }
 

@@ -62,7 +62,7 @@ TEST_F(ApiV3Maintenance, DefragmentAndMoveLeaderAnswerWithAHeader) {
             *server_.CallRaw("/etcdserverpb.Maintenance/Defragment", ""));
   member_.defragment_status = absl::FailedPreconditionError("a defragmentation is running");
   EXPECT_EQ(Call<etcdserverpb::DefragmentResponse>("Defragment").status(),
-            absl::UnknownError("a defragmentation is running"));
+            absl::FailedPreconditionError("a defragmentation is running"));
 }
 
 TEST_F(ApiV3Maintenance, MovesTheLeader) {

@@ -116,9 +116,10 @@ class Source {
 ///     reader:                          Open, Next ─┘              Next ─────┘
 class SnapshotHandler final : public grpc::StreamHandler {
  public:
-  SnapshotHandler(Core* core, MethodStats* stats, grpc::StreamWriter& writer)
+  SnapshotHandler(Core* core, MethodStats* stats, grpc::StreamWriter& writer, metrics::Histogram* duration)
       : core_(core),
         writer_(writer),
+        duration_(*duration),
         counter_(core, stats),
         source_(std::make_shared<Source>(&core->workers().snapshot(), aborted_)),
         guard_(core, &writer, [this] { End(NoLeaderError()); }) {}
@@ -163,9 +164,10 @@ class SnapshotHandler final : public grpc::StreamHandler {
     reading_ = false;
     if (!messages.ok()) return End(ToClientError(messages.status()));
     if (messages->empty()) {
+      const std::chrono::nanoseconds took = SystemClock().Now() - start_;
+      duration_.Observe(took);
       KVORUM_LOG(core_->logger(), kInfo, "successfully sent database snapshot to client",
-                 {"remote", std::string(writer_.info().remote)},
-                 {"took", std::chrono::nanoseconds(SystemClock().Now() - start_)});
+                 {"remote", std::string(writer_.info().remote)}, {"took", took});
       return End(absl::OkStatus());
     }
     for (grpc::Payload& message : *messages) {
@@ -192,6 +194,7 @@ class SnapshotHandler final : public grpc::StreamHandler {
 
   Core* const core_;
   grpc::StreamWriter& writer_;
+  metrics::Histogram& duration_;
   StreamCounter counter_;
   const MonotonicTime start_ = SystemClock().Now();
   const std::shared_ptr<std::atomic<bool>> aborted_ = std::make_shared<std::atomic<bool>>(false);
@@ -206,8 +209,13 @@ class SnapshotHandler final : public grpc::StreamHandler {
 }  // namespace
 
 void RegisterSnapshot(Core* core, grpc::Server* server) {
+  metrics::Histogram* const duration =
+      &core->options().metrics->NewHistogram("etcd_disk_backend_snapshot_duration_seconds",
+                                             "The latency distribution of backend snapshots.", 0.01, 2, 17);
   AddStream(core, server, "/etcdserverpb.Maintenance/Snapshot", grpc::MethodKind::kServerStream,
-            &MakeStream<SnapshotHandler>);
+            [duration](Core* owner, MethodStats* stats, grpc::StreamWriter& writer) {
+              return std::make_unique<SnapshotHandler>(owner, stats, writer, duration);
+            });
 }
 
 }  // namespace kvorum::api_v3

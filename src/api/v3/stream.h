@@ -93,7 +93,7 @@ void AddStream(Core* core, grpc::Server* server, std::string_view path, grpc::Me
   MethodStats* stats = core->metrics().Find(path);
   KVORUM_CHECK(stats != nullptr, "{} is in no service", path);
   stats->counts_itself = true;
-  const Audience audience = AccessRuleOf(path).audience;
+  const Audience audience = stats->method->access.audience;
   server->AddStream(
       std::string(path), kind,
       [core, stats, audience, make](grpc::StreamWriter& writer) -> std::unique_ptr<grpc::StreamHandler> {

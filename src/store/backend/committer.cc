@@ -56,10 +56,7 @@ Committer::Metrics::Metrics(metrics::Registry& registry)
       total_bytes(registry.NewGauge("etcd_mvcc_db_total_size_in_bytes",
                                     "Total size of the underlying database physically allocated in bytes.")),
       in_use_bytes(registry.NewGauge("etcd_mvcc_db_total_size_in_use_in_bytes",
-                                     "Total size of the underlying database logically in use in bytes.")) {
-  registry.NewHistogram("etcd_disk_backend_snapshot_duration_seconds",
-                        "The latency distribution of backend snapshots.", 0.01, 2, 17);
-}
+                                     "Total size of the underlying database logically in use in bytes.")) {}
 
 Committer::Committer(const LmdbOptions* options, Backlog* backlog, const Sizes& sizes, Discard discard)
     : options_(*options), backlog_(*backlog), discard_(std::move(discard)), metrics_(*options->metrics) {

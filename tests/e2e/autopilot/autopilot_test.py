@@ -163,7 +163,8 @@ def test_members_that_are_not_named_call_the_named_one():
 def test_what_would_split_or_stop_the_cluster_is_refused():
     with Fleet() as fleet:
         fleet.boot().says("autopilot is on")
-        assert "autopilot manages this cluster's members" in fleet.tool().run("member", "add", "x", "--peer-urls=http://127.0.0.1:1", status=1)
+        refusal = fleet.tool().run("member", "add", "x", "--peer-urls=http://127.0.0.1:1", status=1)
+        assert "autopilot manages this cluster's members" in refusal and "may have been made" not in refusal
         follower = fleet.followers()[0]
         follower.terminate()
         follower.start(found_by=["--join", fleet.join, "--force-new-cluster"])

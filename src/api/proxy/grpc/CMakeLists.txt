@@ -21,13 +21,14 @@ kvorum_library(proxy_grpc
     watch_proxy.cc
     watch_session.cc
     watch_session_upstream.cc
-  USES base http grpc
+  USES base api_methods http grpc
   LIBS kvorum_proto
   TESTS
     client_port_test.cc
     keep_alive_test.cc
     kv_messages_test.cc
     kv_proxy_test.cc
+    namespaced_methods_test.cc
     range_cache_test.cc
     testing/fake_cluster.cc
     upstream_test.cc

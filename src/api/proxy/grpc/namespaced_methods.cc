@@ -1,47 +1,16 @@
 #include "api/proxy/grpc/namespaced_methods.h"
 
-#include <algorithm>
-#include <array>
 #include <string>
 #include <utility>
 
+#include "api/methods/methods.h"
 #include "api/proxy/grpc/kv_messages.h"
-#include "fmt/format.h"
 #include "proto/history.pb.h"
 #include "proto/v3election.pb.h"
 #include "proto/v3lock.pb.h"
 
 namespace kvorum::proxy_grpc {
 namespace {
-
-/// The methods that read no value and change no key, by service. They concern the whole cluster, so the keys
-/// in a role's permissions are those of the cluster too.
-struct Service {
-  std::string_view name;
-  std::string_view methods;  ///< with a space before and after each
-};
-constexpr std::array kWithoutKeys = {
-    Service{"/etcdserverpb.Auth/",
-            " AuthEnable AuthDisable AuthStatus Authenticate UserAdd UserGet UserList UserDelete "
-            "UserChangePassword "
-            "UserGrantRole UserRevokeRole RoleAdd RoleGet RoleList RoleDelete RoleGrantPermission "
-            "RoleRevokePermission "},
-    Service{"/etcdserverpb.Cluster/", " MemberAdd MemberRemove MemberUpdate MemberList MemberPromote "},
-    Service{"/etcdserverpb.Maintenance/", " Alarm Status Defragment Hash HashKV MoveLeader Downgrade "},
-    Service{"/kvorumpb.Console/", " Session Members Pause Settings "},
-    Service{"/kvorumpb.History/", " At "},
-    Service{"/grpc.reflection.v1.ServerReflection/", " ServerReflectionInfo "},
-    Service{"/grpc.reflection.v1alpha.ServerReflection/", " ServerReflectionInfo "},
-};
-
-bool HasNoKeys(std::string_view method) {
-  return method.find(' ') == std::string_view::npos &&
-         std::ranges::any_of(kWithoutKeys, [method](const Service& service) {
-           return method.starts_with(service.name) &&
-                  service.methods.find(fmt::format(" {} ", method.substr(service.name.size()))) !=
-                      std::string_view::npos;
-         });
-}
 
 // An empty key stays empty, so that the cluster refuses it. A lock or an election may have an empty name.
 
@@ -111,7 +80,10 @@ void StripLeader(const KeyPrefix& prefix, v3electionpb::LeaderResponse* response
 
 absl::StatusOr<grpc::Translation> TranslationOf(const KeyPrefix* prefix, std::string_view method) {
   using grpc::Translation;
-  if (prefix->empty() || HasNoKeys(method)) return Translation();
+  if (prefix->empty()) return Translation();
+  const api_methods::Method* const row = api_methods::FindMethod(method);
+  if (row != nullptr && row->namespacing == api_methods::Namespacing::kRelayed) return Translation();
+  // One branch for each row with kTranslated.
   if (method == "/etcdserverpb.KV/RangeStream")
     return Translation{Rewrite<etcdserverpb::RangeRequest>(prefix, &AddToRangeRequest),
                        Rewrite<etcdserverpb::RangeStreamResponse>(prefix, &StripRange)};

@@ -6,6 +6,7 @@
 #include "absl/container/flat_hash_map.h"
 #include "absl/synchronization/mutex.h"
 #include "absl/synchronization/notification.h"
+#include "api/methods/methods.h"
 #include "api/proxy/grpc/cluster_proxy.h"
 #include "api/proxy/grpc/kv_proxy.h"
 #include "api/proxy/grpc/lease_proxy.h"
@@ -60,10 +61,9 @@ class Dispatcher final : public http::Handler {
   http::Handler* const relay_;
 };
 
-/// Services whose calls write keys that the proxy does not see.
-bool WritesKeys(std::string_view method) {
-  return method.starts_with("/v3lockpb.") || method.starts_with("/v3electionpb.") ||
-         method == "/etcdserverpb.Lease/LeaseRevoke";
+bool InvalidatesCache(std::string_view method) {
+  const api_methods::Method* const row = api_methods::FindMethod(method);
+  return row != nullptr && row->traits.invalidates_cache;
 }
 
 class ProxyImpl final : public Proxy {
@@ -168,7 +168,7 @@ void ProxyImpl::AddServices() {
   grpc::ServerOptions server;
   server.max_receive_bytes = kMaxRequestBytes;
   server.finished = [this](const grpc::ServerOptions::Finished& call) {
-    if (WritesKeys(call.info.method)) cache_.InvalidateAll();
+    if (InvalidatesCache(call.info.method)) cache_.InvalidateAll();
   };
   services_.emplace(std::move(server));
   const auto channel = [this](http::Loop& loop) -> grpc::Channel& { return ChannelOf(loop); };
@@ -190,7 +190,7 @@ void ProxyImpl::AddServices() {
                            .max_request_bytes = options_.cluster.max_send_bytes,
                            .before_answer =
                                [this](std::string_view method) {
-                                 if (WritesKeys(method)) cache_.InvalidateAll();
+                                 if (InvalidatesCache(method)) cache_.InvalidateAll();
                                },
                            .translation = std::bind_front(&TranslationOf, &prefix_)});
   dispatcher_.emplace(&*services_, relay_.get());

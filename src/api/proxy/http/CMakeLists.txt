@@ -10,7 +10,7 @@ kvorum_library(proxy_http
     members.cc
     proxy_metrics.cc
     reverse_proxy.cc
-  USES base http grpc api_v2 api_admin api_gateway
+  USES base http grpc api_v2 api_admin api_gateway api_methods
   TESTS
     cluster_file_test.cc
     director_test.cc

@@ -1,12 +1,11 @@
 #include "api/proxy/http/grpc_forwarder.h"
 
-#include <algorithm>
 #include <atomic>
-#include <iterator>
 #include <utility>
 
 #include "absl/synchronization/notification.h"
 #include "api/admin/exchange.h"
+#include "api/methods/methods.h"
 #include "base/check.h"
 #include "net/grpc/metadata.h"
 #include "net/grpc/relay.h"
@@ -35,32 +34,9 @@ void RunOn(http::Loop& loop, Action action) {
 }  // namespace
 
 bool IsReadMethod(std::string_view method) {
-  static constexpr std::string_view kMethods[] = {
-      "/etcdserverpb.Auth/AuthStatus",
-      "/etcdserverpb.Auth/Authenticate",
-      "/etcdserverpb.Auth/RoleGet",
-      "/etcdserverpb.Auth/RoleList",
-      "/etcdserverpb.Auth/UserGet",
-      "/etcdserverpb.Auth/UserList",
-      "/etcdserverpb.Cluster/MemberList",
-      "/etcdserverpb.KV/Range",
-      "/etcdserverpb.KV/RangeStream",
-      "/etcdserverpb.Lease/LeaseLeases",
-      "/etcdserverpb.Lease/LeaseTimeToLive",
-      "/etcdserverpb.Maintenance/Hash",
-      "/etcdserverpb.Maintenance/HashKV",
-      "/etcdserverpb.Maintenance/Snapshot",
-      "/etcdserverpb.Maintenance/Status",
-      "/etcdserverpb.Watch/Watch",
-      "/grpc.health.v1.Health/Check",
-      "/grpc.health.v1.Health/List",
-      "/grpc.health.v1.Health/Watch",
-      "/grpc.reflection.v1.ServerReflection/ServerReflectionInfo",
-      "/grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo",
-      "/v3electionpb.Election/Leader",
-      "/v3electionpb.Election/Observe",
-  };
-  return std::find(std::begin(kMethods), std::end(kMethods), method) != std::end(kMethods);
+  const api_methods::Method* const row = api_methods::FindMethod(method);
+  return row != nullptr &&
+         (row->effect == api_methods::Effect::kRead || row->effect == api_methods::Effect::kLogin);
 }
 
 /// Lets through what may go on.

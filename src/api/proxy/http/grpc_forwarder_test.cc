@@ -57,7 +57,10 @@ TEST(GrpcForwarder, KnowsWhatMayWrite) {
         "/etcdserverpb.Auth/AuthEnable", "/etcdserverpb.KV/Range/", "/something.New/Read"}) {
     EXPECT_FALSE(IsReadMethod(method)) << method;
   }
-  EXPECT_TRUE(IsReadMethod("/etcdserverpb.Watch/Watch"));
+  for (const std::string_view method : {"/etcdserverpb.Watch/Watch", "/etcdserverpb.Auth/Authenticate",
+                                        "/kvorumpb.History/Changes", "/kvorumpb.Console/Members"}) {
+    EXPECT_TRUE(IsReadMethod(method)) << method;
+  }
 }
 
 }  // namespace
