@@ -63,6 +63,7 @@ bool IsRefusal(const absl::Status& status) {
                                             "auth: ",
                                             "bcrypt: ",
                                             "election: ",
+                                            "httpproxy: zero endpoints",
                                             "membership: "};
   const std::string_view text(status.message().data(), status.message().size());
   return std::ranges::any_of(kRefusals, [text](std::string_view start) { return text.starts_with(start); });
@@ -272,6 +273,14 @@ class Cluster::Impl final : public std::enable_shared_from_this<Impl> {
         request->method == kAuthenticate ? http::Headers() : Metadata(), request->options.max_response_bytes);
   }
 
+  /// Whether the server refused to read the request. gRPC has the same error for a response that is too
+  /// large, so only the size in the message tells the two apart.
+  bool WasTooLargeToReceive(const Request& request, const absl::Status& status) const {
+    const size_t size = request.body.size();
+    return size <= std::min(options.max_receive_bytes, request.options.max_response_bytes) &&
+           HasText(status, "received message larger than max (" + std::to_string(size) + " vs.");
+  }
+
   void OnError(const RequestPtr& request, const absl::Status& status) {
     if (stopped_) return;
     request->sent = false;
@@ -281,7 +290,7 @@ class Cluster::Impl final : public std::enable_shared_from_this<Impl> {
       return Try(request);
     }
     const bool by_learner = HasText(status, kLearner);
-    const bool uncertain = !by_learner && IsUncertain(status);
+    const bool uncertain = !by_learner && IsUncertain(status) && !WasTooLargeToReceive(*request, status);
     const bool is_unavailable = grpc::WasSent(status) && absl::IsUnavailable(status);
     if ((by_learner || is_unavailable || absl::IsDeadlineExceeded(status)) &&
         request->failovers == failovers_)
