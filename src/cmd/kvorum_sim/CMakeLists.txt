@@ -19,6 +19,8 @@ endif()
 foreach(seeds 1-20 21-40)
   kvorum_add_test(sim.seeds_${seeds} COMMAND kvorum-sim --seeds ${seeds} TIMEOUT 900 COST 60)
 endforeach()
+# A member restarts at the index of its snapshot, while an initial member has not published its name.
+kvorum_add_test(sim.seed_8800308 COMMAND kvorum-sim --seed 8800308 TIMEOUT 600)
 kvorum_add_test(sim.seeds_41-200 COMMAND kvorum-sim --seeds 41-200 PART sweeps TIMEOUT 1800 COST 60)
 
 # What a seed does is the same in every process, wherever its memory is.

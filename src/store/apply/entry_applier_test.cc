@@ -1,11 +1,14 @@
 #include "store/apply/entry_applier.h"
 
+#include <array>
 #include <vector>
 
+#include "base/random.h"
 #include "consensus/raft/codec.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "proto/rpc.pb.h"
+#include "store/apply/testing/entries.h"
 #include "store/apply/testing/replica.h"
 
 namespace kvorum::apply {
@@ -62,6 +65,36 @@ TEST(EntryApplier, ComesToTheSameAfterARestart) {
   ASSERT_TRUE(replica.Restart().ok());
   EXPECT_EQ(replica.state().store().Hash(0)->hash, hash);
   EXPECT_THAT(replica.state().auth().UserNames(), ElementsAre("joe"));
+}
+
+// The snapshot describes the members too, but in less detail than the database.
+TEST(EntryApplier, ARestartAtASnapshotChangesNoMember) {
+  using enum raft::ConfChangeType;
+  for (uint64_t seed = 1; seed <= 20; ++seed) {
+    Random random(seed);
+    Observer observer;
+    Replica replica(&observer);
+    ASSERT_TRUE(replica.Add(raft::EntryType::kConfChange, AddMember(Replica::kId.value())).ok());
+    for (int step = 0; step < 15; ++step) {
+      const cluster::Member member{.id = MemberId(1 + random.Below(4)),
+                                   .peer_urls = {"http://m" + std::to_string(step)},
+                                   .name = random.OneIn(1, 2) ? "initial" : "",
+                                   .is_kvorum = random.OneIn(1, 3)};
+      const raft::ConfChange change{
+          .type = std::array{kAddNode, kAddLearnerNode, kUpdateNode, kRemoveNode}[random.Below(4)],
+          .node_id = raft::NodeId(member.id.value()),
+          .context = Bytes::Copy(cluster::ToJson(member))};
+      const bool publishes = replica.state().cluster().Find(member.id) && random.OneIn(1, 3);
+      ASSERT_TRUE(
+          (publishes ? replica.Add(RequestKind::kClusterMemberAttrSet, AttributesBody(member.id, "published"))
+                     : replica.Add(raft::EntryType::kConfChange, raft::Encode(change)))
+              .ok());
+      const std::vector<cluster::Member> before = replica.state().cluster().members();
+      ASSERT_TRUE(replica.TakeSnapshot().ok());
+      ASSERT_TRUE(replica.Restart().ok());
+      ASSERT_EQ(replica.state().cluster().members(), before) << "seed " << seed << ", step " << step;
+    }
+  }
 }
 
 TEST(EntryApplier, AnEntryOfALaterReleaseIsLeftAlone) {

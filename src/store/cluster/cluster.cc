@@ -302,7 +302,7 @@ void Cluster::Restore(const Roster& roster) {
     const std::optional<Member> known = Find(member.id);
     if (known && known->votes()) member.role = Role::kVoter;
     // The v2 store does not say what kind a member is of, nor its name before it has started.
-    if (known && known->is_kvorum && member.name.empty()) member.name = known->name;
+    if (known && member.name.empty()) member.name = known->name;
     if (known && known->name == member.name) {
       member.is_kvorum = known->is_kvorum;
       member.abilities = known->abilities;

@@ -47,6 +47,13 @@ class Replica {
     return absl::OkStatus();
   }
   void Commit() { backend_->CommitNow(); }
+  /// Commits the database, and replaces the log with a snapshot at the applied index.
+  absl::Status TakeSnapshot() {
+    Commit();
+    return log_.ApplySnapshot(
+        {.data = Bytes::Copy(state_->v2().store().SaveView()->ToJson()),
+         .metadata = {.conf_state = state_->conf_state(), .index = log_.LastIndex(), .term = raft::Term(2)}});
+  }
 
  private:
   absl::Status Open() {
