@@ -16,6 +16,7 @@ enum class StatusTag : uint8_t {
   kConflict,     ///< a member's committed entries differ from the leader's
   kWaiting,      ///< the startup should be retried
   kMismatch,     ///< a member's keys differ from another member's
+  kForcedOut,    ///< a forced start has removed the member, so a restart does not help
 };
 
 inline std::string PayloadName(StatusTag tag) { return absl::StrCat("kvorum/", static_cast<int>(tag)); }

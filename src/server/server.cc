@@ -153,7 +153,7 @@ std::vector<Executor*> Server::QuickExecutors() {
 void Server::Start(absl::AnyInvocable<void()> ready) {
   PublishCertificateExpiry(&tls_, &metrics_, platform_.threads().background);
   FollowMemoryLimit(member().options().memory, host_.logger, platform_.threads().background);
-  vitals_.emplace(&metrics_, &member().notices(), platform_.threads().background, host_.logger);
+  vitals_.emplace(&metrics_, &tls_, &member().notices(), platform_.threads().background, host_.logger);
   listeners_.StartInner(apis_->handlers());
   KVORUM_LOG(*host_.logger, kInfo, "now serving peer/client/metrics",
              LogField::Id("local-member-id", member().id().value()),

@@ -11,6 +11,7 @@
 #include "node/health/notice_board.h"
 #include "node/health/problems.h"
 #include "node/health/samples.h"
+#include "server/certificate_metrics.h"
 
 namespace kvorum::server {
 
@@ -19,9 +20,10 @@ namespace kvorum::server {
 class VitalsMonitor {
  public:
   /// Borrows everything, and starts at once. `executor` must have stopped before the monitor is destroyed.
-  VitalsMonitor(const metrics::Registry* metrics, health::NoticeBoard* notices, Executor* executor,
-                Logger* logger)
+  VitalsMonitor(const metrics::Registry* metrics, const ProcessTls* tls, health::NoticeBoard* notices,
+                Executor* executor, Logger* logger)
       : metrics_(*metrics),
+        tls_(*tls),
         notices_(*notices),
         executor_(*executor),
         logger_(*logger),
@@ -38,6 +40,7 @@ class VitalsMonitor {
   void Measure() {
     const health::Samples now(metrics_.Text(health::VitalMetrics()));
     health::Vitals vitals = history_.Add(now, executor_.clock().Now(), executor_.clock().WallNow());
+    vitals.is_peer_issuer_expired = IsPeerIssuerExpired(tls_, executor_.clock().WallNow());
     for (const auto& [kind, certificate] : vitals.certificates) WarnOfExpiry(kind, certificate);
     notices_.SetVitals(std::move(vitals));
   }
@@ -51,6 +54,7 @@ class VitalsMonitor {
   }
 
   const metrics::Registry& metrics_;
+  const ProcessTls& tls_;
   health::NoticeBoard& notices_;
   Executor& executor_;
   Logger& logger_;

@@ -36,6 +36,7 @@ TABLE = {
     "data_dir_flag_missing": Row(events.missing_data_dir_flag),
     "force_flag_left_at_a_restart": Row(events.leftover_force_flag, (1,)),
     "force_flag_left_at_a_power_loss": Row(events.leftover_force_flag, (3,), runs=2),
+    "force_flag_beside_a_quorum_then_a_reboot": Row(events.force_flag_beside_a_quorum),
     "peer_port_blocked": Row(events.blocked_peer_port),
     "forced_then_both_return": Row(events.machines_return_after_a_forced_start, ("12",)),
     "forced_and_restarted_then_both_return": Row(events.machines_return_after_a_forced_start, ("r21",)),

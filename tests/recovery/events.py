@@ -125,6 +125,20 @@ def leftover_force_flag(site, restarted):
     site.configured[survivor].remove(FORCE)
 
 
+def force_flag_beside_a_quorum(site):
+    """The supervisor repeats a forced start while the client writes. Then another machine reboots."""
+    member, rebooted, _ = site.members
+    site.disable(member)
+    site.configured[member].append(FORCE)
+    site.enable(member)
+    site.settle()
+    site.disable(rebooted)
+    site.settle()
+    site.enable(rebooted)
+    yield
+    site.configured[member].remove(FORCE)
+
+
 def blocked_peer_port(site):
     member = site.members[0]
     site.disable(member)

@@ -19,6 +19,7 @@
 #include "cmd/kvorum/startup_log.h"
 #include "cmd/kvorum/watchdog.h"
 #include "consensus/wal/wal.h"
+#include "fmt/format.h"
 #include "node/health/verdicts.h"
 #include "operations/bootstrap/repair.h"
 #include "operations/restore/at_start.h"
@@ -130,7 +131,10 @@ class MemberProcess {
   int OnFailedStart(const absl::Status& status) {
     if (status == apply::RemovedError()) {
       KVORUM_LOG(logger_, kWarn, "server error", {"error", std::string(status.message())});
-      KVORUM_LOG(logger_, kWarn, "data-dir used by this member must be removed");
+      KVORUM_LOG(logger_, kWarn, "data-dir used by this member must be removed",
+                 {"advice",
+                  fmt::format("Delete the data directory only once you know that the cluster is healthy. {}",
+                              bootstrap::kAdviceOnRemoval)});
       return ExitAsRemoved();
     }
     if (server::FallsBackToProxy(config_, status)) {
@@ -140,7 +144,7 @@ class MemberProcess {
     }
     if (server::ExplainDiscoveryFailure(config_, status, logger_)) return kExitFailure;
     KVORUM_LOG(logger_, kFatal, "failed to start etcd", {"error", Explained(status)});
-    return kExitFailure;
+    return HasTag(status, StatusTag::kForcedOut) ? ExitAsRemoved() : kExitFailure;
   }
 
   int Serve(std::unique_ptr<server::Server> server) {
@@ -191,12 +195,13 @@ class MemberProcess {
 
   /// No further write may be acknowledged, so the process exits immediately.
   [[noreturn]] void DieOf(const absl::Status& failure) {
+    const bool is_forced_out = HasTag(failure, StatusTag::kForcedOut);
     KVORUM_LOG(logger_, kFatal,
-               HasTag(failure, StatusTag::kConflict)   ? "history conflict"
-               : HasTag(failure, StatusTag::kMismatch) ? "hash mismatch"
-                                                       : "storage failed",
+               is_forced_out || HasTag(failure, StatusTag::kConflict) ? "history conflict"
+               : HasTag(failure, StatusTag::kMismatch)                ? "hash mismatch"
+                                                                      : "storage failed",
                {"error", Explained(failure)});
-    _exit(kExitFailure);
+    _exit(is_forced_out ? ExitAsRemoved() : kExitFailure);
   }
 
   std::string Explained(const absl::Status& error) const {

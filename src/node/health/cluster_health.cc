@@ -103,10 +103,11 @@ bool ClusterHealth::MayStop(const MemberHealth& member) const {
 const MemberHealth* ClusterHealth::FindExpiredPeer() const {
   const auto found = std::ranges::find_if(members, [](const MemberHealth& member) {
     if (!member.report || !member.report->vitals) return false;
-    const auto& certificates = member.report->vitals->certificates;
-    return certificates.contains("peer-ca") && std::ranges::any_of(certificates, [](const auto& entry) {
-             return entry.first.starts_with("peer") && entry.second.seconds_left <= 0;
-           });
+    const Vitals& vitals = *member.report->vitals;
+    const auto own = vitals.certificates.find("peer");
+    return vitals.is_peer_issuer_expired ||
+           (vitals.certificates.contains("peer-ca") && own != vitals.certificates.end() &&
+            own->second.seconds_left <= 0);
   });
   return found == members.end() || members.size() == 1 ? nullptr : &*found;
 }

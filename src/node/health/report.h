@@ -82,6 +82,8 @@ struct LogReach {
   bool is_refilling = false;  ///< the member lost its log and has not yet received as much again
   /// No later entry of the log changes the membership. 0 from releases up to 0.4.
   uint64_t membership_index = 0;
+  /// No later entry of the log is a client's write. `last_index` from releases up to 1.0.0.
+  uint64_t last_write_index = 0;
 };
 
 /// The flags that give a member's location and intended role.

@@ -74,6 +74,7 @@ void Encode(const Vitals& vitals, kvorumpb::Vitals& encoded) {
   encoded.set_is_archive_failing(vitals.is_archive_failing);
   encoded.set_is_archive_cut_short(vitals.is_archive_cut_short);
   encoded.set_lacks_archive(vitals.lacks_archive);
+  encoded.set_is_peer_issuer_expired(vitals.is_peer_issuer_expired);
   encoded.set_archive_lag(vitals.archive_lag);
   for (const auto& [kind, certificate] : vitals.certificates) {
     kvorumpb::Vitals::Certificate& added = *encoded.add_certificates();
@@ -99,7 +100,8 @@ Vitals Decode(const kvorumpb::Vitals& encoded) {
                 .is_archive_failing = encoded.is_archive_failing(),
                 .is_archive_cut_short = encoded.is_archive_cut_short(),
                 .lacks_archive = encoded.lacks_archive(),
-                .archive_lag = encoded.archive_lag()};
+                .archive_lag = encoded.archive_lag(),
+                .is_peer_issuer_expired = encoded.is_peer_issuer_expired()};
   for (const auto& certificate : encoded.certificates())
     vitals.certificates[certificate.kind()] = {certificate.seconds_left(), certificate.lifetime_seconds()};
   return vitals;
@@ -216,6 +218,7 @@ kvorumpb::MemberReport EncodeReport(const MemberHealth& member) {
   log.set_is_waiting(report.log->is_waiting);
   log.set_is_refilling(report.log->is_refilling);
   log.set_membership_index(report.log->membership_index);
+  log.set_last_write_index(report.log->last_write_index);
   Encode(report.stall, *encoded.mutable_stall());
   *encoded.mutable_profile() = EncodeProfile(report.profile);
   encoded.set_is_starting(report.is_starting);
@@ -257,12 +260,14 @@ kvorumpb::MemberReport EncodeReport(const MemberHealth& member) {
 
 Report DecodeReport(const kvorumpb::MemberReport& encoded) {
   const kvorumpb::LogReach& log = encoded.log();
-  const LogReach reach{.last_term = log.last_term(),
-                       .last_index = log.last_index(),
-                       .acked_index = log.mark(),
-                       .is_waiting = log.is_waiting(),
-                       .is_refilling = log.is_refilling(),
-                       .membership_index = log.membership_index()};
+  const LogReach reach{
+      .last_term = log.last_term(),
+      .last_index = log.last_index(),
+      .acked_index = log.mark(),
+      .is_waiting = log.is_waiting(),
+      .is_refilling = log.is_refilling(),
+      .membership_index = log.membership_index(),
+      .last_write_index = log.last_write_index() != 0 ? log.last_write_index() : log.last_index()};
   std::map<MemberId, Progress> followers;
   for (const kvorumpb::Progress& progress : encoded.followers())
     followers[MemberId(progress.id())] = Decode(progress);

@@ -144,6 +144,7 @@ absl::Status ApplyLoop::ApplyEntry(const raft::Entry& entry) {
     return applied.status();
   }
   apply::EntryApplier::Outcome& outcome = *applied;
+  parts_.shared->last_write.OnApplied(entry, outcome.kind);
   if (outcome.revision != 0) RecordRevision(entry, outcome);
   if (entry.type == raft::EntryType::kNormal && entry.data.empty()) {
     OnFirstOfTerm(entry.term);

@@ -59,8 +59,8 @@ class PeerTransport : public replication::Transport {
 /// Evidence that another machine's history conflicts with this member's.
 struct Conflict {
   MemberId other;
-  std::string url{};  ///< one of its peer URLs; empty if unknown
-  std::string evidence{};
+  std::string url{};       ///< one of its peer URLs; empty if unknown
+  std::string evidence{};  ///< empty if the machine has stopped serving, which ends the conflict
   /// Set if the other member has sent a leader's message to this member. Empty if the histories match.
   std::optional<identity::HistoryId> leader_history{};
 };

@@ -22,12 +22,4 @@ bool IsSameForcedStart(uint64_t history, uint64_t other) {
   return static_cast<uint32_t>(history) == static_cast<uint32_t>(other);
 }
 
-ForcedOutVerdict JudgeForcedOut(const ForcedOutFacts& facts) {
-  const bool is_forced_out = facts.meets_forced_member || (facts.has_yielded && !facts.is_undone);
-  if (!is_forced_out || facts.has_working_quorum) return ForcedOutVerdict::kStart;
-  if (!facts.uses_join) return ForcedOutVerdict::kRefuse;
-  return facts.would_be_admitted && !facts.may_find_quorum ? ForcedOutVerdict::kRejoin
-                                                           : ForcedOutVerdict::kWait;
-}
-
 }  // namespace kvorum::recovery

@@ -25,19 +25,4 @@ bool IsSameForcedStart(uint64_t history, uint64_t other);
 bool IsForcedFrom(const identity::HistoryId& own, const identity::HistoryId& other,
                   std::span<const uint64_t> ancestors = {});
 
-/// What a starting member has found at the addresses of the other members.
-struct ForcedOutFacts {
-  bool meets_forced_member = false;
-  bool has_yielded = false;  ///< to a forced member, which may be restarting now
-  bool is_undone = false;    ///< the member that was forced runs in this member's history again
-  /// The member's own history has a leader, or a quorum that has served beside the forced history.
-  bool has_working_quorum = false;
-  // With --join.
-  bool uses_join = false;
-  bool would_be_admitted = false;  ///< by the leader of the forced history
-  bool may_find_quorum = false;    ///< members that have not responded yet may be a working quorum
-};
-enum class ForcedOutVerdict : uint8_t { kStart, kRefuse, kWait, kRejoin };
-ForcedOutVerdict JudgeForcedOut(const ForcedOutFacts& facts);
-
 }  // namespace kvorum::recovery

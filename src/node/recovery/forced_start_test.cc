@@ -1,6 +1,5 @@
 #include "node/recovery/forced_start.h"
 
-#include <utility>
 #include <vector>
 
 #include "gtest/gtest.h"
@@ -50,23 +49,6 @@ TEST(ForcedStart, IsRecognizedByTheLatestAncestorsAndByNoOtherHistory) {
   EXPECT_FALSE(is_recognized(record.history));
   EXPECT_FALSE(is_recognized(HistoryId()));
   EXPECT_FALSE(is_recognized({.value = 99, .parent = earlier[10].value, .source = "revision 5"}));
-}
-
-TEST(ForcedStart, StopsMembersThatHaveNoWorkingQuorum) {
-  using enum ForcedOutVerdict;
-  const std::pair<ForcedOutFacts, ForcedOutVerdict> rows[] = {
-      {{}, kStart},
-      {{.meets_forced_member = true}, kRefuse},
-      {{.has_yielded = true}, kRefuse},
-      {{.has_yielded = true, .is_undone = true}, kStart},
-      {{.meets_forced_member = true, .has_yielded = true, .is_undone = true}, kRefuse},
-      {{.meets_forced_member = true, .has_yielded = true, .has_working_quorum = true}, kStart},
-      {{.meets_forced_member = true, .uses_join = true}, kWait},
-      {{.meets_forced_member = true, .uses_join = true, .would_be_admitted = true}, kRejoin},
-      {{.meets_forced_member = true, .uses_join = true, .would_be_admitted = true, .may_find_quorum = true},
-       kWait},
-  };
-  for (int row = 0; const auto& [facts, verdict] : rows) EXPECT_EQ(JudgeForcedOut(facts), verdict) << row++;
 }
 
 }  // namespace

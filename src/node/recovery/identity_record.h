@@ -72,6 +72,7 @@ struct Repair {
 
   /// If true, the WAL may lack votes and entries that the member has acknowledged.
   bool is_under_way() const { return stage == Stage::kDecided || stage == Stage::kResyncing; }
+  bool is_pending() const { return stage == Stage::kDetected || is_under_way(); }
   bool operator==(const Repair&) const = default;
 };
 
@@ -106,7 +107,7 @@ struct IdentityRecord {
   /// The index of the last database that came from another member; 0 once a hash comparison has confirmed
   /// that copy (hashes.h).
   uint64_t copied_at = 0;
-  /// The member that this member has yielded to (YieldsTo, JudgeForcedOut); 0 if there is none.
+  /// The member that this member has yielded to (YieldsTo, IsForcedFrom); 0 if there is none.
   MemberId yielded_to{};
   std::string yielded_to_url{};  ///< empty if unknown
   bool is_forced_out = false;    ///< `yielded_to` was forced from this member's history

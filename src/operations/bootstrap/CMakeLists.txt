@@ -5,7 +5,7 @@ kvorum_library(bootstrap COLD
   USES base settings raft wal snap backend bbolt v2store cluster health recovery apply replication member
   LIBS kvorum_proto
   TESTS bootstrap_test.cc etcd_start_test.cc force_new_cluster_test.cc forced_out_test.cc import_test.cc identity_file_test.cc
-        repair_facts_test.cc rivals_test.cc set_aside_test.cc
+        plan_test.cc repair_facts_test.cc rivals_test.cc set_aside_test.cc
   TEST_LIBS kvorum_base_testing)
 
 if(KVORUM_TESTS)

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <memory>
 #include <optional>
 #include <utility>
@@ -14,49 +15,49 @@ namespace kvorum::bootstrap {
 template <typename T>
 class Answers {
  public:
-  /// `options` must outlive every call of All and OneGood.
+  /// `options` must outlive every call of All and Until.
   Answers(size_t count, const Options& options) : options_(options), answers_(count) {}
 
   member::PeerCalls::Done<T> Taker(size_t i, const std::shared_ptr<Answers>& self) {
     return [self, i](absl::StatusOr<T> answer) {
       absl::MutexLock lock(&self->mutex_);
       self->answers_[i] = std::move(answer);
-      ++self->received_;
-      self->has_success_ = self->has_success_ || self->answers_[i]->ok();
     };
   }
   /// Waits for all responses.
-  std::vector<absl::StatusOr<T>> All() { return Await(&Answers::HasAll); }
-  /// Waits for the first successful response, or until all requests have failed.
-  std::vector<absl::StatusOr<T>> OneGood() { return Await(&Answers::HasSuccessOrAll); }
-
- private:
-  std::vector<absl::StatusOr<T>> Await(bool (Answers::*condition)() const) {
-    const absl::Condition holds(this, condition);
+  std::vector<absl::StatusOr<T>> All() {
+    return Until([](const T&) { return false; });
+  }
+  /// Once one response `suffices`, waits only for those positions that are `needed`.
+  std::vector<absl::StatusOr<T>> Until(
+      absl::FunctionRef<bool(const T&)> suffices,
+      absl::FunctionRef<bool(size_t)> needed = [](size_t) { return false; }) {
+    const auto is_done = [&]() ABSL_SHARED_LOCKS_REQUIRED(mutex_) {
+      const bool has_enough =
+          std::ranges::any_of(answers_, [&](const auto& one) { return one && one->ok() && suffices(**one); });
+      for (size_t i = 0; i < answers_.size(); ++i) {
+        if (!answers_[i] && (!has_enough || needed(i))) return false;
+      }
+      return true;
+    };
     if (options_.wait) {
       options_.wait([&] {
-        absl::MutexLock lock(&mutex_);
-        return holds.Eval();
+        const absl::MutexLock lock(&mutex_);
+        return is_done();
       });
     }
-    absl::MutexLock lock(&mutex_);
-    if (!options_.wait) mutex_.Await(holds);
-    return Collect();
-  }
-  bool HasAll() const ABSL_SHARED_LOCKS_REQUIRED(mutex_) { return received_ == answers_.size(); }
-  bool HasSuccessOrAll() const ABSL_SHARED_LOCKS_REQUIRED(mutex_) { return has_success_ || HasAll(); }
-  std::vector<absl::StatusOr<T>> Collect() ABSL_SHARED_LOCKS_REQUIRED(mutex_) {
+    const absl::MutexLock lock(&mutex_);
+    if (!options_.wait) mutex_.Await(absl::Condition(&is_done));
     std::vector<absl::StatusOr<T>> out;
     for (const auto& answer : answers_)
       out.push_back(answer.value_or(absl::UnavailableError("no response yet")));
     return out;
   }
 
+ private:
   const Options& options_;
   absl::Mutex mutex_;
   std::vector<std::optional<absl::StatusOr<T>>> answers_ ABSL_GUARDED_BY(mutex_);
-  size_t received_ ABSL_GUARDED_BY(mutex_) = 0;
-  bool has_success_ ABSL_GUARDED_BY(mutex_) = false;
 };
 
 /// Sends one request to each of `addresses` in parallel. `call` is a method of member::PeerCalls. The

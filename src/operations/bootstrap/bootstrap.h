@@ -32,6 +32,7 @@ struct Layout {
   std::string wal_dir;      ///< data_dir/member/wal, or --wal-dir
   std::string snap_dir;     ///< data_dir/member/snap
   std::string backend_dir;  ///< data_dir/member/backend
+  std::string refusal;      ///< data_dir/member/refused-force: see LocalState::refused_at
   std::string restoring;    ///< data_dir/restoring: a file that is there until a restore is whole
 };
 /// `wal_dir` empty: the default.

@@ -53,7 +53,7 @@ absl::StatusOr<member::PeerMembers> FetchCluster(const Options& options) {
   constexpr std::string_view kOuter = "cannot fetch cluster info from peer urls: ";
   const Urls urls = OtherUrls(options);
   std::vector<absl::StatusOr<member::PeerMembers>> answers =
-      PollMembers(options, urls, options.fetch_timeout)->OneGood();
+      PollMembers(options, urls, options.fetch_timeout)->Until([](const auto&) { return true; });
   for (size_t i = 0; i < urls.size(); ++i) {
     if (answers[i].ok()) return std::move(answers[i]);
     if (absl::IsUnavailable(answers[i].status()) && answers[i].status().message() == "no response yet")

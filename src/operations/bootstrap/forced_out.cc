@@ -94,32 +94,25 @@ std::optional<Plan> YieldToForcedStart(StartContext& start) {
   std::string url;
   const Greeting* const forced = FindForcedMember(start, fellows, url);
   if (forced == nullptr && !record.is_forced_out) return std::nullopt;
-  const Greeting* const leader = start.heard.Find([forced](const Greeting& peer) {
-    return forced != nullptr && peer.history == forced->history && peer.leader == peer.id;
-  });
-  const auto has_returned = [&](const Greeting& peer) {
+  // The member that was forced runs in this member's history again.
+  const bool is_undone = std::ranges::any_of(start.heard.probed, [&](const Greeting& peer) {
     return peer.id == record.yielded_to && RunsOwnHistory(start, peer);
-  };
-  const recovery::ForcedOutVerdict verdict =
-      recovery::JudgeForcedOut({.meets_forced_member = forced != nullptr,
-                                .has_yielded = record.is_forced_out,
-                                .is_undone = std::ranges::any_of(start.heard.probed, has_returned),
-                                .has_working_quorum = HasWorkingQuorum(start),
-                                .uses_join = start.flags.uses_join,
-                                .would_be_admitted = leader != nullptr && leader->objection.empty(),
-                                .may_find_quorum = MayFindQuorum(start, fellows)});
-  if (verdict == recovery::ForcedOutVerdict::kStart) {
+  });
+  if ((forced == nullptr && is_undone) || HasWorkingQuorum(start)) {
     record.StopYielding();
     return std::nullopt;
   }
   if (forced != nullptr) record.YieldToForced(forced->id, url);
-  if (verdict == recovery::ForcedOutVerdict::kRefuse)
+  if (!start.flags.uses_join)
     return start.Do(Plan::Action::kRefuse, DescribeForcedOut(record, start.local.record_path));
+  const Greeting* const leader = start.heard.Find([forced](const Greeting& peer) {
+    return forced != nullptr && peer.history == forced->history && peer.leader == peer.id;
+  });
   const std::string why = fmt::format(
       "member {:x} at {} belongs to a cluster that was started with --force-new-cluster, which has removed "
       "this member",
       record.yielded_to.value(), record.yielded_to_url);
-  if (verdict == recovery::ForcedOutVerdict::kWait || leader == nullptr) {
+  if (leader == nullptr || !leader->objection.empty() || MayFindQuorum(start, fellows)) {
     return start.Wait(
         fmt::format("to rejoin as a new member, and keeping the files in place until then: {}{}{}", why,
                     leader != nullptr && !leader->objection.empty() ? "; " : "",

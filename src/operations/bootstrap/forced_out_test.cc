@@ -82,7 +82,7 @@ TEST(ForcedOut, AMemberYieldsUnlessItsQuorumWorks) {
 }
 
 TEST(ForcedOut, AMemberRemembersThatWhileTheForcedMemberIsDown) {
-  for (const std::string_view found : {"--", "SS", "-R"})
+  for (const std::string_view found : {"--", "SS", "-R", "RF"})
     EXPECT_EQ(PlanOf({.found = found, .has_yielded = true}).action, Action::kRefuse) << found;
   for (const std::string_view found : {"-L", "FL", "R-"}) {
     const Plan plan = PlanOf({.found = found, .has_yielded = true});

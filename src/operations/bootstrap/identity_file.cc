@@ -296,4 +296,16 @@ absl::Status WriteOrigin(Env& env, const std::string& member_dir, std::string_vi
   return Replace(env, member_dir + "/origin", Seal(origin));
 }
 
+uint64_t ReadRefusal(Env& env, const std::string& path) {
+  const std::optional<std::string> content = ReadSmallFile(env, path).value_or("");
+  uint64_t index = 0;
+  return !content || absl::SimpleAtoi(Unseal(*content).value_or(""), &index) ? index : kUnknownIndex;
+}
+
+absl::Status WriteRefusal(Env& env, const std::string& path, uint64_t index) {
+  if (index != 0) return Replace(env, path, Seal(std::to_string(index)));
+  KVORUM_RETURN_IF_ERROR(env.RemoveTree(path));
+  return env.SyncDirectory(ParentDirectory(path));
+}
+
 }  // namespace kvorum::bootstrap

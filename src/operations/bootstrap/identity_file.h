@@ -54,4 +54,8 @@ std::optional<IdentityRecord> DecodeIdentity(std::string_view content);
 absl::StatusOr<std::string> ReadOrigin(Env& env, const std::string& member_dir);
 absl::Status WriteOrigin(Env& env, const std::string& member_dir, std::string_view origin);
 
+/// The file for LocalState::refused_at, which is absent for 0. An unreadable file gives kUnknownIndex.
+uint64_t ReadRefusal(Env& env, const std::string& path);
+absl::Status WriteRefusal(Env& env, const std::string& path, uint64_t index);
+
 }  // namespace kvorum::bootstrap

@@ -67,6 +67,7 @@ absl::Status ForgetHistoryBeforeRestore(const Options& options, Prepared& prepar
     KVORUM_RETURN_IF_ERROR(env.RemoveTree(layout.member_dir + "/origin"));
   }
   KVORUM_RETURN_IF_ERROR(env.RemoveTree(layout.member_dir + "/moments"));
+  KVORUM_RETURN_IF_ERROR(env.RemoveTree(layout.refusal));
   KVORUM_RETURN_IF_ERROR(env.SyncDirectory(layout.member_dir));
   return prepared.record->Update([](IdentityRecord& changed) { changed = {}; });
 }
@@ -102,6 +103,7 @@ Layout LayoutOf(const std::string& data_dir, const std::string& wal_dir) {
   layout.wal_dir = wal_dir.empty() ? layout.member_dir + "/wal" : wal_dir;
   layout.snap_dir = layout.member_dir + "/snap";
   layout.backend_dir = layout.member_dir + "/backend";
+  layout.refusal = layout.member_dir + "/refused-force";
   layout.restoring = data_dir + "/" + std::string(kRestoringName);
   return layout;
 }
@@ -131,8 +133,12 @@ absl::StatusOr<LocalState> Inspect(const Options& options, Prepared& prepared) {
   KVORUM_ASSIGN_OR_RETURN(prepared.record, IdentityFile::Open(options));
   KVORUM_ASSIGN_OR_RETURN(prepared.origin, ReadOrigin(env, layout.member_dir));
   KVORUM_RETURN_IF_ERROR(ForgetHistoryBeforeRestore(options, prepared));
-  LocalState local{
-      .record = prepared.record->Get(), .record_path = prepared.record->path(), .wal_dir = layout.wal_dir};
+  LocalState local{.record = prepared.record->Get(),
+                   .read_log = [&options, layout] { return ReadSalvage(layout, options.wal).log_end; },
+                   .refused_at = ReadRefusal(env, layout.refusal),
+                   .record_path = prepared.record->path(),
+                   .refusal_path = layout.refusal,
+                   .wal_dir = layout.wal_dir};
   KVORUM_ASSIGN_OR_RETURN(local.has_log, wal::Exists(env, layout.wal_dir));
   KVORUM_ASSIGN_OR_RETURN(local.has_database, env.Exists(layout.backend_dir));
   // The identity file may be left over from a removed member, while the WAL is another member's.
@@ -143,9 +149,7 @@ absl::StatusOr<LocalState> Inspect(const Options& options, Prepared& prepared) {
   }
   local.has_served = local.record.peers || prepared.record->has_lost_peers();
   prepared.initialized = local.has_log;
-  if (!options.join) return local;
-  local.read_log = [&options, layout] { return ReadSalvage(layout, options.wal).log_end; };
-  Adopt(options, prepared, *options.join, local);
+  if (options.join) Adopt(options, prepared, *options.join, local);
   return local;
 }
 

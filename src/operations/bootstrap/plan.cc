@@ -85,18 +85,8 @@ std::optional<Plan> ForceIfRequested(StartContext& start) {
     return start.Do(Action::kRefuse,
                     "--force-new-cluster needs an existing member's data, but this data directory has no WAL",
                     "Use another member");
-  if (std::optional<Plan> refusal = CheckRivals(start)) return refusal;
-  const auto has_removed = [&start](const Greeting& peer) {
-    return start.own.StandingWith(peer) >= Standing::kReplaced;
-  };
-  if (const Greeting* const newer = start.heard.Find(has_removed)) {
-    return start.Do(
-        Action::kRefuse,
-        fmt::format(
-            "--force-new-cluster would discard newer data: {} has recorded the removal of this member",
-            newer->url()),
-        "Use --force-new-cluster on that member instead, or stop that member first");
-  }
+  if (std::optional<Plan> refusal = CheckForcedStart(start)) return refusal;
+  start.refused_at = 0;
   start.record.repair = {};
   return start.Do(Action::kForce);
 }
@@ -128,12 +118,12 @@ std::optional<Plan> AwaitAdmission(StartContext& start) {
 }
 
 std::optional<Plan> RefuseIfAlreadyRunning(StartContext& start) {
-  if (!start.flags.uses_join) return CheckRivals(start);
+  if (!start.flags.uses_join) return RefuseDuplicate(start);
   if (!IsReturning(start)) return std::nullopt;
   // What the others report about this ID is saved with any plan from here on, including a refusal.
   if (start.WorstStanding() >= Standing::kReplaced) start.record.stage = Stage::kRemoved;
   if (start.HasRun()) start.record.stage = std::max(start.record.stage, Stage::kMember);
-  return CheckRivals(start);
+  return RefuseDuplicate(start);
 }
 
 std::optional<Plan> StayOutIfRemoved(StartContext& start) {
@@ -192,7 +182,7 @@ std::optional<Plan> RejoinAsNewMember(StartContext& start) {
     return start.Wait(
         fmt::format("for a member of cluster {:x} to tell whether this removed member may rejoin",
                     start.record.cluster.value()),
-        "If no other member is left, start this member once with --force-new-cluster");
+        std::string(kAdviceOnRemoval));
   }
   if (!start.local.has_log && !start.record.repair.is_under_way() && start.record.stage == Stage::kMember)
     return LeaveOnceLeaderExists(
@@ -210,8 +200,7 @@ std::optional<Plan> HoldBackStaleOnlyVoter(StartContext& start) {
     return start.Wait("briefly in case other members contact this member");
   const std::vector<const Greeting*> others = start.Members();
   const auto newest = std::ranges::max_element(others, {}, &Greeting::applied_index);
-  if (newest == others.end() || !start.local.read_log || start.record.repair.is_under_way())
-    return std::nullopt;
+  if (newest == others.end() || start.record.repair.is_under_way()) return std::nullopt;
   const bool votes_alone = (*newest)->VotesAlone(start.record.id);
   const std::optional<LogEnd> end = votes_alone || !knows_voter ? start.local.read_log() : std::nullopt;
   if (!end ||
@@ -226,28 +215,18 @@ std::optional<Plan> HoldBackStaleOnlyVoter(StartContext& start) {
 }
 
 std::optional<Plan> UseStoredData(StartContext& start) {
-  using recovery::DataVerdict;
   const LocalState& local = start.local;
+  const IdentityRecord& record = start.record;
+  if (record.stage == Stage::kRemoved && local.has_log) return start.Do(Action::kStayOut);
+  if (record.repair.stage == Repair::Stage::kResyncing) return start.Do(Action::kResync);
+  if (record.repair.is_pending()) return start.Do(Action::kRepair);
+  if (record.is_restore_pending) return start.Do(Action::kRestore);
+  if (local.has_log) return start.Do(Action::kRestart);
   const bool has_served =
-      start.flags.uses_join ? start.record.stage == Stage::kMember : local.has_served && local.has_database;
-  switch (recovery::JudgeStoredData(start.record, {.has_log = local.has_log, .has_served = has_served})) {
-    case DataVerdict::kStayOut:
-      return start.Do(Action::kStayOut);
-    case DataVerdict::kRepair:
-      return start.Do(Action::kRepair);
-    case DataVerdict::kResync:
-      return start.Do(Action::kResync);
-    case DataVerdict::kRestore:
-      return start.Do(Action::kRestore);
-    case DataVerdict::kServe:
-      return start.Do(Action::kRestart);
-    case DataVerdict::kRecordLoss:
-      return start.Do(Action::kRecordDataLoss,
-                      fmt::format("this member has run before, but there is no WAL in {}", local.wal_dir));
-    case DataVerdict::kEmpty:
-      break;
-  }
-  return std::nullopt;
+      start.flags.uses_join ? record.stage == Stage::kMember : local.has_served && local.has_database;
+  if (!has_served) return std::nullopt;
+  return start.Do(Action::kRecordDataLoss,
+                  fmt::format("this member has run before, but there is no WAL in {}", local.wal_dir));
 }
 
 /// The table of docs/internals/architecture.md, "Starting a member". A row returns nothing if it does not

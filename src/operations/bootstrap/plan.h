@@ -20,15 +20,22 @@ using recovery::LogEnd;
 using recovery::Peers;
 using recovery::Repair;
 
+/// See LocalState::refused_at.
+inline constexpr uint64_t kUnknownIndex = UINT64_MAX;
+
 struct LocalState {
   IdentityRecord record{};
   bool has_log = false;
   bool has_database = false;
   bool has_served = false;
-  /// Reads the whole WAL. Nothing if that fails. May be null.
-  std::function<std::optional<LogEnd>()> read_log = nullptr;
+  /// Reads the whole WAL. Nothing if that fails.
+  std::function<std::optional<LogEnd>()> read_log = [] { return std::optional<LogEnd>(); };
+  /// 0 unless a forced start has been refused, and no other start has followed. Then the Raft log index of
+  /// the newest write that another member has reported at the refusal or later.
+  uint64_t refused_at = 0;
   // For messages.
   std::string record_path{};
+  std::string refusal_path{};
   std::string wal_dir{};
 };
 
@@ -64,8 +71,9 @@ struct Heard {
     absl::StatusOr<member::Greeting> greeting;
   };
   struct Process : member::Greeting {
-    bool reports_conflict = false;      ///< see maintenance::ConflictReporter
-    std::vector<uint64_t> ancestors{};  ///< see IdentityRecord::ancestors
+    bool reports_conflict = false;              ///< see maintenance::ConflictReporter
+    std::vector<uint64_t> ancestors{};          ///< see IdentityRecord::ancestors
+    uint64_t last_write_index = kUnknownIndex;  ///< see health::LogReach; etcd reports no index
   };
   std::vector<Reply> replies{};
   std::vector<member::Greeting> calls{};  ///< received from members since the process started
@@ -103,6 +111,7 @@ struct Plan {
   };
   Action action = Action::kWait;
   IdentityRecord record{};  ///< must be saved before the action, and before the next handshake
+  uint64_t refused_at = 0;  ///< the next LocalState::refused_at
   std::string reason{};
   std::string advice{};  ///< for the operator; set for every wait that may last
 };
@@ -110,6 +119,9 @@ struct Plan {
 /// The known peer URLs that have not been sent a handshake in this iteration.
 std::vector<std::string> HandshakeTargets(const LocalState& local, const Flags& flags, const Heard& heard);
 member::Greeting GreetingOf(const LocalState& local, const Flags& flags, const Heard& heard);
+/// A member whose Raft log has its own removal cannot be forced.
+inline constexpr std::string_view kAdviceOnRemoval =
+    "If no other member is left, `kvorumutl restore DATA_DIR` creates a new cluster from this member's data";
 /// Why a member with IdentityRecord::yielded_to does not serve, and what an operator can do.
 std::string DescribeYielding(MemberId leader);
 /// The same for IdentityRecord::is_forced_out, without --join.

@@ -1,5 +1,6 @@
 #include "operations/bootstrap/probe.h"
 
+#include <algorithm>
 #include <memory>
 #include <utility>
 
@@ -8,7 +9,7 @@
 namespace kvorum::bootstrap {
 
 std::vector<Heard::Process> Probe(const Options& options, const IdentityRecord& record,
-                                  const Addresses& addresses) {
+                                  const Addresses& addresses, bool leader_suffices) {
   using member::PeerCalls;
   using Stage = member::Greeting::Stage;
   if (options.calls == nullptr || addresses.empty()) return {};
@@ -17,9 +18,16 @@ std::vector<Heard::Process> Probe(const Options& options, const IdentityRecord& 
   const auto timeout = options.force_new_cluster ? options.ask_timeout : options.election_timeout;
   const auto version_calls = CallEach<member::PeerVersions>(options, targets, &PeerCalls::Versions, timeout);
   const auto list_calls = CallEach<member::PeerMembers>(options, targets, &PeerCalls::Members, timeout);
-  const auto reports = CallEach<health::Report>(options, targets, &PeerCalls::Report, timeout)->All();
-  const auto versions = version_calls->All();
-  const auto lists = list_calls->All();
+  const auto suffices = [&](const health::Report& report) {
+    return leader_suffices && report.leader == report.id && report.history == record.history;
+  };
+  const auto reports =
+      CallEach<health::Report>(options, targets, &PeerCalls::Report, timeout)->Until(suffices);
+  const bool has_leader =
+      std::ranges::any_of(reports, [&](const auto& one) { return one.ok() && suffices(*one); });
+  const auto lists = list_calls->Until([&](const auto&) { return has_leader; },
+                                       [&reports](size_t i) { return reports[i].ok(); });
+  const auto versions = version_calls->Until([&](const auto&) { return has_leader; });
 
   std::vector<Heard::Process> found;
   size_t next = 0;
@@ -38,6 +46,7 @@ std::vector<Heard::Process> Probe(const Options& options, const IdentityRecord& 
                       .leader = report.leader},
                      !report.conflicts.empty(),
                      report.ancestors});
+    if (report.log) found.back().last_write_index = report.log->last_write_index;
   }
   return found;
 }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/planted_bug.h"
 #include "fmt/format.h"
 #include "operations/bootstrap/forced_out.h"
 #include "operations/bootstrap/repair_facts.h"
@@ -24,15 +25,6 @@ const Greeting* FindProcess(const StartContext& start, absl::FunctionRef<bool(co
   const auto matches = [&](const Greeting& peer) { return peer.cluster == start.own.cluster && which(peer); };
   const auto probed = std::ranges::find_if(start.heard.probed, matches);
   return probed == start.heard.probed.end() ? start.heard.Find(matches) : &*probed;
-}
-
-const Greeting* FindDuplicate(const StartContext& start) {
-  const Greeting& own = start.own;
-  if (start.flags.uses_join)
-    return start.heard.Find([&own](const Greeting& peer) { return own.IsDisplacedBy(peer); });
-  return FindProcess(start, [&own](const Greeting& peer) {
-    return peer.id == own.id && peer.stage == Greeting::Stage::kRunning && own.SharesHistoryWith(peer);
-  });
 }
 
 bool IsRunning(const StartContext& start, MemberId id) {
@@ -61,34 +53,74 @@ bool IsSeparateCopy(const StartContext& start) {
   return !AdvertisesRememberedUrls(*record.peers, start.flags) && !IsStarting(start, record.id);
 }
 
-/// After a power loss, a member with a leftover flag may be up before the others.
-bool MayGetQuorumSoon(const StartContext& start) {
-  const IdentityRecord& record = start.record;
-  const Heard& heard = start.heard;
-  const bool expects_all = !heard.has_listened || record.history.is_forced();
-  return !heard.has_waited_long && IsQuorum(RememberedMembers(record), [&](MemberId id) {
-    return id != record.id && (expects_all || IsRunning(start, id) || IsStarting(start, id));
+/// The leader, or a voter that follows a leader which this member cannot reach.
+const Greeting* FindLeader(const StartContext& start) {
+  return FindProcess(start, [&start](const Greeting& peer) {
+    const cluster::Member* const entry = peer.Find(peer.id);
+    return peer.leader == peer.id || (peer.leader != MemberId(0) && peer.leader != start.record.id &&
+                                      entry != nullptr && entry->votes() && !IsRunning(start, peer.leader));
   });
 }
 
-const Greeting* FindLeader(const StartContext& start) {
-  return FindProcess(start, [](const Greeting& peer) { return peer.leader == peer.id; });
+bool MayGetQuorumSoon(const StartContext& start) {
+  const Heard& heard = start.heard;
+  return !heard.has_waited_long && IsQuorum(RememberedMembers(start.record), [&](MemberId id) {
+    return id != start.record.id && (!heard.has_listened || IsRunning(start, id) || IsStarting(start, id));
+  });
 }
 
-/// A process whose cluster has or may regain a quorum without this member; null if there is none.
-const Greeting* FindOtherQuorum(const StartContext& start) {
-  // A supervisor repeats a refused start, and a leftover flag must not succeed as soon as one member reboots.
-  const IdentityRecord& record = start.record;
-  const bool may_be_leftover =
-      record.history.is_forced() || (record.yielded_to != MemberId(0) && !record.is_forced_out);
-  const Greeting* rival = FindProcess(start, [&](const Greeting& peer) {
-    const bool expects_all = may_be_leftover && peer.Find(record.id) != nullptr &&
-                             (start.own.SharesHistoryWith(peer) || peer.id == record.yielded_to);
-    return IsQuorum(peer.members,
-                    [&](MemberId id) { return expects_all ? id != record.id : IsRunning(start, id); });
+std::optional<Plan> RefuseBesideRival(const StartContext& start) {
+  if (std::optional<Plan> refusal = RefuseDuplicate(start)) return refusal;
+  const Greeting* rival = FindProcess(start, [&start](const Greeting& peer) {
+    return IsQuorum(peer.members, [&start](MemberId id) { return IsRunning(start, id); }) ||
+           start.own.StandingWith(peer) >= Greeting::Standing::kReplaced;
   });
   // A leader that has lost its quorum steps down within two election timeouts.
-  return rival == nullptr && start.heard.has_listened ? FindLeader(start) : rival;
+  if (rival == nullptr && start.heard.has_listened) rival = FindLeader(start);
+  if (rival == nullptr) return std::nullopt;
+  const bool has_removed = start.own.StandingWith(*rival) >= Greeting::Standing::kReplaced;
+  return start.Do(
+      Plan::Action::kRefuse,
+      fmt::format("--force-new-cluster would cause split brain: {} is running, and {}", rival->url(),
+                  has_removed ? "has recorded the removal of this member"
+                              : "its cluster has or may regain a quorum without this member"),
+      "Start without --force-new-cluster. To force a new cluster on purpose, stop the other members "
+      "first. To examine a copy, start the copy without --join, and with other peer URLs");
+}
+
+/// Raises `index` to the newest write that a running member reports. Indexes of two histories do not compare.
+uint64_t NewestWrite(const StartContext& start, uint64_t index) {
+  const std::vector<Heard::Process>& probed = start.heard.probed;
+  const auto add = [&](const Greeting& peer, uint64_t reported) {
+    const bool compares = start.own.SharesHistoryWith(peer) && !start.record.is_forcing;
+    if (peer.cluster == start.own.cluster && peer.stage == Greeting::Stage::kRunning)
+      index = std::max(index, compares ? reported : kUnknownIndex);
+  };
+  for (const Heard::Process& peer : probed) add(peer, peer.last_write_index);
+  for (const Heard::Reply& reply : start.heard.replies) {
+    if (reply.greeting.ok() && std::ranges::count(probed, reply.greeting->id, &Greeting::id) == 0)
+      add(*reply.greeting, reply.greeting->applied_index.value());
+  }
+  return index;
+}
+
+/// A supervisor repeats a refused start until the others are down, and the others take writes meanwhile.
+/// `refusal` is the present one, if any.
+std::optional<Plan> RefuseIfBehind(StartContext& start, std::optional<Plan> refusal) {
+  start.refused_at = NewestWrite(start, std::max<uint64_t>(start.refused_at, 1));
+  if (refusal) refusal->refused_at = start.refused_at;
+  const uint64_t kept = start.local.read_log().value_or(LogEnd()).commit.value();
+  if (start.refused_at <= kept) return refusal;
+  Plan plan = refusal.value_or(
+      start.Do(Plan::Action::kRefuse, "--force-new-cluster has been refused before",
+               "Start without --force-new-cluster, or force the member with the newest data"));
+  plan.reason += start.refused_at == kUnknownIndex
+                     ? ". The other members may have any number of writes that this member lacks"
+                     : fmt::format(". This member is {} Raft log entries behind the other members' writes",
+                                   start.refused_at - kept);
+  plan.advice += ". To force this member and discard those writes, stop the other members, and then delete " +
+                 start.local.refusal_path;
+  return plan;
 }
 
 /// The handshake has already waited for a dead peer.
@@ -143,40 +175,31 @@ Addresses ProbeTargets(const LocalState& local, const Flags& flags, const Heard&
   return addresses;
 }
 
-std::optional<Plan> CheckRivals(const StartContext& start) {
-  const bool forces = start.flags.force_new_cluster && !start.record.is_restore_pending;
-  const Greeting* const duplicate = FindDuplicate(start);
-  const Greeting* const rival = forces ? FindOtherQuorum(start) : nullptr;
-  const recovery::Rivals rivals{
-      .is_forced = forces,
-      .is_separate_copy = forces && IsSeparateCopy(start),
-      .has_duplicate = duplicate != nullptr,
-      .has_quorum = rival != nullptr,
-      .may_get_quorum = forces && (FindLeader(start) != nullptr || MayGetQuorumSoon(start))};
-  switch (recovery::JudgeRivals(rivals)) {
-    case recovery::RivalVerdict::kRefuseDuplicate:
-      return start.Do(
-          Plan::Action::kRefuse,
-          fmt::format("member {:x} is already running at {}: either one data directory is a clone of the "
-                      "other, or both machines were first started with the same flags",
-                      start.record.id.value(), duplicate->url()),
-          "Either machine may have the newer data. Keep the one that you need, and move the other's data "
-          "directory away");
-    case recovery::RivalVerdict::kRefuseSplitBrain:
-      return start.Do(
-          Plan::Action::kRefuse,
-          fmt::format(
-              "--force-new-cluster would cause split brain: {} is running, and its cluster has or may "
-              "regain a quorum without this member",
-              rival->url()),
-          "Start without --force-new-cluster. To force a new cluster on purpose, stop the other members "
-          "first. To examine a copy, start the copy without --join, and with other peer URLs");
-    case recovery::RivalVerdict::kWait:
-      return start.Wait("before forcing a new cluster, in case the other members are about to form a quorum");
-    case recovery::RivalVerdict::kStart:
-      break;
-  }
-  return std::nullopt;
+std::optional<Plan> RefuseDuplicate(const StartContext& start) {
+  const Greeting& own = start.own;
+  const Greeting* const duplicate =
+      start.flags.uses_join
+          ? start.heard.Find([&own](const Greeting& peer) { return own.IsDisplacedBy(peer); })
+          : FindProcess(start, [&own](const Greeting& peer) {
+              return peer.id == own.id && peer.stage == Greeting::Stage::kRunning &&
+                     own.SharesHistoryWith(peer);
+            });
+  if (duplicate == nullptr || IsPlanted(PlantedBug::kCloneTrusted)) return std::nullopt;
+  return start.Do(
+      Plan::Action::kRefuse,
+      fmt::format("member {:x} is already running at {}: either one data directory is a clone of the "
+                  "other, or both machines were first started with the same flags",
+                  start.record.id.value(), duplicate->url()),
+      "Either machine may have the newer data. Keep the one that you need, and move the other's data "
+      "directory away");
+}
+
+std::optional<Plan> CheckForcedStart(StartContext& start) {
+  if (IsSeparateCopy(start)) return std::nullopt;
+  std::optional<Plan> refusal = RefuseBesideRival(start);
+  if (refusal || start.refused_at != 0) refusal = RefuseIfBehind(start, std::move(refusal));
+  if (refusal || (FindLeader(start) == nullptr && !MayGetQuorumSoon(start))) return refusal;
+  return start.Wait("before forcing a new cluster, in case the other members are about to form a quorum");
 }
 
 }  // namespace kvorum::bootstrap

@@ -10,7 +10,7 @@
 namespace kvorum::bootstrap {
 
 // The check that a start competes with no running process. A rival is another process with this member's ID
-// or, for a forced start, a quorum of the other members. The functions are pure.
+// or, for a forced start, the other members. The functions are pure.
 
 /// Peer URLs by the member that was last known there.
 using Addresses = std::map<MemberId, std::vector<std::string>>;
@@ -19,7 +19,8 @@ Addresses ProbeTargets(const LocalState& local, const Flags& flags, const Heard&
 
 bool IsQuorum(const std::vector<cluster::Member>& members, absl::FunctionRef<bool(MemberId)> which);
 
-/// A refusal or a wait; nothing if the start may go on.
-std::optional<Plan> CheckRivals(const StartContext& start);
+// Each returns nothing if the start may go on.
+std::optional<Plan> RefuseDuplicate(const StartContext& start);
+std::optional<Plan> CheckForcedStart(StartContext& start);
 
 }  // namespace kvorum::bootstrap

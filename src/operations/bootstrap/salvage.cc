@@ -78,7 +78,8 @@ Salvage ReadDatabaseAndLog(const Layout& layout, const wal::Options& options) {
     return member.votes() == (member.id == self);
   };
   salvage.log_end = {.index = last.index,
-                     .is_only_voter = !members.empty() && std::ranges::all_of(members, votes_as_expected)};
+                     .is_only_voter = !members.empty() && std::ranges::all_of(members, votes_as_expected),
+                     .commit = log->hard_state.commit};
   if (salvage.members.empty()) salvage.members = std::move(members);
   return salvage;
 }

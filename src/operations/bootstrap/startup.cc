@@ -51,7 +51,9 @@ class Iteration {
     heard_.has_listened = waited_ > ListeningTime();
     heard_.has_waited_long = waited_ > kLongWaitTimeouts * options_.election_timeout;
     if (join_ != nullptr) ExchangeHandshakes();
-    heard_.probed = Probe(options_, local_.record, ProbeTargets(local_, flags_, heard_));
+    const Addresses targets = ProbeTargets(local_, flags_, heard_);
+    heard_.probed =
+        Probe(options_, local_.record, targets, IsPlainRestart() && !targets.contains(local_.record.id));
     const Plan plan = Decide(local_, flags_, heard_);
     KVORUM_RETURN_IF_ERROR(Save(plan));
     const std::string text = plan.advice.empty() ? plan.reason : plan.reason + ". " + plan.advice;
@@ -59,12 +61,10 @@ class Iteration {
       case Action::kWait:
         return WaitingError(text);
       case Action::kRefuse:
-        return absl::FailedPreconditionError(text);
+        return plan.record.is_forced_out && !options_.force_new_cluster
+                   ? Tagged(StatusTag::kForcedOut, absl::FailedPreconditionError(text))
+                   : absl::FailedPreconditionError(text);
       case Action::kStayOut:
-        KVORUM_LOG(
-            *options_.wal.logger, kWarn,
-            "this member was removed from the cluster. Delete its data directory only once you know that the "
-            "cluster is healthy; if the cluster is lost, --force-new-cluster recovers from this data");
         return apply::RemovedError();
       case Action::kRecordDataLoss:
         return OnCorruption(absl::DataLossError(text));
@@ -102,6 +102,12 @@ class Iteration {
   }
 
  private:
+  /// Whether a response from the leader decides the start, so that an unreachable member causes no delay.
+  bool IsPlainRestart() const {
+    return !options_.force_new_cluster && local_.has_log && local_.record.history.is_committed() &&
+           !local_.record.repair.is_pending();
+  }
+
   /// Members call a missing machine once per election timeout.
   std::chrono::nanoseconds ListeningTime() const {
     const std::chrono::nanoseconds timeout = options_.election_timeout;
@@ -162,7 +168,13 @@ class Iteration {
       const MonotonicTime deadline = options_.wal.clock->Now() + options_.ask_timeout;
       for (size_t i = 0; i < urls.size(); ++i)
         options_.calls->Greet(urls[i], own, deadline, answers->Taker(i, answers));
-      std::vector<absl::StatusOr<member::Greeting>> greetings = answers->All();
+      std::vector<absl::StatusOr<member::Greeting>> greetings = answers->Until(
+          [&](const member::Greeting& peer) {
+            const cluster::Member* const entry = own.SharesHistoryWith(peer) ? peer.Find(own.id) : nullptr;
+            return IsPlainRestart() && !own.has_moved && peer.leader == peer.id && entry != nullptr &&
+                   entry->peer_urls == own.profile.peer_urls;
+          },
+          [&](size_t i) { return std::ranges::count(own.profile.peer_urls, urls[i]) != 0; });
       for (size_t i = 0; i < urls.size(); ++i)
         heard_.replies.push_back({.url = urls[i], .greeting = std::move(greetings[i])});
     }
@@ -197,6 +209,8 @@ class Iteration {
     if (plan.action == Action::kTakeNewId && was_other_member && (local_.has_log || local_.has_database))
       KVORUM_RETURN_IF_ERROR(
           SetAside(env, prepared_.layout, is_intact ? OldFiles::kMismatched : OldFiles::kKept));
+    if (plan.refused_at != local_.refused_at)
+      KVORUM_RETURN_IF_ERROR(WriteRefusal(env, prepared_.layout.refusal, plan.refused_at));
     if (plan.record != before)
       KVORUM_RETURN_IF_ERROR(
           prepared_.record->Update([&plan](IdentityRecord& record) { record = plan.record; }));

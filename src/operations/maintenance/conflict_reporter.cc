@@ -42,6 +42,7 @@ void ConflictReporter::Add(member::Conflict conflict) {
     if (!known.peer_urls.empty()) conflict.url = known.peer_urls.front();
   }
   const Key key(conflict.other, std::move(conflict.url));
+  if (conflict.evidence.empty()) return void(entries_.erase(key));
   if (entries_.size() >= kMaxConflicts && !entries_.contains(key)) return;
   const MonotonicTime now = executor_.clock().Now();
   const auto [found, is_new] = entries_.try_emplace(key, Entry{.first_seen = now});

@@ -159,6 +159,8 @@ std::string JoinHandshakes::Warning() const {
 }
 
 void JoinHandshakes::Report(const Greeting& other, std::string_view evidence) {
+  // A machine that has not started serves no client, and may only be waiting to rejoin.
+  if (other.stage != Greeting::Stage::kRunning) evidence = "";
   member_.peers().OnConflict({.other = other.id, .url = other.url(), .evidence = std::string(evidence)});
 }
 

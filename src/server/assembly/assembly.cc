@@ -81,8 +81,8 @@ void Assembly::OnForcedOut(MemberId forced, const std::string& url) {
     absl::Status status =
         record_->Update([&](recovery::IdentityRecord& record) { record.YieldToForced(forced, url); });
     if (status.ok() && bootstrap_.join) return owner_.on_displaced(/*can_stop=*/false);
-    status.Update(Tagged(StatusTag::kConflict, absl::FailedPreconditionError(bootstrap::DescribeForcedOut(
-                                                   record_->Get(), record_->path()))));
+    status.Update(Tagged(StatusTag::kForcedOut, absl::FailedPreconditionError(bootstrap::DescribeForcedOut(
+                                                    record_->Get(), record_->path()))));
     owner_.on_fatal(std::move(status));
   });
 }

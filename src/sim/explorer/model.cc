@@ -125,9 +125,14 @@ bootstrap::LocalState Model::LocalStateOf(const Machine& machine) const {
           .has_log = machine.disk.log != kNoLog,
           .has_database = record.peers.has_value(),
           .has_served = record.peers.has_value(),
-          .read_log = [&entry = entries_[machine.disk.log], id = record.id] {
-            return recovery::LogEnd{.index = entry.id().index, .is_only_voter = entry.IsOnlyVoter(id)};
-          }};
+          .read_log =
+              [&entry = entries_[machine.disk.log], id = record.id] {
+                return recovery::LogEnd{.index = entry.id().index,
+                                        .is_only_voter = entry.IsOnlyVoter(id),
+                                        .commit = entry.id().index};
+              },
+          .refused_at =
+              machine.disk.refused_at == UINT32_MAX ? bootstrap::kUnknownIndex : machine.disk.refused_at};
 }
 
 bootstrap::Flags Model::FlagsOf(size_t i, const Machine& machine) const {

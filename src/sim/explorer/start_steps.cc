@@ -141,7 +141,8 @@ const StartSteps::Outcome& StartSteps::Attempt(const World& world, size_t i, Rea
   for (size_t other = 0; other < model_.size(); ++other) {
     if (other == i || !Has(reach.answers | reach.calls, other)) continue;
     Contact contact = ContactOf(world, i, other);
-    contact.machine.disk.observed = contact.machine.disk.keeps_old_files = contact.machine.was_wiped = 0;
+    contact.machine.disk = {.record = contact.machine.disk.record, .log = contact.machine.disk.log};
+    contact.machine.was_wiped = 0;
     AppendBytes(key, contact.machine);
     AppendBytes(key, contact.leader.value());
   }
@@ -202,6 +203,16 @@ void StartSteps::Probe(const World& world, size_t i, const Machine& machine, boo
       heard.probed.push_back(
           {answer, contact.machine.has_served_beside != 0, model_.RecordOf(contact.machine).ancestors});
   }
+}
+
+LogId StartSteps::NewestReported(const World& world, size_t i, const bootstrap::Heard& heard) const {
+  LogId newest = world.machines[i].disk.reported;
+  for (const bootstrap::Heard::Reply& reply : heard.replies) {
+    if (!reply.greeting.ok() || reply.greeting->stage != Greeting::Stage::kRunning) continue;
+    const LogId log = ContactOf(world, i, static_cast<size_t>(reply.url.back() - '1')).machine.disk.log;
+    if (model_.Contains(log, newest)) newest = log;
+  }
+  return newest;
 }
 
 /// Models bootstrap/repair.cc.
@@ -297,7 +308,14 @@ void StartSteps::Execute(bootstrap::Plan plan, const World& world, size_t i, con
     outcome.stages.push_back(machine);
     if (++machine.ids > kMaxIds) outcome.violation = "a machine keeps taking new member IDs";
   }
-  if (plan.action == Action::kRefuse) machine.forces = 0;
+  machine.disk.refused_at = static_cast<uint32_t>(plan.refused_at);
+  if (machine.forces == kForcesUntilStarted &&
+      (plan.action == Action::kRefuse || machine.disk.reported != kNoLog))
+    machine.disk.reported = NewestReported(world, i, heard);
+  if (plan.action == Action::kForce &&
+      !model_.Contains(machine.disk.log, std::exchange(machine.disk.reported, kNoLog)))
+    outcome.violation = "a refused forced start takes effect later, and discards reported writes";
+  if (plan.action == Action::kRefuse && machine.forces == kForcesOnce) machine.forces = 0;
   write();
   const LogId log = machine.disk.log;
   switch (plan.action) {

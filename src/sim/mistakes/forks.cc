@@ -10,6 +10,9 @@ namespace {
 constexpr Instant kForkTick = 200'000'000;
 /// Enough for an election, and for a forced start's wait.
 constexpr Instant kMinForkTime = 8'000'000'000;
+constexpr Instant kRebootTime = kMinForkTime / 2;
+
+int64_t RevisionOf(Node& node) { return node.up() ? node.member()->current_revision() : 0; }
 
 }  // namespace
 
@@ -46,6 +49,8 @@ void Forks::Begin() {
   must_not_serve_ = takes_address && stage_.present().size() >= 3 && stage_.plan().cut_every == 0;
   disturbances_ = CountDisturbances();
   ends_at_ = scheduler.now() + scheduler.Between(kMinForkTime, 3 * kMinForkTime / 2);
+  revision_at_refusal_ = 0;
+  reboots_others_ = is_forced_in_place_ && scheduler.chance().OneIn(1, 2);
 
   Node::Image image = original_->TakeImage();
   if (takes_address) {
@@ -69,6 +74,14 @@ void Forks::Supervise() {
   if (!is_active()) return;
   Node& fork = *machines_.back();
   if (fork.up() && fork.ended()) fork.Kill(false);
+  if (fork.ready() && RevisionOf(fork) < revision_at_refusal_ && stage_.plan().cut_every == 0) {
+    stage_.violations().push_back(
+        fmt::format("the refused forced start of {} takes effect later, and discards the revisions {} to {}",
+                    fork.name(), RevisionOf(fork) + 1, revision_at_refusal_));
+    return End();
+  }
+  if (stage_.scheduler().now() + kRebootTime >= ends_at_ && std::exchange(reboots_others_, false))
+    RebootOthers();
   if (stage_.scheduler().now() >= ends_at_) {
     if (must_not_serve_ && disturbances_ == CountDisturbances() && fork.ready() &&
         fork.member()->cluster_id() == cluster_)
@@ -76,13 +89,25 @@ void Forks::Supervise() {
     return End();
   }
   if (!fork.up() && !fork.starting()) {
-    fork.Start([this](const absl::Status& status) {
+    int64_t revision = 0;
+    for (Node* node : stage_.present()) revision = std::max(revision, RevisionOf(*node));
+    fork.Start([this, revision](const absl::Status& status) {
       stage_.Say("the fork starts: {}", status.ToString());
-      if (status.ok() && is_forced_in_place_) stage_.SetForced(original_->id());
+      if (!is_forced_in_place_) return;
+      if (status.ok()) stage_.SetForced(original_->id());
+      if (absl::IsFailedPrecondition(status)) revision_at_refusal_ = std::max(revision_at_refusal_, revision);
     });
   }
   fork.CommitDatabase();
   stage_.scheduler().After(kForkTick, [this] { Supervise(); });
+}
+
+void Forks::RebootOthers() {
+  std::vector<Node*> others = stage_.present();
+  std::erase(others, original_);
+  const size_t spared = stage_.scheduler().chance().Below(stage_.present().size() / 2 + 1);
+  stage_.Say("all but {} of the other members reboot", spared);
+  for (size_t i = spared; i < others.size(); ++i) stage_.Shut(*others[i], kRebootTime);
 }
 
 void Forks::End() {

@@ -38,6 +38,14 @@ class Recovery {
     Force();
   }
 
+  /// The first member's service gets the flag while the others work.
+  void BeginRefusedForce() {
+    forced().Kill(false);
+    forced().SetForceNewCluster(true);
+    Supervise(scene, scene.nodes(), 5 * kSecond);
+    ASSERT_FALSE(forced().up());
+  }
+
   /// The forced cluster gets a second voter, loses that voter, and is forced again.
   void RebuildAndForceAgain() {
     Node& added = uses_join_ ? scene.AddWithJoin({}) : scene.Add();
@@ -228,6 +236,82 @@ TEST_P(ForcedScenario, TheOldMembersGoOnOnceTheForcedStartIsUndone) {
   }
 }
 
+TEST_P(ForcedScenario, ARefusedStartDiscardsNoLaterWriteWhenOthersReboot) {
+  for (const size_t rebooted : {1U, 2U}) {
+    Recovery site(GetParam(), 3);
+    ASSERT_NO_FATAL_FAILURE(site.BeginRefusedForce());
+    site.scene.Put(site.scene.node(2), "side", "new");
+    if (rebooted == 2) Supervise(site.scene, site.scene.nodes(), kSecond);
+    for (size_t i = 1; i <= rebooted; ++i) site.scene.node(i).Kill(/*power_cut=*/true);
+    // Longer than any wait of a start.
+    for (const Instant end = site.scene.scheduler().now() + 40 * kSecond; site.scene.scheduler().now() < end;)
+      Supervise(site.scene, {&site.forced()}, 100 * kMillisecond);
+    ASSERT_FALSE(site.forced().up()) << rebooted;
+    Supervise(site.scene, site.scene.nodes(), 10 * kSecond);
+    for (Node* node : site.others()) EXPECT_EQ(site.scene.Get(*node, "side"), "new") << rebooted;
+  }
+}
+
+/// Elections, lease countdowns and hash comparisons make the others' Raft log longer.
+TEST_P(ForcedScenario, ARetryThatLosesNothingWorks) {
+  for (const bool was_leader : {false, true}) {
+    Recovery site(GetParam(), 3);
+    site.scene.Grant(site.forced(), 1, 3600);
+    while ((&site.scene.Leader() == &site.forced()) != was_leader) site.scene.Restart(site.scene.Leader());
+    site.scene.Let(2 * kSecond);
+    ASSERT_NO_FATAL_FAILURE(site.BeginRefusedForce());
+    for (Node* node : site.others()) node->Kill(/*power_cut=*/true);
+    Supervise(site.scene, {&site.forced()}, 6 * kSecond);
+    EXPECT_EQ(site.scene.Get(site.forced(), "side"), "old") << was_leader;
+  }
+}
+
+TEST_P(ForcedScenario, AnOperatorOrAnOrdinaryStartEndsARefusal) {
+  for (const bool deletes_file : {false, true}) {
+    Recovery site(GetParam(), 3);
+    ASSERT_NO_FATAL_FAILURE(site.BeginRefusedForce());
+    site.scene.Put(site.scene.node(1), "side", "new");
+    Supervise(site.scene, site.scene.nodes(), kSecond);
+    for (Node* node : site.others()) node->Kill(/*power_cut=*/true);
+    Supervise(site.scene, {&site.forced()}, 6 * kSecond);
+    ASSERT_FALSE(site.forced().up());
+    if (deletes_file) {
+      ASSERT_TRUE(site.forced().disk().env().RemoveFile("/data/member/refused-force").ok());
+    } else {
+      site.forced().SetForceNewCluster(false);
+      Supervise(site.scene, {&site.forced()}, 5 * kSecond);
+    }
+    site.Force();
+    EXPECT_EQ(site.scene.Get(site.forced(), "side"), "forced");
+  }
+}
+
+TEST_P(ForcedScenario, ASecondRecoveryIsAsFastAsTheFirst) {
+  Recovery site(GetParam(), 3);
+  const std::vector<Node*> lost = site.others();
+  site.ForceAfterOutage();
+  for (Node* node : lost) site.scene.Leave(*node);
+  for (int i = 0; i < 2; ++i) {
+    Node& added = GetParam() ? site.scene.AddWithJoin({}) : site.scene.Add();
+    site.scene.Start(added);
+    site.scene.Let(10 * kSecond);
+  }
+  const Instant began = site.scene.scheduler().now();
+  site.ForceAfterOutage();
+  EXPECT_LT(site.scene.scheduler().now() - began, 7 * kSecond);
+}
+
+TEST_P(ForcedScenario, ADeadPeerDoesNotDelayARestartOnceTheLeaderHasResponded) {
+  Recovery site(GetParam(), 3);
+  Node& leader = site.scene.Leader();
+  Node& restarted = site.scene.Other(leader);
+  site.scene.Other(leader, &restarted).Kill(/*power_cut=*/true);
+  restarted.Kill(false);
+  const Instant began = site.scene.scheduler().now();
+  ASSERT_TRUE(restarted.Start().ok());
+  EXPECT_LE(site.scene.scheduler().now() - began, 100 * kMillisecond);
+}
+
 INSTANTIATE_TEST_SUITE_P(Join, ForcedScenario, ::testing::Bool());
 
 TEST(ForcedScenarioWithJoin, AMemberOfTheForcedClusterStopsOldMembersWhileTheForcedOneIsDown) {
@@ -243,6 +327,24 @@ TEST(ForcedScenarioWithJoin, AMemberOfTheForcedClusterStopsOldMembersWhileTheFor
   site.forced().Kill(/*power_cut=*/true);
   site.PassAsOneCluster(old, 20 * kSecond);
   for (Node* node : old) EXPECT_TRUE(node->SavedRecord().is_forced_out || node->ready()) << node->name();
+}
+
+TEST(ForcedScenarioWithJoin, AMemberThatWaitsToRejoinIsNoConflict) {
+  for (const bool was_left_running : {false, true}) {
+    Recovery site(/*uses_join=*/true, 3);
+    Node& old = site.scene.node(1);
+    site.scene.node(2).Kill(/*power_cut=*/true);
+    if (!was_left_running) old.Kill(/*power_cut=*/true);
+    site.Force();
+    ASSERT_TRUE(site.scene.Until([&old] { return !old.up() || old.ended(); }));
+    Supervise(site.scene, {&old}, 200 * kMillisecond);
+    for (const Instant end = site.scene.scheduler().now() + 15 * kSecond;
+         site.scene.scheduler().now() < end;) {
+      Supervise(site.scene, {&old}, 100 * kMillisecond);
+      ASSERT_FALSE(old.up()) << was_left_running;
+      ASSERT_FALSE(ReportsConflict(site.forced())) << was_left_running;
+    }
+  }
 }
 
 TEST(ForcedScenarioWithoutJoin, AMemberThatWasCutOffRejoinsItsWorkingQuorum) {

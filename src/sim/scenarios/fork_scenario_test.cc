@@ -234,7 +234,9 @@ TEST(ForkScenario, AnEmptyStartYieldsAndRemembersThatUntilItIsForced) {
 
   first.Kill(/*power_cut=*/true);
   first.SetForceNewCluster(true);
-  EXPECT_TRUE(absl::IsFailedPrecondition(first.Start()));
+  absl::Status refusal;
+  ASSERT_TRUE(scene.Until([&] { return !absl::IsUnavailable(refusal = first.Start()); }));
+  EXPECT_TRUE(absl::IsFailedPrecondition(refusal)) << refusal;
   first.SetForceNewCluster(false);
   for (Node* node : {&second, &third}) node->Kill(false);
   EXPECT_EQ(first.Start().message().find("history conflict"), 0U);

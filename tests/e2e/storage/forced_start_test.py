@@ -39,7 +39,8 @@ def force_after_outage(members, survivor, found_by=None):
 
 
 def is_forced_out(member):
-    return member.wait() == 1 and "which has removed this member" in cluster.tail(member.log_path, 3)
+    """The status is 0, so that a supervisor does not restart the member."""
+    return member.wait() == 0 and "which has removed this member" in cluster.tail(member.log_path, 3)
 
 
 def add_again(members, member, through):
@@ -73,6 +74,67 @@ def test_the_old_majority_stays_out_until_it_is_added_again(new_cluster):
     for member in old:
         add_again(members, member, survivor)
         assert member.client().get("k") == "forced"
+
+
+def refusal_of(member, found_by=None):
+    member.start(extra=[FORCE], found_by=found_by)
+    assert member.wait() == 1
+    return cluster.tail(member.log_path, 1)
+
+
+def test_a_refused_start_discards_later_writes_only_after_the_step_in_the_message(new_cluster):
+    members = new_cluster(["kvorum"] * 3, flags=cluster.STABLE_LEADER).start()
+    await_identity_files(members.members)
+    leader, (stale, other) = members.leader(), members.followers()
+    stale.client().put("k", "old")
+    stale.terminate()
+    assert "would cause split brain" in refusal_of(stale)
+    leader.client().put("k", "new")
+    leader.kill()
+    assert "Raft log entries behind" in refusal_of(stale)
+    other.kill()
+    Path(re.search(r'then delete ([^"]+)', refusal_of(stale))[1]).unlink()
+    stale.start(extra=[FORCE])
+    members.wait_ready([stale])
+    assert stale.client().get("k") == "old"
+
+
+def test_a_refused_start_of_the_former_leader_is_repeated_after_the_others_have_stopped(new_cluster):
+    members = new_cluster(["kvorum"] * 3, flags=cluster.STABLE_LEADER).start()
+    await_identity_files(members.members)
+    former, others = members.leader(), members.followers()
+    former.client().put("k", "v")
+    former.terminate()
+    assert [member.client().get("k") for member in others] == ["v"] * 2
+    wait_until(lambda: len({member.status()[field] for member in others for field in ("raftIndex", "raftAppliedIndex")}) == 1, "the log is applied")
+    assert "behind" not in refusal_of(former)
+    for member in others:
+        member.terminate()
+    former.start(extra=[FORCE])
+    members.wait_ready([former])
+    assert former.client().get("k") == "v" and not Path(former.directory, "member/refused-force").exists()
+
+
+@pytest.mark.parametrize("extra", [[], [FORCE]], ids=["removed_member_is_restored", "removed_member_is_restored_after_a_forced_start"])
+def test_the_data_of_a_removed_member_is_recovered_as_the_message_says(new_cluster, extra):
+    members = new_cluster(["kvorum"] * 2, flags=cluster.STABLE_LEADER).start()
+    removed, (lost,) = members.leader(), members.followers()
+    removed.client().put("k", "v")
+    members.members.append(members.remove(removed))
+    assert removed.wait() == 0
+    lost.kill()
+    removed.start(extra=extra)
+    assert removed.wait() == 0 and "`kvorumutl restore DATA_DIR`" in cluster.tail(removed.log_path, 1)
+    restore_directory(removed)
+    removed.start()
+    members.wait_ready([removed])
+    assert removed.client().get("k") == "v"
+
+
+def restore_directory(member, *flags):
+    source = Path(member.directory).rename(member.directory + ".old")
+    subprocess.run([BIN / "kvorumutl", "restore", source, *flags, "--data-dir", member.directory, "--name", member.name,
+                    "--initial-cluster", f"{member.name}={member.peer_url}", "--initial-advertise-peer-urls", member.peer_url], check=True)
 
 
 def has_ancestors(member):
@@ -169,28 +231,32 @@ def test_members_with_join_rejoin_and_can_go_back_to_the_files_that_they_kept():
 
 
 @pytest.mark.part("recovery")
-@pytest.mark.parametrize("bumps", [False, True], ids=["second_site", "second_site_for_kubernetes"])
-def test_a_replica_takes_over_and_the_primary_site_returns(bumps):
+@pytest.mark.parametrize(("bumps", "has_wal_dir"), [(False, False), (True, False), (True, True)],
+                         ids=["second_site", "second_site_for_kubernetes", "second_site_with_wal_dir"])
+def test_a_replica_takes_over_and_the_primary_site_returns(bumps, has_wal_dir):
     """The steps of docs/guide/disaster-recovery.md, "Take over at a second site"."""
     with Fleet() as fleet:
         primary = list(fleet.boot().members)
-        replicas = chosen, behind = [fleet.grow("--role=replica") for _ in range(2)]
+        wal_dir = Path(fleet.folder, "wal")
+        wal_flags = [f"--wal-dir={wal_dir}"] * has_wal_dir
+        replicas = chosen, behind = [fleet.grow("--role=replica", *wal_flags), fleet.grow("--role=replica")]
         await_identity_files(fleet.members)
         behind.terminate()
         primary[0].client().put("k", "replicated")
         assert chosen.client().get("k") == "replicated"
         chosen.terminate()
         seen = max(primary[0].client().put("k", "lost") for _ in range(20))
-        for member in primary:
-            member.kill()
 
         for member in replicas:
             member.flags.remove("--role=replica")
+        if has_wal_dir:
+            wal_dir.rename(Path(chosen.directory, "member/wal"))
         if bumps:
-            source = Path(chosen.directory).rename(chosen.directory + ".replica")
-            subprocess.run([BIN / "kvorumutl", "restore", source, "--keep-ids", "--bump-revision=1000000000", "--mark-compacted",
-                            "--data-dir", chosen.directory, "--name", chosen.name, "--initial-cluster", f"{chosen.name}={chosen.peer_url}",
-                            "--initial-advertise-peer-urls", chosen.peer_url], check=True)
+            restore_directory(chosen, "--keep-ids", "--bump-revision=1000000000", "--mark-compacted", *wal_flags)
+        assert "would cause split brain" in refusal_of(chosen, ["--join", fleet.join])
+        for member in primary:
+            member.kill()
+        Path(chosen.directory, "member/refused-force").unlink()
         chosen.start(found_by=["--join", fleet.join, FORCE])
         fleet.wait_ready([chosen])
         logs(chosen, "recent writes may be missing")

@@ -314,7 +314,10 @@ absl::StatusOr<SslContext::Loaded> SslContext::Load() const {
   STACK_OF(X509)* chain = nullptr;
   SSL_CTX_get0_chain_certs(context, &chain);
   loaded.expiry.certificate = ExpiryOfChain(SSL_CTX_get0_certificate(context), chain);
-  if (!options_.trusted_ca_file.empty()) loaded.expiry.authority = ExpiryOfCas(context);
+  if (!options_.trusted_ca_file.empty()) {
+    loaded.expiry.authority = ExpiryOfCas(context);
+    loaded.expiry.issuer = ExpiryOfIssuer(context, chain);
+  }
   SSL_CTX_set_cert_verify_callback(context, &Verify, nullptr);
   if (verifies) {
     SSL_CTX_set_verify(context, SSL_VERIFY_PEER | (server ? SSL_VERIFY_FAIL_IF_NO_PEER_CERT : 0), nullptr);

@@ -1,8 +1,11 @@
 #include "net/http/tls/expiry.h"
 
+#include <openssl/err.h>
+
 #include <algorithm>
 #include <ctime>
 #include <map>
+#include <vector>
 
 #include "net/http/tls/context.h"
 
@@ -16,6 +19,24 @@ ExpiryTime NotAfter(const X509* certificate) {
   ASN1_TIME_to_tm(X509_get0_notBefore(certificate), &begin);
   return Validity{.end = std::chrono::sys_seconds(std::chrono::seconds(timegm(&end))),
                   .lifetime = std::chrono::seconds(timegm(&end) - timegm(&begin))};
+}
+
+std::vector<X509*> TrustedCas(const SSL_CTX* context) {
+  std::vector<X509*> cas;
+  const STACK_OF(X509_OBJECT)* const objects = X509_STORE_get0_objects(SSL_CTX_get_cert_store(context));
+  for (int i = 0; i < sk_X509_OBJECT_num(objects); ++i) {
+    if (X509* const ca = X509_OBJECT_get0_X509(sk_X509_OBJECT_value(objects, i))) cas.push_back(ca);
+  }
+  return cas;
+}
+
+bool HasSigned(const X509* ca, X509* certificate) {
+  if (certificate == nullptr ||
+      X509_NAME_cmp(X509_get_subject_name(ca), X509_get_issuer_name(certificate)) != 0)
+    return false;
+  const bool is_valid = X509_verify(certificate, X509_get0_pubkey(ca)) == 1;
+  ERR_clear_error();
+  return is_valid;
 }
 
 }  // namespace
@@ -32,16 +53,24 @@ ExpiryTime ExpiryOfChain(const X509* first, const STACK_OF(X509) * others) {
 
 ExpiryTime ExpiryOfCas(const SSL_CTX* context) {
   std::map<uint64_t, ExpiryTime> by_name;
-  const STACK_OF(X509_OBJECT)* const objects = X509_STORE_get0_objects(SSL_CTX_get_cert_store(context));
-  for (int i = 0; i < sk_X509_OBJECT_num(objects); ++i) {
-    X509* const ca = X509_OBJECT_get0_X509(sk_X509_OBJECT_value(objects, i));
-    if (ca == nullptr) continue;
+  for (X509* const ca : TrustedCas(context)) {
     ExpiryTime& end = by_name[X509_subject_name_hash(ca)];
     end = std::max(end, NotAfter(ca));
   }
   ExpiryTime first;
   for (const auto& [name, end] : by_name) first = Earlier(first, end);
   return first;
+}
+
+ExpiryTime ExpiryOfIssuer(const SSL_CTX* context, const STACK_OF(X509) * chain) {
+  ExpiryTime last;
+  for (const X509* const ca : TrustedCas(context)) {
+    bool is_issuer = HasSigned(ca, SSL_CTX_get0_certificate(context));
+    for (int i = 0; i < sk_X509_num(chain); ++i)
+      is_issuer = is_issuer || HasSigned(ca, sk_X509_value(chain, i));
+    if (is_issuer) last = std::max(last, NotAfter(ca));
+  }
+  return last;
 }
 
 }  // namespace kvorum::http

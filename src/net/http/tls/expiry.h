@@ -21,6 +21,7 @@ using ExpiryTime = std::optional<Validity>;
 struct Expiry {
   ExpiryTime certificate;  ///< the context's own certificate and chain
   ExpiryTime authority;    ///< the CAs of `trusted_ca_file`; among equal names, the latest expiry counts
+  ExpiryTime issuer;       ///< the latest among those CAs that have signed the context's own chain
 };
 
 /// Reloads changed files, so that the result applies to the next connection.
@@ -31,5 +32,7 @@ ExpiryTime Earlier(ExpiryTime a, ExpiryTime b);
 ExpiryTime ExpiryOfChain(const X509* first, const STACK_OF(X509) * others);
 /// REQUIRES: no connection uses the context yet
 ExpiryTime ExpiryOfCas(const SSL_CTX* context);
+/// See Expiry::issuer. `chain` may be null. REQUIRES: no connection uses the context yet
+ExpiryTime ExpiryOfIssuer(const SSL_CTX* context, const STACK_OF(X509) * chain);
 
 }  // namespace kvorum::http
