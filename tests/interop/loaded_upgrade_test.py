@@ -11,7 +11,7 @@ COMPRESSIBLE_VALUE = " ".join(f"field-{number}" for number in range(200))
 
 
 @pytest.mark.parametrize("release", [pytest.param(release, marks=pytest.mark.needs(f"kvorum_release_{release}"))
-                                     for release in ("0.3", "0.4", "1.0.0-rc.1")])
+                                     for release in ("0.3", "0.4", "1.0.0-rc.1", "1.0.0")])
 def test_there_and_back(new_cluster, release):
     released = kvorum_release.program(release)
     members = new_cluster(["kvorum"] * 3, flags=["--snapshot-count=500"])

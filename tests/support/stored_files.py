@@ -31,12 +31,19 @@ def ran_in_own_network():
 
 
 @contextlib.contextmanager
-def stored_cluster(folder, *flags, size=3):
-    """Runs the members m1, m2, … of `folder`, and kills them at the end. Their ports are stored, so this needs `ran_in_own_network`."""
+def stored_members(folder, *flags, size=3):
+    """The members m1, m2, … of `folder`, which are killed at the end. Their ports are stored, so this needs `ran_in_own_network`."""
     with cluster.Cluster(["kvorum"] * size, flags) as members:
         for port, member in enumerate(members.members, FIRST_PEER_PORT):
             member.directory = str(folder / member.name)
             member.listen_port = member.advertised_port = port
+        yield members
+
+
+@contextlib.contextmanager
+def stored_cluster(folder, *flags, size=3):
+    """Runs the `stored_members` with --join."""
+    with stored_members(folder, *flags, size=size) as members:
         for member in members.members:
             member.start(found_by=["--join", ",".join(one.peer_url for one in members.members)])
         members.wait_ready()

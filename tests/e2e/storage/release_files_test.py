@@ -9,9 +9,11 @@ import subprocess
 from pathlib import Path
 
 import pytest
+from autopilot_test import logs
 from calls import call, metric, request
+from forced_start_test import is_forced_out
 from storage_helpers import BIN, ctl, restore
-from stored_files import ran_in_own_network, stored_cluster, unpacked
+from stored_files import ran_in_own_network, stored_cluster, stored_members, unpacked
 
 import cluster
 
@@ -20,7 +22,7 @@ REVISION_AGES_FIELD = 22  # of proto/record.proto
 
 each_release = pytest.mark.parametrize("release", [
     pytest.param(f"release-{version}", marks=pytest.mark.ctest_prefix(f"release_{version.replace('.', '_')}_files"))
-    for version in ("0.4", "1.0.0-rc.1")])
+    for version in ("0.4", "1.0.0-rc.1", "1.0.0")])
 
 
 def read_varint(stream):
@@ -140,3 +142,24 @@ def test_the_revision_ages_of_the_release_candidate_continue():
             member = three.members[0]
             assert revision < member.client().revision(), "the age could have been measured after the restart"
             cluster.wait_until(lambda: revision_ages(member.directory).get(revision, 0) > stored_age, "the age has grown")
+
+
+def test_the_forced_starts_of_1_0_0_are_remembered():
+    if ran_in_own_network():
+        return
+    with unpacked("release-1.0.0") as folder:
+        with stored_members(folder / "forced-twice") as three:
+            forced, yielded, unaware = three.members
+            yielded.start()
+            assert is_forced_out(yielded), "the member must remember the forced member, which is down"
+            forced.start()
+            three.wait_ready([forced])
+            assert forced.client().get("k") == "forced"
+            unaware.start()
+            assert is_forced_out(unaware), "the forced member must remember its ancestors"
+        with stored_members(folder / "served-beside") as three:
+            for member in three.members:
+                member.start()
+                logs(member, "now serving peer")
+            three.wait_ready()
+            assert [member.client().get("k") for member in three.members] == ["forced", "old", "old"]

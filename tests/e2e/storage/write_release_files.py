@@ -12,16 +12,17 @@ import sys
 import tempfile
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
+sys.path[:0] = [str(Path(__file__).resolve().parents[2] / folder) for folder in ("support", "e2e/autopilot")]
 from calls import call, metric, request
 from compression_test import fill, value_of
+from forced_start_test import force_after_outage, recover_twice
 from release_files_test import (
     COMPACTED_REVISION,
     check_epochs_and_parity,
     revision_ages,
 )
 from storage_helpers import ctl
-from stored_files import ran_in_own_network, stored_cluster
+from stored_files import ran_in_own_network, stored_cluster, stored_members
 
 import cluster
 from cluster import text64, wait_until
@@ -83,6 +84,29 @@ def write_tail(members, folder, **more_responses):
         assert b"dictionary/01" in database and f"pod/tail-{folder.name}/19".encode() not in database
 
 
+def write_forced_starts(folder):
+    """The identity files get ancestors, the member that a member has yielded to, and a history beside which members have served."""
+    with stored_members(folder / "forced-twice") as three:
+        forced, yielded, _ = three.start().members
+        recover_twice(three, forced)
+        three.members.append(yielded)
+        yielded.start()
+        yielded.wait()
+    with stored_members(folder / "served-beside") as three:
+        forced, *old = three.start().members
+        forced.client().put("k", "old")
+        force_after_outage(three, forced)
+        forced.terminate()
+        for member in old:
+            member.start()
+        three.wait_ready(old)
+        forced.start()
+        for member in old:
+            wait_until(lambda member=member: "history conflict" in member.log(), f"{member.name} serves beside the forced member")
+        for member in three.members:
+            member.terminate()
+
+
 def main():
     if ran_in_own_network():
         return
@@ -104,6 +128,7 @@ def main():
                             f"--archive-key-file={restored}/archive.keys", size=1) as single:
             fill(single.leader())
             write_tail(single, restored)
+        write_forced_starts(folder)
         subprocess.run(["find", folder, "-size", "+1M", "-exec", "fallocate", "--dig-holes", "{}", ";"], check=True)
         subprocess.run(["tar", "--sparse", "--sort=name", "-I", "xz -9", "-cf", "release.tar.xz", "-C", folder, "."], check=True)
 
