@@ -1,7 +1,7 @@
 kvorum_library(mvcc
   SRCS
-    compactor.cc count_cache.cc hash.cc held_range.cc key_history.cc key_index.cc key_index_compact.cc keys_only.cc large_revisions.cc
-    record_format.cc restore.cc revision_reader.cc selection.cc store.cc
+    change_finder.cc compactor.cc count_cache.cc hash.cc held_range.cc key_history.cc key_index.cc key_index_compact.cc keys_only.cc
+    large_revisions.cc record_format.cc restore.cc revision_reader.cc selection.cc store.cc
     store_metrics.cc types.cc watch_catch_up.cc watch_hub.cc watch_stream.cc watcher.cc watcher_table.cc
     write_txn.cc
   USES base backend

@@ -4,7 +4,9 @@
 #include <optional>
 #include <utility>
 
+#include "base/check.h"
 #include "base/status.h"
+#include "store/mvcc/change_finder.h"
 #include "store/mvcc/held_range.h"
 #include "store/mvcc/watcher.h"
 
@@ -12,21 +14,15 @@ namespace kvorum::mvcc {
 namespace {
 
 constexpr size_t kBytesPerStep = 1 << 20;
-/// Reading a section's records counts as much work as encoding this many bytes.
-constexpr size_t kSectionWorkBytes = 64 << 10;
+/// Beginning a read, and reading one change, count as much work as encoding this many bytes.
+constexpr size_t kReadWorkBytes = 2 << 10;
+constexpr size_t kChangeWorkBytes = 128;
 /// The bookkeeping of a piece in memory.
 constexpr size_t kPieceOverheadBytes = 128;
 
 size_t MemoryOf(const Bytes& content) { return content.size() + kPieceOverheadBytes; }
 
 }  // namespace
-
-/// The sections of a revision, as far as they have been read. Shared by all selections.
-struct LargeRevisions::Outline {
-  bool is_complete() const { return !sections.empty() && sections.back().is_last; }
-
-  std::vector<RevisionSection> sections;
-};
 
 struct LargeRevisions::Events {
   struct Piece {
@@ -36,31 +32,21 @@ struct LargeRevisions::Events {
     std::shared_ptr<const Bytes> rescued;
   };
 
-  /// The next changes that may have a selected key, or nothing after the last. REQUIRES: a complete outline
-  std::optional<ChangeSpan> NextToMeasure() {
-    const KeyRange range{selection.key, selection.end};
-    for (; section < outline->sections.size(); ++section) {
-      const RevisionSection& next = outline->sections[section];
-      if (measured_end < next.changes.end && range.overlaps(next.lowest_key, next.highest_key))
-        return ChangeSpan{std::max(measured_end, next.changes.first), next.changes.end};
-    }
-    return std::nullopt;
-  }
-
   void EndMeasuring(Streams* measured) {
     is_measured.store(true, std::memory_order_release);
     measured->insert(measured->end(), waiting.begin(), waiting.end());
-    waiting = {};
+    waiting = Streams();
+    finder = nullptr;
   }
 
   bool is_rescued() const { return is_measured && std::max(rescued_end, released_end) >= pieces.size(); }
 
-  const EventSelection selection;
-  const std::shared_ptr<Outline> outline;
+  EventSelection selection;              // constant after the opener's destruction
+  std::shared_ptr<ChangeFinder> finder;  // shared with the other selections of the opener; null once measured
+  const ChangeFinder::RangeId range;
 
   std::atomic<bool> is_measured{false};  // also after a failure
-  size_t section = 0;
-  int64_t measured_end = 0;  // a sub-revision
+  int64_t measured_end = 0;              // a sub-revision
   Streams waiting{};
   absl::Status failure{};
   Cursor::Size size{};
@@ -72,39 +58,52 @@ struct LargeRevisions::Events {
 };
 
 LargeRevisions::Opener::Opener(LargeRevisions* owner, int64_t revision)
-    : owner_(*owner), revision_(revision), outline_(std::make_shared<Outline>()) {}
+    : owner_(*owner),
+      revision_(revision),
+      finder_(std::make_shared<ChangeFinder>(&owner->history_, revision)) {}
 
 std::unique_ptr<LargeRevisions::Cursor> LargeRevisions::Opener::Open(const Watcher& watcher,
                                                                      const KeyRange& range) {
-  std::shared_ptr<Events>& events =
-      opened_[{range.key, range.end, watcher.prev_kv, watcher.no_put, watcher.no_delete}];
+  const ChangeFinder::RangeId id = finder_->Add(range);
+  const auto [position, is_new] =
+      positions_.try_emplace({id, watcher.prev_kv, watcher.no_put, watcher.no_delete}, opened_.size());
+  if (is_new) {
+    opened_.emplace_back(new Events{.selection = {.revision = revision_,
+                                                  .key = std::string(range.key),
+                                                  .end = std::string(range.end),
+                                                  .with_previous = watcher.prev_kv,
+                                                  .no_put = watcher.no_put,
+                                                  .no_delete = watcher.no_delete},
+                                    .finder = finder_,
+                                    .range = id});
+  }
+  const std::shared_ptr<Events>& events = opened_[position->second];
+  events->waiting.push_back(watcher.stream->weak_from_this());
+  ++events->cursors_at[0];
+  ++cursors_;
+  return std::make_unique<Cursor>(&owner_, events);
+}
+
+LargeRevisions::Opener::~Opener() {
   const absl::MutexLock lock(&owner_.mutex_);
-  if (events == nullptr) {
-    // Read under the mutex, so that a compaction is either seen here or finds these events in `all_`.
-    const bool has_previous = revision_ > owner_.history_.compact_revision();
-    events.reset(new Events{.selection = {.revision = revision_,
-                                          .key = std::string(range.key),
-                                          .end = std::string(range.end),
-                                          .with_previous = watcher.prev_kv && has_previous,
-                                          .no_put = watcher.no_put,
-                                          .no_delete = watcher.no_delete},
-                            .outline = outline_});
-    std::vector<std::weak_ptr<Events>>& all = owner_.all_;
-    if (all.size() == all.capacity()) {
-      std::erase_if(all, [](const std::weak_ptr<Events>& weak) { return weak.expired(); });
-      all.reserve(2 * all.size());
-    }
+  // Read under the mutex, so that a compaction is either seen here or finds these events in `all_`.
+  const bool has_previous = revision_ > owner_.history_.compact_revision();
+  std::vector<std::weak_ptr<Events>>& all = owner_.all_;
+  if (all.size() + opened_.size() > all.capacity()) {
+    std::erase_if(all, [](const std::weak_ptr<Events>& weak) { return weak.expired(); });
+    all.reserve(2 * (all.size() + opened_.size()));
+  }
+  for (const std::shared_ptr<Events>& events : opened_) {
+    events->selection.with_previous = events->selection.with_previous && has_previous;
     all.push_back(events);
     owner_.unmeasured_.push_back(events);
   }
-  if (!events->is_measured) events->waiting.push_back(watcher.stream->weak_from_this());
-  ++events->cursors_at[0];
-  ++owner_.cursors_;
-  return std::make_unique<Cursor>(&owner_, events);
+  owner_.cursors_ += cursors_;
 }
 
 LargeRevisions::Cursor::~Cursor() {
   const absl::MutexLock lock(&owner_.mutex_);
+  KVORUM_CHECK(owner_.cursors_ > 0, "a cursor was destroyed before its opener");
   owner_.LeavePosition(*events_, position_);
   if (--owner_.cursors_ > 0) return;
   owner_.cache_.clear();
@@ -149,64 +148,63 @@ bool LargeRevisions::has_unmeasured() const {
 }
 
 void LargeRevisions::MeasureStep(Streams* measured) {
-  std::shared_ptr<Events> events;
-  for (size_t work = 0;; work += Measure(*events, measured)) {
-    const absl::MutexLock lock(&mutex_);
+  for (size_t work = 0; work < kBytesPerStep;) {
+    const std::shared_ptr<Events> events = TakeUnmeasured();
+    if (events == nullptr) return;
+    work += Measure(*events, measured);
     // Selections take turns, so that a small one does not wait for a large one.
-    if (events != nullptr && !events->is_measured) unmeasured_.push_back(events);
-    for (events = nullptr; events == nullptr; unmeasured_.pop_front()) {
-      if (unmeasured_.empty() || work >= kBytesPerStep) return;
-      events = unmeasured_.front().lock();
-    }
+    const absl::MutexLock lock(&mutex_);
+    if (!events->is_measured) unmeasured_.push_back(events);
   }
+}
+
+std::shared_ptr<LargeRevisions::Events> LargeRevisions::TakeUnmeasured() {
+  const absl::MutexLock lock(&mutex_);
+  while (!unmeasured_.empty()) {
+    std::shared_ptr<Events> events = unmeasured_.front().lock();
+    unmeasured_.pop_front();
+    if (events != nullptr) return events;
+  }
+  return nullptr;
 }
 
 /// The background thread and the writer can both get here. The second to finish the same step drops its
 /// result.
 size_t LargeRevisions::Measure(Events& events, Streams* measured) {
-  std::vector<RevisionSection>& sections = events.outline->sections;
-  std::optional<ChangeSpan> changes;
-  size_t known_sections = 0;
+  std::shared_ptr<ChangeFinder> finder;
   int64_t begin = 0;
   {
     const absl::MutexLock lock(&mutex_);
     if (events.is_measured) return 0;
-    if (events.outline->is_complete()) {
-      changes = events.NextToMeasure();
-      if (!changes) {
-        events.EndMeasuring(measured);
-        return sections.size();
-      }
-    }
-    known_sections = sections.size();
-    begin = changes ? events.measured_end : sections.empty() ? 0 : sections.back().changes.end;
+    finder = events.finder;
+    begin = events.measured_end;
   }
-  absl::Status status;
-  size_t work = kSectionWorkBytes;
-  if (changes) {
-    absl::StatusOr<RevisionReader::Encoded> encoded = reader_.Encode(events.selection, *changes);
-    status = encoded.status();
+  if (!finder->is_done()) return kReadWorkBytes + finder->Step() * kChangeWorkBytes;
+  const absl::StatusOr<std::optional<ChangeSpan>> next = finder->Next(events.range, begin);
+  const std::optional<ChangeSpan> changes = next.value_or(std::nullopt);
+  if (!changes) {
     const absl::MutexLock lock(&mutex_);
-    if (events.is_measured || events.measured_end != begin) return work;
-    for (EventPiece& piece : status.ok() ? std::span(encoded->pieces) : std::span<EventPiece>()) {
-      const size_t bytes = piece.events.size();
-      work += bytes;
-      events.size = {events.size.event_count + piece.event_count, events.size.bytes + bytes};
-      events.pieces.push_back(
-          {.changes = piece.changes, .bytes = bytes, .content = Cache(std::move(piece.events))});
-    }
-    if (status.ok()) events.measured_end = encoded->end;
-  } else {
-    absl::StatusOr<RevisionSection> section = reader_.ReadSection(events.selection.revision, begin);
-    status = section.status();
-    const absl::MutexLock lock(&mutex_);
-    if (sections.size() != known_sections) return work;
-    if (status.ok()) sections.push_back(*std::move(section));
+    if (!next.ok()) Fail(events, next.status());
+    events.EndMeasuring(measured);
+    return kChangeWorkBytes;
   }
-  if (status.ok()) return work;
+  absl::StatusOr<RevisionReader::Encoded> encoded = reader_.Encode(events.selection, *changes);
+  size_t work = kReadWorkBytes + (static_cast<size_t>(changes->end - changes->first) * kChangeWorkBytes);
   const absl::MutexLock lock(&mutex_);
-  Fail(events, status);
-  events.EndMeasuring(measured);
+  if (events.is_measured || events.measured_end != begin) return work;
+  if (!encoded.ok()) {
+    Fail(events, encoded.status());
+    events.EndMeasuring(measured);
+    return work;
+  }
+  for (EventPiece& piece : encoded->pieces) {
+    const size_t bytes = piece.events.size();
+    work += bytes;
+    events.size = {events.size.event_count + piece.event_count, events.size.bytes + bytes};
+    events.pieces.push_back(
+        {.changes = piece.changes, .bytes = bytes, .content = Cache(std::move(piece.events))});
+  }
+  events.measured_end = encoded->end;
   return work;
 }
 

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
+#include "absl/container/flat_hash_map.h"
 #include "absl/synchronization/mutex.h"
 #include "base/memory_budget.h"
 #include "base/memory_gauge.h"
@@ -16,18 +17,20 @@
 
 namespace kvorum::mvcc {
 
+class ChangeFinder;
 class StreamState;
 struct Watcher;
+struct WatchGroup;
 
 /// The revisions that watchers read through cursors, because their events are too large for the queues.
 ///
 /// Watchers that want the same events share them. A response begins with its size, so the events are first
-/// measured in the background. Cursors then read the events in pieces, from a bounded cache or from the
-/// database. Before a compaction removes records, the pieces that cursors still need are rescued into memory.
+/// found and measured in the background. Cursors then read the events in pieces, from a bounded cache or from
+/// the database. Before a compaction removes records, the pieces that cursors still need are rescued into
+/// memory.
 ///
 /// Thread-safe. The mutex is taken inside those of the hub and the streams, and is not held during a read.
 class LargeRevisions {
-  struct Outline;
   struct Events;
 
  public:
@@ -60,19 +63,24 @@ class LargeRevisions {
     size_t position_ = 0;                   // the next piece
   };
 
-  /// Opens the cursors of one revision. Not thread-safe.
+  /// Opens the cursors of one revision, which are then measured together. The cursors may be used or
+  /// destroyed only after the opener's destruction. Not thread-safe.
   class Opener {
    public:
     Opener(LargeRevisions* owner, int64_t revision);
-    /// `range` must stay valid as long as the opener.
+    Opener(const Opener&) = delete;
+    Opener& operator=(const Opener&) = delete;
+    ~Opener();
+
     std::unique_ptr<Cursor> Open(const Watcher& watcher, const KeyRange& range);
 
    private:
     LargeRevisions& owner_;
     const int64_t revision_;
-    const std::shared_ptr<Outline> outline_;
-    std::map<std::tuple<std::string_view, std::string_view, bool, bool, bool>, std::shared_ptr<Events>>
-        opened_;
+    const std::shared_ptr<ChangeFinder> finder_;  // shared with the events, until those are measured
+    std::vector<std::shared_ptr<Events>> opened_;
+    absl::flat_hash_map<std::tuple<const WatchGroup*, bool, bool, bool>, size_t> positions_;  // in `opened_`
+    size_t cursors_ = 0;
   };
 
   /// `memory` may be null.
@@ -89,6 +97,8 @@ class LargeRevisions {
   void ReleaseIfShort();
 
  private:
+  /// Null if no selection waits.
+  std::shared_ptr<Events> TakeUnmeasured();
   // These return the work that they have done, in bytes.
   size_t Measure(Events& events, Streams* measured);
   size_t Rescue(Events& events, Streams* measured);
@@ -106,7 +116,7 @@ class LargeRevisions {
   const MemoryBudget budget_;
   const MemoryGauge* const memory_;
 
-  mutable absl::Mutex mutex_;  // also guards the contents of Outline and Events
+  mutable absl::Mutex mutex_;  // also guards the contents of Events
   size_t cursors_ ABSL_GUARDED_BY(mutex_) = 0;
   std::vector<std::weak_ptr<Events>> all_ ABSL_GUARDED_BY(mutex_);
   std::deque<std::weak_ptr<Events>> unmeasured_ ABSL_GUARDED_BY(mutex_);

@@ -57,7 +57,7 @@ struct LargeRevisionTest : ::testing::Test, SmallStore {
 TEST_F(LargeRevisionTest, ACurrentWatcherGetsADeleteThatIsCompactedAtOnce) {
   constexpr size_t kKeys = 70'000;  // their tombstones are packed
   Fill(kKeys, 1);
-  const auto stream = Watch({with_previous, {.key = "other"}, {.key = "k0005"}});
+  const auto stream = Watch({with_previous, {.key = "other"}, {.key = Key(5), .no_delete = true}});
   DeleteAll();
   PutOther();
   PutOther();
@@ -67,7 +67,7 @@ TEST_F(LargeRevisionTest, ACurrentWatcherGetsADeleteThatIsCompactedAtOnce) {
   const std::vector<std::string> texts = testing::EventTexts(batches[0]);
   ASSERT_EQ(texts.size(), kKeys);
   for (size_t i = 0; i < kKeys; ++i) ASSERT_EQ(texts[i], Key(i) + "-@3 (v)");
-  EXPECT_TRUE(stream->Take(SIZE_MAX).empty()) << "the third watcher's key is not among them";
+  EXPECT_TRUE(stream->Take(SIZE_MAX).empty()) << "the third watcher wants none of them";
   EXPECT_EQ(stream->Take(SIZE_MAX).size(), 2U) << "one batch for each later revision";
   EXPECT_EQ(stream->SyncedRevision(), 5);
 }
@@ -92,7 +92,7 @@ TEST_F(LargeRevisionTest, AnEmptyCursorLeavesNoHoldThatCouldParkItsWatcher) {
   Fill(70'000, 1);
   bool is_ready = false;
   const auto stream = store->watch_hub().NewStream([&is_ready] { is_ready = true; });
-  ASSERT_TRUE(stream->Watch(0, {.key = "k0005"}).ok());
+  ASSERT_TRUE(stream->Watch(0, {.key = Key(5), .no_delete = true}).ok());
   const auto take_all = [&] {
     size_t batches = 0;
     CatchUp();
@@ -104,7 +104,7 @@ TEST_F(LargeRevisionTest, AnEmptyCursorLeavesNoHoldThatCouldParkItsWatcher) {
   memory.used = memory.limit;
   const auto stalled = Watch({{.key = Key(0)}});
   Fill(1, 3'000'000);  // exceeds the share of all queues
-  store->Begin()->Put("k0005", "", LeaseId(0));
+  store->Begin()->Put(Key(5), "", LeaseId(0));
   EXPECT_EQ(take_all(), 1U);
 }
 
@@ -173,16 +173,45 @@ TEST_F(LargeRevisionTest, AWatcherFromThePastGetsALargeRevisionInOneBatch) {
 }
 
 TEST_F(LargeRevisionTest, WatchersOfSingleKeysDoNotEachReadTheWholeRevision) {
+  constexpr size_t kKeys = 70'000;
   constexpr size_t kWatchers = 500;
-  Fill(70'000, 1);
+  Fill(kKeys, 1);
   std::vector<WatchSpec> specs;
-  for (size_t i = 0; i < kWatchers; ++i) specs.push_back({.key = Key(i * 100)});
+  for (size_t i = 0; i < kWatchers; ++i) specs.push_back({.key = Key(i * 140)});
   const auto stream = Watch(specs);
-  DeleteAll();
+  {
+    const auto txn = store->Begin();
+    for (size_t i = 0; i < kKeys; ++i) txn->DeleteRange({Key(i * 7919 % kKeys), ""});  // in no order
+  }
+  size_t reads = 0;
+  backend.on_read = [&reads] { ++reads; };
   EXPECT_LT(CatchUp(), kWatchers / 5);
   for (size_t i = 0; i < kWatchers; ++i) {
-    ASSERT_EQ(testing::EventTexts(testing::TakeWhole(*stream, 1).at(0)), std::vector{Key(i * 100) + "-@3"});
+    ASSERT_EQ(testing::EventTexts(testing::TakeWhole(*stream, 1).at(0)), std::vector{Key(i * 140) + "-@3"});
   }
+  EXPECT_LT(reads, kKeys + 4 * kWatchers);
+}
+
+TEST_F(LargeRevisionTest, WatchersBetweenTheDeletedKeysAreNotDelayed) {
+  Fill(70'000, 1);
+  const auto stream = Watch({{.key = Key(69'000) + "/lock"}, {.key = Key(5) + "/", .end = Key(5) + "0"}});
+  DeleteAll();
+  EXPECT_EQ(stream->SyncedRevision(), 3);
+}
+
+TEST_F(LargeRevisionTest, AWatcherOfTheLastKeyIsFoundBesideManyWatchersOfAllKeys) {
+  constexpr size_t kKeys = 3000;
+  Fill(kKeys, 1);
+  std::vector<WatchSpec> specs;
+  for (size_t i = 0; i < 400; ++i) specs.push_back({.key = "k", .end = "l" + Key(i)});
+  auto others = Watch(specs);
+  const auto last = Watch({{.key = Key(kKeys - 1)}});
+  const auto between = Watch({{.key = Key(kKeys - 2) + "/lock"}});
+  DeleteAll();
+  EXPECT_EQ(between->SyncedRevision(), 3);
+  others = nullptr;
+  CatchUp();
+  EXPECT_EQ(testing::EventTexts(testing::TakeWhole(*last, 1).at(0)), std::vector{Key(kKeys - 1) + "-@3"});
 }
 
 TEST(WatchQueue, LargeValuesThatAreAppliedAtOnceAreNotMergedWhileMemoryIsFree) {

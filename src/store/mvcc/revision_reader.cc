@@ -11,26 +11,9 @@
 namespace kvorum::mvcc {
 namespace {
 
-constexpr size_t kSectionRecords = 512;
 constexpr size_t kBytesPerEncode = 1 << 20;
 
 }  // namespace
-
-absl::StatusOr<RevisionSection> RevisionReader::ReadSection(int64_t revision, int64_t first) const {
-  const std::unique_ptr<backend::ReadView> view = history_.NewView();
-  std::vector<HistoryChange> changes;
-  KVORUM_ASSIGN_OR_RETURN(const Revision next,
-                          history_.ReadChanges(*view, {revision, first}, revision, kSectionRecords,
-                                               WatchHistory::Split::kAnywhere, &changes));
-  if (history_.oldest_stored_revision() > revision) return CompactedError();
-  RevisionSection section{.changes = {first, first}, .is_last = next.main > revision};
-  if (changes.empty()) return section;
-  const auto keys = std::ranges::minmax_element(changes, {}, &HistoryChange::key);
-  section.changes.end = changes.back().revision.sub + 1;
-  section.lowest_key = keys.min->key;
-  section.highest_key = keys.max->key;
-  return section;
-}
 
 absl::StatusOr<RevisionReader::Encoded> RevisionReader::Encode(const EventSelection& selection,
                                                                ChangeSpan changes) const {

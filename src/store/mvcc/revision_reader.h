@@ -29,14 +29,6 @@ struct ChangeSpan {
   int64_t end = 0;
 };
 
-/// A few hundred changes with the bounds of their keys, which let a watcher skip the changes of other keys.
-struct RevisionSection {
-  ChangeSpan changes;
-  std::string lowest_key;
-  std::string highest_key;
-  bool is_last = false;
-};
-
 /// The selected events of some consecutive changes.
 struct EventPiece {
   /// Only a single event makes a piece larger.
@@ -53,9 +45,6 @@ struct EventPiece {
 class RevisionReader {
  public:
   explicit RevisionReader(WatchHistory* history) : history_(*history) {}
-
-  /// The section that begins at the sub-revision `first`.
-  absl::StatusOr<RevisionSection> ReadSection(int64_t revision, int64_t first) const;
 
   struct Encoded {
     std::vector<EventPiece> pieces;

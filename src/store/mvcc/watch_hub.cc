@@ -1,14 +1,27 @@
 #include "store/mvcc/watch_hub.h"
 
 #include <algorithm>
+#include <functional>
 
 #include "absl/container/flat_hash_set.h"
 #include "base/check.h"
 #include "base/planted_bug.h"
+#include "store/mvcc/key_index.h"
 #include "store/mvcc/record_format.h"
 #include "store/mvcc/watch_stream.h"
 
 namespace kvorum::mvcc {
+namespace {
+
+/// REQUIRES: `items` are in ascending order of `key_of`
+template <typename Items, typename KeyOf>
+bool ContainsAny(const KeyRange& range, const Items& items, KeyOf key_of) {
+  if (items.empty() || !range.overlaps(std::invoke(key_of, items.front()), std::invoke(key_of, items.back())))
+    return false;
+  return range.contains(std::invoke(key_of, *std::ranges::lower_bound(items, range.key, {}, key_of)));
+}
+
+}  // namespace
 
 const Bytes& EventForms::Get(Bytes* form, const std::string_view* previous) {
   if (form->is_null()) {
@@ -57,7 +70,8 @@ void WatchHubImpl::SetBehindCallback(absl::AnyInvocable<void()> on_behind) {
   if (tell) on_behind_.Call();
 }
 
-void WatchHubImpl::Publish(int64_t main, const std::vector<PublishedChange>& changes, size_t count) {
+void WatchHubImpl::Publish(int64_t main, const std::vector<PublishedChange>& changes,
+                           PackedKeys packed_keys) {
   std::unique_ptr<backend::ReadView> view;
   std::vector<Previous> previous;
   Streams ready;
@@ -68,10 +82,10 @@ void WatchHubImpl::Publish(int64_t main, const std::vector<PublishedChange>& cha
       absl::MutexLock lock(&mutex_);
       KVORUM_CHECK(main == published_ + 1, "revision {} published after {}", main, published_);
       // A cursor comes to the same damaged record, and tells the watchers that need it.
-      const bool large = !readable || count > changes.size() || HasTooManyEvents(changes);
+      const bool large = !readable || !packed_keys.empty() || HasTooManyEvents(changes);
       if (large || synced_prev_kv_ == 0 || !FindWanted(changes, &previous)) {
         if (large) {
-          StageCursors(main, changes, /*matches_each_key=*/count == changes.size());
+          StageCursors(main, changes, packed_keys);
           FlushStaged(main, &ready);
           tell = TellBehind();
         } else if (changes.size() == 1) {
@@ -81,7 +95,7 @@ void WatchHubImpl::Publish(int64_t main, const std::vector<PublishedChange>& cha
           FlushStaged(main, &ready);
         }
         published_ = main;
-        published_changes_ += count;
+        published_changes_ += changes.size() + packed_keys.size();
         break;
       }
     }
@@ -128,10 +142,11 @@ bool WatchHubImpl::HasTooManyEvents(const std::vector<PublishedChange>& changes)
   return false;
 }
 
-/// Without `matches_each_key`, or if that takes too long, every watcher between the lowest and the highest
-/// key gets a cursor, which may turn out to be empty.
+/// Gives a cursor to each watcher whose keys have changed. The work under the lock is limited: many keys, or
+/// keys with many matches, are not looked up in the table. Instead, each group is looked up in those keys.
 void WatchHubImpl::StageCursors(int64_t main, const std::vector<PublishedChange>& changes,
-                                bool matches_each_key) {
+                                PackedKeys packed_keys) {
+  constexpr size_t kMaxMatches = 1 << 20;
   LargeRevisions::Opener opener(&large_, main);
   absl::flat_hash_set<const WatchGroup*> staged;
   size_t matches = 0;
@@ -146,15 +161,20 @@ void WatchHubImpl::StageCursors(int64_t main, const std::vector<PublishedChange>
              .cursor = opener.Open(*watcher, group.watched())});
     }
   };
-  if (matches_each_key) {
-    constexpr size_t kMaxMatches = 1 << 20;
-    for (size_t i = 0; i < changes.size() && matches < kMaxMatches; ++i)
-      table_.ForEachMatch(changes[i].key, stage);
-    if (matches < kMaxMatches) return;
+  std::vector<std::string_view> other_keys;
+  for (const PublishedChange& change : changes) {
+    if (matches < kMaxMatches) {
+      table_.ForEachMatch(change.key, stage);
+    } else {
+      other_keys.push_back(change.key);
+    }
   }
-  const auto keys = std::ranges::minmax_element(changes, {}, &PublishedChange::key);
+  if (other_keys.empty() && packed_keys.empty()) return;
+  std::ranges::sort(other_keys);
   table_.ForEach([&](WatchGroup& group) {
-    if (group.watched().overlaps(keys.min->key, keys.max->key)) stage(group);
+    if (ContainsAny(group.watched(), other_keys, std::identity()) ||
+        ContainsAny(group.watched(), packed_keys, &IndexedKey::view))
+      stage(group);
   });
 }
 

@@ -26,6 +26,9 @@ struct PublishedChange {
   bool creates = false;  ///< a put of a key that did not exist
 };
 
+struct IndexedKey;
+using PackedKeys = absl::Span<const IndexedKey* const>;
+
 /// The forms in which one change is sent, each made when the first watcher needs it.
 class EventForms {
  public:
@@ -81,9 +84,9 @@ class WatchHubImpl final : public WatchHub {
   /// what lies between, or are told that it was compacted. Writer only.
   void Restart(int64_t revision);
 
-  /// Hands out one transaction of `count` changes. If `changes` has fewer, it must have the lowest and the
-  /// highest key. Writer only.
-  void Publish(int64_t main, const std::vector<PublishedChange>& changes, size_t count);
+  /// Hands out one transaction. `packed_keys` are those of the deletions that `changes` lacks, in ascending
+  /// order. Writer only.
+  void Publish(int64_t main, const std::vector<PublishedChange>& changes, PackedKeys packed_keys);
 
   /// As LargeRevisions::RescueStep.
   bool RescueStep(int64_t revision);
@@ -106,7 +109,7 @@ class WatchHubImpl final : public WatchHub {
   // Publishing.
   bool HasTooManyEvents(const std::vector<PublishedChange>& changes) const
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  void StageCursors(int64_t main, const std::vector<PublishedChange>& changes, bool matches_each_key)
+  void StageCursors(int64_t main, const std::vector<PublishedChange>& changes, PackedKeys packed_keys)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   bool ReadPrevious(backend::ReadView& view, int64_t main, const std::vector<PublishedChange>& changes,
                     std::vector<Previous>* previous);

@@ -13,6 +13,11 @@ constexpr size_t kUnpackedTombstoneBytes = 8 << 20;
 constexpr size_t kBytesBesideKey = 128;
 constexpr size_t kPackBytes = 14'000;
 
+/// The keys of one range are sorted already.
+void SortByKey(std::vector<const IndexedKey*>& keys) {
+  if (!std::ranges::is_sorted(keys, {}, &IndexedKey::view)) std::ranges::sort(keys, {}, &IndexedKey::view);
+}
+
 }  // namespace
 
 std::unique_ptr<WriteTxn> StoreImpl::Begin() { return std::make_unique<Txn>(this); }
@@ -79,7 +84,7 @@ int64_t StoreImpl::Txn::DeleteRange(const KeyRange& range) {
     }
     for (size_t i = first; i < stop; ++i) {
       const Revision revision{begin_ + 1, first_sub + static_cast<int64_t>(i - first)};
-      AddTombstone(keys[i]->view(), revision);
+      AddTombstone(keys[i], revision);
       store_.BindLease(keys[i], LeaseId(0));
     }
   }
@@ -87,17 +92,16 @@ int64_t StoreImpl::Txn::DeleteRange(const KeyRange& range) {
   return static_cast<int64_t>(keys.size());
 }
 
-void StoreImpl::Txn::AddTombstone(std::string_view key, Revision revision) {
+void StoreImpl::Txn::AddTombstone(const IndexedKey* indexed, Revision revision) {
+  const std::string_view key = indexed->view();
   Bytes record = EncodeTombstone(key);
-  std::vector<PublishedChange>& changes = store_.changes_;
   tombstone_bytes_ += key.size() + kBytesBesideKey;
-  if (tombstone_bytes_ <= kUnpackedTombstoneBytes || changes.size() < 2) {
+  if (tombstone_bytes_ <= kUnpackedTombstoneBytes) {
     store_.backend_->Put(backend::Bucket::kKey, RevisionKey(revision, true).view(), record);
-    changes.push_back({.key = key, .record = std::move(record), .tombstone = true, .creates = false});
+    store_.changes_.push_back({.key = key, .record = std::move(record), .tombstone = true, .creates = false});
     return;
   }
-  const auto [low, high] = std::ranges::minmax(changes, {}, &PublishedChange::key);
-  changes = {{.key = std::min(low.key, key), .record = {}}, {.key = std::max(high.key, key), .record = {}}};
+  packed_keys_.push_back(indexed);
   pack_.Add(RevisionKey(revision, true).view(), record.view());
   if (pack_.encoded().size() >= kPackBytes) FlushPack();
 }
@@ -120,7 +124,8 @@ void StoreImpl::Txn::End() {
     store_.current_.store(revision(), std::memory_order_release);
     metrics.keys.Set(store_.key_count());
     metrics.current_revision.Set(revision());
-    store_.hub_.Publish(revision(), store_.changes_, static_cast<size_t>(next_sub_));
+    SortByKey(packed_keys_);
+    store_.hub_.Publish(revision(), store_.changes_, packed_keys_);
     store_.changes_.clear();
     if (store_.changes_.capacity() > 4096) store_.changes_.shrink_to_fit();
   }

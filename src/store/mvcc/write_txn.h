@@ -22,7 +22,7 @@ class StoreImpl::Txn final : public WriteTxn {
  private:
   Revision NextRevision() { return {begin_ + 1, next_sub_++}; }
   std::vector<const IndexedKey*> LiveKeys(const KeyRange& range);
-  void AddTombstone(std::string_view key, Revision revision);
+  void AddTombstone(const IndexedKey* indexed, Revision revision);
   void FlushPack();
 
   StoreImpl& store_;
@@ -34,6 +34,7 @@ class StoreImpl::Txn final : public WriteTxn {
   uint64_t deletes_ = 0;
   size_t tombstone_bytes_ = 0;
   backend::RecordPack pack_;  ///< tombstones that the backend does not have yet; ranges never read them
+  std::vector<const IndexedKey*> packed_keys_;  ///< of all tombstones that went into packs
   bool ended_ = false;
 };
 

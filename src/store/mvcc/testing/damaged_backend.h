@@ -1,5 +1,6 @@
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -18,6 +19,9 @@ class DamagedBackend final : public backend::Backend {
     text_ = std::move(text);
     error_ = std::move(error);
   }
+
+  /// Called for each record that is read. May be null.
+  std::function<void()> on_read;
 
   std::unique_ptr<backend::ReadView> NewReadView() override { return std::make_unique<View>(this); }
 
@@ -68,6 +72,7 @@ class DamagedBackend final : public backend::Backend {
   };
 
   absl::Status Check(std::string_view record) const {
+    if (on_read) on_read();
     return error_.ok() || record.find(text_) == std::string_view::npos ? absl::OkStatus() : error_;
   }
 
