@@ -73,6 +73,31 @@ TEST(StoreReload, GoesOnWithTheOthersCompaction) {
   store->CheckInvariants();
 }
 
+TEST(StoreReload, ProgressIsNotOlderThanAReadOfTheNewContent) {
+  struct Leases final : LeaseBinder {
+    bool Exists(LeaseId) const override { return true; }
+    void Attach(LeaseId, std::string_view) override { progress.push_back(stream->SyncedRevision()); }
+    void Detach(LeaseId, std::string_view) override {}
+
+    WatchStream* stream = nullptr;
+    std::vector<int64_t> progress;
+  } leases;
+  const auto backend = Database(3, "old");
+  const auto other = Database(20, "new");
+  Open(*other)->Begin()->Put("leased", "", LeaseId(7));
+  const std::unique_ptr<Store> store = *Store::Open({.backend = backend.get(), .leases = &leases});
+  const std::unique_ptr<WatchStream> stream = store->watch_hub().NewStream([] {});
+  ASSERT_TRUE(stream->Watch(0, {.key = "quiet"}).ok());
+  leases.stream = stream.get();
+  store->BeginReload();
+  Replace(*backend, *other);
+  ASSERT_TRUE(store->Reload().ok());  // attaches the leases when reads already see the new content
+  EXPECT_EQ(leases.progress, std::vector<int64_t>{0});
+  while (store->watch_hub().CatchUpStep(1000)) {
+  }
+  EXPECT_EQ(stream->SyncedRevision(), 22);
+}
+
 // Two databases take turns; whoever reads sees one of them, whole.
 TEST(StoreReload, NeverMixesTheTwo) {
   constexpr int kKeys[] = {5000, 9000};

@@ -27,6 +27,7 @@ class WatchHistory {
  public:
   virtual ~WatchHistory() = default;
 
+  virtual int64_t current_revision() const = 0;
   virtual int64_t compact_revision() const = 0;
   /// The records that this revision and later ones need are all in the database. Follows the compact revision
   /// when the compaction begins to remove records.

@@ -70,8 +70,8 @@ void WatchHubImpl::SetBehindCallback(absl::AnyInvocable<void()> on_behind) {
   if (tell) on_behind_.Call();
 }
 
-void WatchHubImpl::Publish(int64_t main, const std::vector<PublishedChange>& changes,
-                           PackedKeys packed_keys) {
+void WatchHubImpl::Publish(int64_t main, const std::vector<PublishedChange>& changes, PackedKeys packed_keys,
+                           absl::FunctionRef<void()> show) {
   std::unique_ptr<backend::ReadView> view;
   std::vector<Previous> previous;
   Streams ready;
@@ -84,6 +84,7 @@ void WatchHubImpl::Publish(int64_t main, const std::vector<PublishedChange>& cha
       // A cursor comes to the same damaged record, and tells the watchers that need it.
       const bool large = !readable || !packed_keys.empty() || HasTooManyEvents(changes);
       if (large || synced_prev_kv_ == 0 || !FindWanted(changes, &previous)) {
+        show();
         if (large) {
           StageCursors(main, changes, packed_keys);
           FlushStaged(main, &ready);

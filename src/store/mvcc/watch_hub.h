@@ -66,7 +66,8 @@ class EventForms {
 /// lock that Publish holds, so that no transaction falls between. On either way, a large revision enters the
 /// queue as a cursor (LargeRevisions).
 ///
-/// Locks: `mutex_`, and inside it the streams' own. No callback is called under either.
+/// Locks: `mutex_`, and inside it the streams' own. No callback of a stream or of the owner is called under
+/// either.
 class WatchHubImpl final : public WatchHub {
  public:
   WatchHubImpl(WatchHistory* history, Logger* logger, StoreMetrics* metrics, const MemoryBudget& budget,
@@ -85,8 +86,10 @@ class WatchHubImpl final : public WatchHub {
   void Restart(int64_t revision);
 
   /// Hands out one transaction. `packed_keys` are those of the deletions that `changes` lacks, in ascending
-  /// order. Writer only.
-  void Publish(int64_t main, const std::vector<PublishedChange>& changes, PackedKeys packed_keys);
+  /// order. `show` makes the revision visible to reads. The hub calls `show` under its lock, so that a
+  /// progress response is never older than an earlier read. Writer only.
+  void Publish(int64_t main, const std::vector<PublishedChange>& changes, PackedKeys packed_keys,
+               absl::FunctionRef<void()> show);
 
   /// As LargeRevisions::RescueStep.
   bool RescueStep(int64_t revision);
@@ -105,6 +108,10 @@ class WatchHubImpl final : public WatchHub {
   void Register(Watcher* watcher, const KeyRange& range, int64_t start_revision);
   void Unregister(absl::Span<Watcher* const> watchers);
   void Unpark(StreamState* stream);
+  /// The revision that synced watchers have reached; 0 between the store's reload and Restart.
+  int64_t SyncedRevision() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+    return published_ < history_->current_revision() ? 0 : published_;
+  }
 
   // Publishing.
   bool HasTooManyEvents(const std::vector<PublishedChange>& changes) const

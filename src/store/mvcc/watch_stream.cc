@@ -174,7 +174,7 @@ int64_t WatchStreamImpl::SyncedRevision() {
   absl::MutexLock lock(&hub_.mutex_);
   if (state_->watchers == 0 || state_->behind > 0 || latest_start > hub_.published_ + 1) return 0;
   absl::MutexLock stream_lock(&state_->mutex);
-  return state_->queued() > 0 ? 0 : hub_.published_;
+  return state_->queued() > 0 ? 0 : hub_.SyncedRevision();
 }
 
 int64_t WatchStreamImpl::SyncedRevision(int64_t watch_id) {
@@ -184,7 +184,7 @@ int64_t WatchStreamImpl::SyncedRevision(int64_t watch_id) {
   absl::MutexLock lock(&hub_.mutex_);
   if (watcher.state != WatcherState::kSynced || watcher.next_revision > hub_.published_ + 1) return 0;
   // Its stream's reference is the only one: nothing of it is queued.
-  return watcher.references.load(std::memory_order_acquire) == 1 ? hub_.published_ : 0;
+  return watcher.references.load(std::memory_order_acquire) == 1 ? hub_.SyncedRevision() : 0;
 }
 
 }  // namespace kvorum::mvcc

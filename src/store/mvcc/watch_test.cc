@@ -425,5 +425,22 @@ TEST_F(OneStream, MayBeEndedAtAnyMoment) {
   }
 }
 
+TEST_F(WatchTest, ProgressIsNotOlderThanAReadWhilePreviousValuesAreRead) {
+  Put("k", "1");
+  stream = NewStream();
+  const auto other = NewStream();
+  ASSERT_TRUE(other->Watch(0, {.key = "k", .prev_kv = true}).ok());
+  const int64_t id = Watch({.key = "quiet"});
+  int checks = 0;
+  backend->on_read = [&] {
+    ++checks;
+    EXPECT_EQ(stream->SyncedRevision(), store->current_revision());
+    EXPECT_EQ(stream->SyncedRevision(id), store->current_revision());
+  };
+  Put("k", "2");
+  EXPECT_EQ(checks, 1);
+  EXPECT_EQ(stream->SyncedRevision(), 3);
+}
+
 }  // namespace
 }  // namespace kvorum::mvcc

@@ -121,11 +121,12 @@ void StoreImpl::Txn::End() {
   if (puts_ + ranges_ + deletes_ > 1) metrics.txns.Add();
   if (changed()) {
     store_.live_keys_.fetch_add(live_delta_, std::memory_order_relaxed);
-    store_.current_.store(revision(), std::memory_order_release);
     metrics.keys.Set(store_.key_count());
-    metrics.current_revision.Set(revision());
     SortByKey(packed_keys_);
-    store_.hub_.Publish(revision(), store_.changes_, packed_keys_);
+    store_.hub_.Publish(revision(), store_.changes_, packed_keys_, [this] {
+      store_.current_.store(revision(), std::memory_order_release);
+      store_.metrics_.current_revision.Set(revision());
+    });
     store_.changes_.clear();
     if (store_.changes_.capacity() > 4096) store_.changes_.shrink_to_fit();
   }
