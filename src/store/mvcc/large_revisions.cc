@@ -55,6 +55,7 @@ struct LargeRevisions::Events {
   std::map<size_t, size_t> cursors_at{};  // how many cursors each piece is the next for
   size_t released_end = 0;                // no cursor needs the pieces before
   size_t rescued_end = 0;
+  std::optional<Holders::iterator> holder{};  // from the first rescue until the last piece is released
 };
 
 LargeRevisions::Opener::Opener(LargeRevisions* owner, int64_t revision)
@@ -219,6 +220,7 @@ bool LargeRevisions::RescueStep(int64_t revision, Streams* measured) {
     const size_t done = is_affected ? Rescue(*events, measured) : 0;
     if (done == 0) to_rescue_.pop_back();
     work += done;
+    ReleaseIfShort();
   }
   return !to_rescue_.empty();
 }
@@ -232,8 +234,7 @@ size_t LargeRevisions::Rescue(Events& events, Streams* measured) {
     if (!events.failure.ok() || events.cursors_at.empty() || events.is_rescued()) return 0;
     position = std::max(events.rescued_end, events.released_end);
   }
-  absl::StatusOr<std::shared_ptr<const Bytes>> content = Load(events, position);
-  if (content.ok() && !MayRescue(rescued_bytes_ + MemoryOf(**content), memory_)) content = CompactedError();
+  const absl::StatusOr<std::shared_ptr<const Bytes>> content = Load(events, position);
   const absl::MutexLock lock(&mutex_);
   if (!content.ok()) {
     Fail(events, content.status());
@@ -243,16 +244,16 @@ size_t LargeRevisions::Rescue(Events& events, Streams* measured) {
   if (position >= events.released_end) {
     events.pieces[position].rescued = *content;
     rescued_bytes_ += MemoryOf(**content);
+    if (!events.holder) events.holder = holders_.emplace(events.size.bytes, &events);
   }
   return MemoryOf(**content);
 }
 
 void LargeRevisions::ReleaseIfShort() {
-  if (MayRescue(rescued_bytes_.load(std::memory_order_relaxed), memory_)) return;
-  const absl::MutexLock lock(&mutex_);
-  for (const std::weak_ptr<Events>& weak : all_) {
-    const std::shared_ptr<Events> events = weak.lock();
-    if (events != nullptr && events->rescued_end > events->released_end) Fail(*events, CompactedError());
+  while (!MayRescue(rescued_bytes_.load(std::memory_order_relaxed), budget_, memory_)) {
+    const absl::MutexLock lock(&mutex_);
+    KVORUM_CHECK(!holders_.empty() || rescued_bytes_ == 0, "rescued pieces without a holder");
+    if (!holders_.empty()) Fail(*holders_.rbegin()->second, CompactedError());
   }
 }
 
@@ -296,6 +297,9 @@ void LargeRevisions::Release(Events& events, size_t end) {
     if (const std::shared_ptr<const Bytes> content = std::move(events.pieces[events.released_end].rescued))
       rescued_bytes_ -= MemoryOf(*content);
   }
+  if (end < events.pieces.size() || !events.holder) return;
+  holders_.erase(*events.holder);
+  events.holder.reset();
 }
 
 void LargeRevisions::Fail(Events& events, const absl::Status& status) {

@@ -32,6 +32,8 @@ struct WatchGroup;
 /// Thread-safe. The mutex is taken inside those of the hub and the streams, and is not held during a read.
 class LargeRevisions {
   struct Events;
+  /// The selections that have rescued pieces, by the size of their events.
+  using Holders = std::multimap<size_t, Events*>;
 
  public:
   /// The streams whose cursors have been measured, and which may have something to take now.
@@ -91,9 +93,10 @@ class LargeRevisions {
   /// Measures for a few milliseconds.
   void MeasureStep(Streams* measured);
   /// Rescues for a few milliseconds what a compaction to `revision` would remove. Returns true if there is
-  /// more to do. Cursors for which memory is short fail as compacted. Writer only.
+  /// more to do. Calls ReleaseIfShort. Writer only.
   bool RescueStep(int64_t revision, Streams* measured);
-  /// Gives up the rescued pieces if memory has become short, so that a stalled client cannot keep them.
+  /// Gives up rescued pieces until the rest fits into memory, so that a stalled client cannot keep them. The
+  /// cursors of the largest selections fail first, as compacted.
   void ReleaseIfShort();
 
  private:
@@ -122,6 +125,7 @@ class LargeRevisions {
   std::deque<std::weak_ptr<Events>> unmeasured_ ABSL_GUARDED_BY(mutex_);
   std::deque<std::shared_ptr<const Bytes>> cache_ ABSL_GUARDED_BY(mutex_);  // the oldest first
   size_t cached_bytes_ ABSL_GUARDED_BY(mutex_) = 0;
+  Holders holders_ ABSL_GUARDED_BY(mutex_);
   std::atomic<size_t> rescued_bytes_{0};  // written under the mutex
 
   // The writer's.

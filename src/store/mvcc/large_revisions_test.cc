@@ -9,6 +9,7 @@
 #include "base/testing/manual_gauge.h"
 #include "gtest/gtest.h"
 #include "rapidcheck/gtest.h"
+#include "store/mvcc/held_range.h"
 #include "store/mvcc/store.h"
 #include "store/mvcc/testing/damaged_backend.h"
 #include "store/mvcc/testing/watch_texts.h"
@@ -156,6 +157,30 @@ TEST_F(LargeRevisionTest, AStalledWatcherGivesUpRescuedEventsWhenMemoryGetsShort
   memory.used = memory.limit;
   PutOther();
   EXPECT_EQ(stream->Take(1).at(0).compact_revision, 3);
+}
+
+TEST_F(LargeRevisionTest, APausedWatcherKeepsNoMoreThanTheBudgetAndGivesWayToASmallerRevision) {
+  Fill(600, 50'000);  // almost the budget
+  auto paused = Watch({with_previous});
+  DeleteAll();
+  Compact();
+  const WatchBatch begun = paused->Take(1).at(0);
+  paused = nullptr;
+  ASSERT_TRUE(begun.cursor->Next().ok());
+  Fill(200, 50'000);
+  const auto reading = Watch({with_previous});
+  DeleteAll();
+  Compact();
+  EXPECT_TRUE(IsCompacted(begun.cursor->Next().status()));
+  EXPECT_EQ(testing::TakeWhole(*reading, 1).at(0).event_count, 200U);
+}
+
+TEST_F(LargeRevisionTest, APausedListKeepsNoMoreThanTheBudget) {
+  Fill(800, 50'000);
+  const std::shared_ptr<const HeldRange> most = store->Hold({"k", Key(700)}, store->current_revision());
+  DeleteAll();
+  Compact();
+  EXPECT_TRUE(most->is_lost);
 }
 
 TEST_F(LargeRevisionTest, AWatcherFromThePastGetsALargeRevisionInOneBatch) {
