@@ -74,25 +74,10 @@ Bytes FrameCompressor::Compress(std::string_view plain, size_t max_bytes) const 
   return frame;
 }
 
-// A value that the dictionary shrinks well has few literals. Huffman coding then saves few bytes, but its
-// table takes much of the time to decompress the value.
 Bytes FrameCompressor::Attempt(std::string_view plain, size_t max_bytes) const {
-  if (shrinks_well_.load(std::memory_order_relaxed)) {
-    Bytes frame = MakeFrame(plain, std::min(max_bytes, plain.size() / 4), Literals::kRaw);
-    if (!frame.is_null()) return frame;
-  }
-  Bytes frame = MakeFrame(plain, max_bytes, Literals::kHuffman);
-  shrinks_well_.store(!frame.is_null() && frame.size() <= plain.size() / 6, std::memory_order_relaxed);
-  return frame;
-}
-
-Bytes FrameCompressor::MakeFrame(std::string_view plain, size_t max_bytes, Literals literals) const {
-  // Like kForceAttachDict, not part of the stable API. 2 disables the coding, and 0 is the default.
-  constexpr ZSTD_cParameter kLiteralCompressionMode = ZSTD_c_experimentalParam5;
   thread_local const ZstdHandle<ZSTD_CCtx> context = NewContext();
   // After a frame that did not fit, the context is in the middle of that frame.
   ZSTD_CCtx_reset(context.get(), ZSTD_reset_session_only);
-  ZSTD_CCtx_setParameter(context.get(), kLiteralCompressionMode, literals == Literals::kRaw ? 2 : 0);
   ZSTD_CCtx_refCDict(context.get(), prepared_.get());
   const auto memory = std::make_unique_for_overwrite<char[]>(plain.size());
   const std::span<char> buffer(memory.get(), plain.size());

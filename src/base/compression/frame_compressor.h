@@ -29,15 +29,11 @@ class FrameCompressor {
   Bytes Compress(std::string_view plain, size_t max_bytes) const;
 
  private:
-  enum class Literals : uint8_t { kRaw, kHuffman };
-
   Bytes Attempt(std::string_view plain, size_t max_bytes) const;
-  Bytes MakeFrame(std::string_view plain, size_t max_bytes, Literals literals) const;
 
   const SharedDictionary dictionary_;
   const ZstdHandle<ZSTD_CDict> prepared_;          // null without a dictionary
   mutable std::atomic<uint64_t> missed_bytes_{0};  // of base64 that stayed plain, since the last success
-  mutable std::atomic<bool> shrinks_well_{false};  // the last value, with Huffman coding
 };
 
 }  // namespace kvorum::compression

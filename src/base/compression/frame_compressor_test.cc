@@ -31,5 +31,22 @@ TEST(FrameCompressor, RepeatedBase64ShrinksAmongUnrelatedBase64) {
   }
 }
 
+TEST(FrameCompressor, TheLiteralsOfValuesThatShrinkWellAreCompressedToo) {
+  constexpr size_t kIds = 200;
+  constexpr size_t kDigits = 32;
+  Random random(1);
+  const FrameCompressor compressor(nullptr);
+  for (int round = 0; round < 3; ++round) {
+    std::string value;
+    for (size_t id = 0; id < kIds; ++id) {
+      value.append(200, ' ');
+      for (size_t digit = 0; digit < kDigits; ++digit) value += static_cast<char>('0' + random.Below(10));
+    }
+    const Bytes frame = compressor.Compress(value, value.size());
+    ASSERT_FALSE(frame.is_null());
+    EXPECT_LT(frame.size(), kIds * kDigits * 3 / 4) << "round " << round;
+  }
+}
+
 }  // namespace
 }  // namespace kvorum::compression
