@@ -18,35 +18,7 @@ constexpr int64_t kFirstChunkRecords = 10;
 // A chunk ends with the record that reaches this size.
 constexpr size_t kChunkBytes = 512 << 10;
 constexpr size_t kTightChunkBytes = 32 << 10;
-/// A compressed chunk of this size is worth two thread switches.
-constexpr size_t kLargeChunkBytes = 128 << 10;
 constexpr uint32_t kRangeResponse = 1;  // the one field of RangeStreamResponse
-
-struct ChunkMessage {
-  grpc::Payload payload;
-  int64_t keys = 0;
-  bool is_last = false;
-};
-
-/// Only the last message has a header and a count. Nothing is sent of a chunk with a corrupt record.
-absl::StatusOr<ChunkMessage> EncodeChunk(absl::StatusOr<reads::RangeAnswer> chunk, std::string_view header) {
-  if (!chunk.ok()) return chunk.status();
-  const std::string tail = chunk->last ? EncodeRangeTail(*chunk) : "";
-  const size_t records_bytes = chunk->records.size();
-  ChunkMessage message{
-      .payload = {}, .keys = static_cast<int64_t>(chunk->records.count()), .is_last = chunk->last};
-  std::string& head = message.payload.head;
-  wire::AppendVarint(head, wire::Tag(kRangeResponse, wire::Type::kLength));
-  wire::AppendVarint(head, header.size() + records_bytes + tail.size());
-  head += header;
-  absl::Status read;
-  message.payload.shared.push_back(Bytes::Build(records_bytes + tail.size(), [&](char* out) {
-    read = chunk->records.Read(out, records_bytes);
-    std::ranges::copy(tail, out + records_bytes);
-  }));
-  if (!read.ok()) return read;
-  return message;
-}
 
 /// One KV.RangeStream: chunks of records, all of the revision that the first one saw, sent as fast as the
 /// client takes them.
@@ -137,64 +109,16 @@ class RangeStreamHandler final : public grpc::StreamHandler {
   }
 
   void Pump() {
+    const size_t request_bytes = core_->member().options().max_request_bytes;
     while (!waiting_ && writer_.Room() > 0) {
       if (tight() && selection_memory_ == nullptr && !Reserve(ChunkBytes(), chunk_memory_)) return;
-      auto chunk = NextChunk();
+      auto chunk = chunks_->Next(chunk_records_,
+                                 tight() ? kTightChunkBytes : std::min(request_bytes / 2, kChunkBytes));
       if (!chunk) return Wait();
-      const bool is_slow =
-          chunk->ok() && (*chunk)->records.size() >= kLargeChunkBytes && (*chunk)->records.is_compressed();
-      if (auto memory = is_slow ? ReserveForBulkThread() : std::nullopt)
-        return EncodeOnBulkThread(*std::move(chunk), *std::move(memory));
-      const std::string header = HeaderOf(*chunk);
-      if (!Send(EncodeChunk(*std::move(chunk), header))) return;
+      const absl::Status sent = chunk->ok() ? Send(**chunk) : chunk->status();
+      if (!sent.ok()) return End(ToClientError(sent));
+      if ((*chunk)->last) return End(absl::OkStatus());
     }
-  }
-
-  std::optional<absl::StatusOr<reads::RangeAnswer>> NextChunk() {
-    const size_t request_bytes = core_->member().options().max_request_bytes;
-    auto chunk =
-        chunks_->Next(chunk_records_, tight() ? kTightChunkBytes : std::min(request_bytes / 2, kChunkBytes));
-    if (chunk && chunk->ok()) chunk_records_ = 2 * static_cast<int64_t>((*chunk)->records.count());
-    return chunk;
-  }
-
-  std::string HeaderOf(const absl::StatusOr<reads::RangeAnswer>& chunk) const {
-    std::string header;
-    if (chunk.ok() && chunk->last)
-      core_->header().Append(header, chunk->revision, core_->member().status().term);
-    return header;
-  }
-
-  /// A chunk on another thread is not in the connection's buffer yet, so the chunk needs a reservation.
-  std::optional<admission::Reservation> ReserveForBulkThread() {
-    if (client_ == nullptr) return admission::Reservation();
-    if (tight()) return std::nullopt;
-    auto memory = client_->admission().responses().TryReserve(ChunkBytes()).value_or(nullptr);
-    return memory == nullptr ? std::nullopt : std::optional(std::move(memory));
-  }
-
-  /// Another core decompresses a chunk while this thread encrypts and sends the previous one.
-  void EncodeOnBulkThread(absl::StatusOr<reads::RangeAnswer> chunk, admission::Reservation memory) {
-    waiting_ = true;
-    std::string header = HeaderOf(chunk);
-    core_->workers().NextBulk().Post([this, alive = alive_.handle(), &loop = writer_.loop(),
-                                      header = std::move(header), chunk = std::move(chunk),
-                                      memory = std::move(memory)]() mutable {
-      loop.Post([this, alive = std::move(alive), memory = std::move(memory),
-                 message = EncodeChunk(std::move(chunk), header)]() mutable {
-        if (alive && !ended_) OnEncoded(std::move(message), std::move(memory));
-      });
-    });
-  }
-
-  void OnEncoded(absl::StatusOr<ChunkMessage> message, admission::Reservation memory) {
-    waiting_ = false;
-    if (message.ok() && !message->is_last && !tight() && writer_.Room() > 0) {
-      auto next = NextChunk();
-      next ? EncodeOnBulkThread(*std::move(next), std::exchange(memory, nullptr)) : Wait();
-    }
-    memory = nullptr;
-    if (Send(std::move(message))) Pump();
   }
 
   void Wait() {
@@ -205,25 +129,36 @@ class RangeStreamHandler final : public grpc::StreamHandler {
     });
   }
 
-  /// Returns false if the stream has ended; the caller may then touch nothing of this.
-  bool Send(absl::StatusOr<ChunkMessage> message) {
-    if (!message.ok()) {
-      End(ToClientError(message.status()));
-      return false;
-    }
-    const size_t bytes = message->payload.size();
-    counter_.Sent(bytes);
+  /// Only the last message has a header and a count. Nothing is sent of a chunk with a damaged record.
+  absl::Status Send(reads::RangeAnswer& chunk) {
+    std::string header;
+    if (chunk.last) core_->header().Append(header, chunk.revision, core_->member().status().term);
+    const std::string tail = chunk.last ? EncodeRangeTail(chunk) : "";
+    grpc::Payload payload;
+    std::string& message = payload.head;
+    wire::AppendVarint(message, wire::Tag(kRangeResponse, wire::Type::kLength));
+    wire::AppendVarint(message, header.size() + chunk.records.size() + tail.size());
+    message += header;
+    absl::Status read;
+    const size_t records_bytes = chunk.records.size();
+    payload.shared.push_back(Bytes::Build(records_bytes + tail.size(), [&](char* out) {
+      read = chunk.records.Read(out, records_bytes);
+      std::ranges::copy(tail, out + records_bytes);
+    }));
+    if (!read.ok()) return read;
+    counter_.Sent(payload.size());
     if (client_ != nullptr) {
-      client_->Count({.requests = message->is_last ? 1 : 0,
-                      .cost = admission::kRequestCost + admission::ReadCost(message->keys) +
-                              admission::TransferCost(bytes),
-                      .sent_bytes = static_cast<int64_t>(bytes)},
+      const auto keys = static_cast<int64_t>(chunk.records.count());
+      client_->Count({.requests = chunk.last ? 1 : 0,
+                      .cost = admission::kRequestCost + admission::ReadCost(keys) +
+                              admission::TransferCost(payload.size()),
+                      .sent_bytes = static_cast<int64_t>(payload.size())},
                      core_->Now(), [this] { return request_.key; });
     }
-    if (bytes <= 2 * kTightChunkBytes) chunk_memory_ = nullptr;
-    writer_.Send(std::move(message->payload));
-    if (message->is_last) End(absl::OkStatus());
-    return !message->is_last;
+    chunk_records_ = 2 * static_cast<int64_t>(chunk.records.count());
+    if (records_bytes <= 2 * kTightChunkBytes) chunk_memory_ = nullptr;
+    writer_.Send(std::move(payload));
+    return absl::OkStatus();
   }
 
   /// REQUIRES: the caller touches nothing of this afterwards.

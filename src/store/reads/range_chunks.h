@@ -25,8 +25,8 @@ class RangeChunks {
   /// The memory to reserve before the first chunk, until the last one.
   int64_t SelectionBytes();
   /// The next chunk, which ends after `records` or with the record that reaches `max_bytes`. The chunk must
-  /// be copied with Records::Read, on any thread, before the next call. Returns nothing if the caller has to
-  /// Wait first. Errors: those of RangeRead. REQUIRES: the last chunk has not come yet
+  /// be copied with Records::Read before the next call. Returns nothing if the caller has to Wait first.
+  /// Errors: those of RangeRead. REQUIRES: the last chunk has not come yet
   std::optional<absl::StatusOr<RangeAnswer>> Next(int64_t records, size_t max_bytes = SIZE_MAX);
   /// Calls `ready` on `threads.home` when Next has a result, unless this object is destroyed first.
   /// REQUIRES: Next returned nothing

@@ -87,14 +87,6 @@ size_t Records::held_bytes() const {
   return count_ * (sizeof(std::string_view) + sizeof(mvcc::Revision)) + decompressed_.capacity();
 }
 
-bool Records::is_compressed() const {
-  size_t stored_bytes = keys_.size();
-  for (const RecordPiece& piece : pieces_) {
-    for (const std::string_view record : piece.records()) stored_bytes += record.size();
-  }
-  return stored_bytes < size_ / 3 * 2;
-}
-
 absl::StatusOr<Records::Cursor> Records::Stop() {
   Cursor cursor{.key = {}, .position = finished_, .read_bytes = offset_};
   wire::Reader keys(keys_);

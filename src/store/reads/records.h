@@ -24,8 +24,6 @@ class Records {
   size_t count() const { return count_; }
   /// The approximate memory in use, without the database's pages.
   size_t held_bytes() const;
-  /// Whether reading the records means decompressing most of them.
-  bool is_compressed() const;
   /// Whether all records are already verified, as in short responses.
   bool checked() const { return checked_; }
   /// Copies all records, and returns the end of the output. REQUIRES: checked()
