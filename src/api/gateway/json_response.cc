@@ -16,26 +16,14 @@ constexpr size_t kSmallMessageBytes = 8 << 10;
 /// Unless memory is tight, so is a unary response of this size, which then has a content-length.
 constexpr size_t kWholeResponseBytes = 1 << 20;
 constexpr size_t kJsonPartBytes = 48 << 10;
+/// Unless memory is short, a stream's message of this size becomes one chunk without a reservation.
+constexpr size_t kUsualMessageBytes = 8 << 20;
 
 size_t MessageBytes(std::string_view first_piece) {
   size_t size = 0;
   for (const char byte : first_piece.substr(1, grpc::kPrefixBytes - 1))
     size = size << 8 | static_cast<uint8_t>(byte);
   return size;
-}
-
-/// Some clients, such as etcd3gw, parse each HTTP chunk of a stream as one message.
-bool FitsOneChunk(const admission::Client* client, size_t bytes) {
-  constexpr size_t kUsualBytes = 8 << 20;
-  constexpr int64_t kMemoryPerByte = 6;  // base64, the string's growth, and the writer's copy
-  if (client == nullptr || bytes <= kSmallMessageBytes) return true;
-  admission::Admission& admission = client->admission();
-  if (admission.tight() && !admission.plentiful()) return false;
-  if (bytes <= kUsualBytes) return true;
-  // A reservation may exceed the budget, but that would get other clients refused.
-  const int64_t needed_bytes = kMemoryPerByte * static_cast<int64_t>(bytes);
-  return needed_bytes <= admission.limit_bytes() &&
-         admission.responses().TryReserve(needed_bytes).value_or(nullptr) != nullptr;
 }
 
 http::Headers JsonHead() {
@@ -83,14 +71,42 @@ void JsonResponse::Pump() {
 }
 
 void JsonResponse::BeginMessage(std::string_view piece) {
-  const size_t size = MessageBytes(piece);
+  message_bytes_ = MessageBytes(piece);
   const bool is_tight = client_ != nullptr && client_->admission().tight();
-  is_paced_ = route_.server_streams ? !FitsOneChunk(client_, size)
-                                    : size > (is_tight ? kSmallMessageBytes : kWholeResponseBytes);
-  printer_.emplace(*route_.response, size);
+  // No message grows less than by base64.
+  is_paced_ = route_.server_streams ? !PrepareOneChunk(message_bytes_ / 3 * 4)
+                                    : message_bytes_ > (is_tight ? kSmallMessageBytes : kWholeResponseBytes);
+  printer_.emplace(*route_.response, message_bytes_);
   if (route_.server_streams) json_ += R"({"result":)";
   used_bytes_ = grpc::kPrefixBytes;
   waiting_bytes_ -= grpc::kPrefixBytes;
+}
+
+/// Some clients, such as etcd3gw, parse each HTTP chunk of a stream as one message.
+bool JsonResponse::PrepareOneChunk(size_t json_bytes) {
+  chunk_memory_ = nullptr;
+  if (client_ == nullptr || message_bytes_ <= kSmallMessageBytes) return true;
+  admission::Admission& admission = client_->admission();
+  if (admission.tight() && !admission.plentiful()) return false;
+  if (message_bytes_ <= kUsualMessageBytes) return true;
+  const size_t capacity = json_bytes + json_bytes / 16;
+  const auto needed_bytes = static_cast<int64_t>(2 * capacity);  // the writer takes a copy
+  // A reservation may exceed the budget, but that would get other clients refused. One and a half shares fit
+  // into the half of the budget that is free.
+  const int64_t share_bytes = admission.limit_bytes();
+  if (needed_bytes > (admission.UsesLessThan(2) ? share_bytes / 2 * 3 : share_bytes)) return false;
+  chunk_memory_ = admission.responses().TryReserve(needed_bytes).value_or(nullptr);
+  if (chunk_memory_ == nullptr) return false;
+  json_.reserve(capacity);
+  return true;
+}
+
+/// Small events grow up to threefold as JSON, which only the conversion shows.
+void JsonResponse::ReviseChunk(size_t converted_bytes) {
+  if (converted_bytes < message_bytes_ / 8) return;  // too little to extrapolate from
+  const double growth = static_cast<double>(json_.size()) / static_cast<double>(converted_bytes);
+  const auto json_bytes = static_cast<size_t>(growth * static_cast<double>(message_bytes_));
+  if (json_bytes > json_.capacity()) is_paced_ = !PrepareOneChunk(json_bytes);
 }
 
 absl::StatusOr<bool> JsonResponse::Convert() {
@@ -106,6 +122,7 @@ absl::StatusOr<bool> JsonResponse::Convert() {
   KVORUM_RETURN_IF_ERROR(printer_->Feed(part, json_));
   const bool is_whole = printer_->missing_bytes() == 0;
   Consume(part.size());
+  if (!is_whole && chunk_memory_ != nullptr) ReviseChunk(message_bytes_ - printer_->missing_bytes());
   if (is_whole) printer_.reset();
   if (is_whole && route_.server_streams) json_ += "}\n";
   if (json_.size() >= max_bytes || (is_whole && (is_paced_ || route_.server_streams))) Flush();
@@ -123,6 +140,7 @@ void JsonResponse::Consume(size_t bytes) {
 void JsonResponse::Flush() {
   if (!std::exchange(has_head_, true)) writer_.SendHead(200, JsonHead());
   writer_.Send(std::string_view(std::exchange(json_, {})));
+  chunk_memory_ = nullptr;
 }
 
 void JsonResponse::Finish(const absl::Status& status) {

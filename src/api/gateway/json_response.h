@@ -37,6 +37,9 @@ class JsonResponse {
   /// Converts a part of the first piece. Returns false if that has to wait.
   absl::StatusOr<bool> Convert();
   void BeginMessage(std::string_view piece);
+  /// Whether there is memory to send the message as one HTTP chunk of this size.
+  bool PrepareOneChunk(size_t json_bytes);
+  void ReviseChunk(size_t converted_bytes);
   void Consume(size_t bytes);
   void Flush();
   void Finish(const absl::Status& status);
@@ -48,10 +51,12 @@ class JsonResponse {
   std::list<Bytes> pieces_;
   size_t used_bytes_ = 0;  // of the first piece
   size_t waiting_bytes_ = 0;
-  ptrdiff_t kept_bytes_ = 0;            // reported to ResponseWriter::Keep
-  std::optional<JsonPrinter> printer_;  // inside a message
-  bool is_paced_ = false;               // that message is sent in parts
-  std::string json_;                    // not sent yet
+  ptrdiff_t kept_bytes_ = 0;             // reported to ResponseWriter::Keep
+  std::optional<JsonPrinter> printer_;   // inside a message
+  size_t message_bytes_ = 0;             // of that message
+  admission::Reservation chunk_memory_;  // for that message, if it is large and sent as one chunk
+  bool is_paced_ = false;                // that message is sent in parts
+  std::string json_;                     // not sent yet
   std::optional<absl::Status> status_;
   bool has_head_ = false;
   bool is_rejected_ = false;

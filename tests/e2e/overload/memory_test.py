@@ -240,20 +240,39 @@ def test_the_budget_follows_the_memory_limit():
         assert "raise the memory limit" in refusal(member, "kv/txn", list_in_txn)
 
 
+def next_chunk(response):
+    return json.loads(response.fp.read(int(response.fp.readline(), 16) + 2))["result"]
+
+
 @pytest.mark.part("ci")
 def test_a_json_watch_has_one_chunk_for_each_message():
     """etcd3gw relies on that."""
     with limited_member() as member, contextlib.closing(member.client().connect(cluster.PATIENCE)) as connection:
         connection.request("POST", "/v3/watch", json.dumps({"create_request": {"key": text64("d/"), "range_end": text64("d0")}}))
         response = connection.getresponse()
-
-        def next_chunk():
-            return json.loads(response.fp.read(int(response.fp.readline(), 16) + 2))["result"]
-
-        assert next_chunk()["created"]
+        assert next_chunk(response)["created"]
         for keys, value_bytes in ((1, 1_000_000), (2000, 100)):
             fill(member, keys, value_bytes)
-            assert len(next_chunk()["events"]) == keys
+            assert len(next_chunk(response)["events"]) == keys
+
+
+@pytest.mark.parametrize(("watchers", "keys", "value_bytes"), [
+    pytest.param(4, 1500, 10_000, id="several_watchers_get_one_chunk_of_15_mb", marks=pytest.mark.part("ci")),
+    pytest.param(1, 40, 1_000_000, id="a_watcher_gets_one_chunk_of_40_mb"),
+    pytest.param(1, 100_000, 1, id="a_watcher_gets_one_chunk_of_small_events")])
+def test_a_large_revision_is_one_chunk_while_memory_is_free(watchers, keys, value_bytes):
+    everything = {"key": text64("d/"), "range_end": text64("d0")}
+    with limited_member() as member, contextlib.ExitStack() as stack:
+        fill(member, keys, value_bytes)
+        responses = []
+        for _ in range(watchers):
+            connection = stack.enter_context(contextlib.closing(member.client().connect(cluster.PATIENCE)))
+            connection.request("POST", "/v3/watch", json.dumps({"create_request": everything | {"prev_kv": True}}))
+            responses.append(connection.getresponse())
+            assert next_chunk(responses[-1])["created"]
+        with measured(member, "one chunk", max_bytes=LIMIT // 2):
+            call(member, "kv/deleterange", everything)
+            assert [len(next_chunk(response)["events"]) for response in responses] == [keys] * watchers
 
 
 def test_a_revision_larger_than_the_memory_limit_reaches_its_watcher():
