@@ -60,6 +60,11 @@ bool IsForAnotherSite(const http::Request& request) {
   return host == std::string_view::npos || origin->substr(host + 3) != request.authority;
 }
 
+/// A WebSocket passes its request on as a POST, with its own headers.
+bool HasChunks(const http::Request& request) {
+  return request.protocol == http::Protocol::kHttp1 && request.Find("sec-websocket-key") == nullptr;
+}
+
 /// The call's request as the gRPC server sees it.
 struct CallRequest final : http::Request {
   CallRequest(const http::Request& outer, const Route& route) : outer(outer.shared_from_this()) {
@@ -113,8 +118,11 @@ class NullSink final : public http::RequestSink {
 class CallSink final : public http::RequestSink, private http::ResponseWriter {
  public:
   CallSink(const Route& route, size_t max_request_bytes, http::ResponseWriter& writer,
-           const admission::Client* client)
-      : route_(route), writer_(writer), splitter_(max_request_bytes), response_(route, writer, client) {}
+           const http::Request& request)
+      : route_(route),
+        writer_(writer),
+        splitter_(max_request_bytes),
+        response_(route, writer, request.client.get(), HasChunks(request)) {}
   ~CallSink() override {
     if (call_ != nullptr && !call_ended_) call_->OnAbort();
     if (kept_ > 0) writer_.Keep(-static_cast<ptrdiff_t>(kept_));
@@ -247,7 +255,7 @@ class Gateway final : public http::Handler {
       return std::make_unique<NullSink>();
     }
     if (route->may_take_long) writer.ExpectLongWait();
-    auto sink = std::make_unique<CallSink>(*route, options_.max_request_bytes, writer, request.client.get());
+    auto sink = std::make_unique<CallSink>(*route, options_.max_request_bytes, writer, request);
     sink->Begin(*options_.grpc, request);
     return sink;
   }

@@ -85,6 +85,7 @@ void JsonResponse::BeginMessage(std::string_view piece) {
 /// Some clients, such as etcd3gw, parse each HTTP chunk of a stream as one message.
 bool JsonResponse::PrepareOneChunk(size_t json_bytes) {
   chunk_memory_ = nullptr;
+  if (!has_chunks_ && message_bytes_ > kUsualMessageBytes) return false;
   if (client_ == nullptr || message_bytes_ <= kSmallMessageBytes) return true;
   admission::Admission& admission = client_->admission();
   if (admission.tight() && !admission.plentiful()) return false;

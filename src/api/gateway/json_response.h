@@ -19,9 +19,10 @@ void ReplyFailure(http::ResponseWriter& writer, const absl::Status& status);
 /// buffers that all watchers of an event share. On the writer's loop only.
 class JsonResponse {
  public:
-  /// `client` may be null.
-  JsonResponse(const Route& route, http::ResponseWriter& writer, const admission::Client* client)
-      : route_(route), writer_(writer), client_(client) {}
+  /// `client` may be null. `has_chunks`: whether the client sees the chunks of HTTP/1.1.
+  JsonResponse(const Route& route, http::ResponseWriter& writer, const admission::Client* client,
+               bool has_chunks)
+      : route_(route), writer_(writer), client_(client), has_chunks_(has_chunks) {}
 
   /// REQUIRES: a message begins a new piece, which has its whole prefix
   void Add(Bytes piece);
@@ -47,6 +48,7 @@ class JsonResponse {
   const Route& route_;
   http::ResponseWriter& writer_;
   const admission::Client* const client_;
+  const bool has_chunks_;
 
   std::list<Bytes> pieces_;
   size_t used_bytes_ = 0;  // of the first piece
