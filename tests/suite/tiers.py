@@ -100,7 +100,7 @@ PARTS = {
     **labelled("seeds", "new seeds, for the simulator and for real processes under faults", installs=("--test",), needs=()),
     **labelled("sweeps", "more fixed seeds, more flipped bits and a deeper explorer search", needs=(DEBIAN_12, GO)),
     **labelled("files", "a large, new sample of the sweeps, in which file operations fail"),
-    **labelled("overload", "storms of requests against members that are limited to 512 MiB", targets=("kvorum",),
+    **labelled("overload", "storms of requests against members that are limited to 512 MiB", targets=("kvorum", "watch_growth_test"),
                needs=(DEBIAN_12, ROOT_USER, CONTROL_GROUPS, GO)),
     **labelled("containers-packages", "the packages under systemd, the images, and machines that lose power", **IN_CONTAINERS),
     **labelled("containers-kubeadm", "Kvorum in place of kubeadm's etcd", **IN_CONTAINERS),

@@ -24,14 +24,14 @@ namespace kvorum::member::testing {
 class FakeMember final : public Member, Writes, Leases, Membership, Database {
  public:
   /// `clock`: of the leases.
-  explicit FakeMember(const Clock* clock = &SystemClock()) {
+  explicit FakeMember(const Clock* clock = &SystemClock(), MemoryBudget budget = {}) {
     cluster_ = std::make_unique<cluster::Cluster>(id_, cluster_id_, backend_.get());
     cluster_->AddMember({.id = id_, .peer_urls = {"http://127.0.0.1:2380"}}, cluster::Cluster::Persist::kNo);
     cluster_->UpdateAttributes(id_, "m1", {"http://127.0.0.1:2379"}, cluster::Cluster::Persist::kNo);
     cluster_->SetVersion("3.7.0", cluster::Cluster::Persist::kNo);
     lessor_ = *lease::Lessor::Open({.backend = backend_.get(), .clock = clock});
     lessor_->Promote(std::chrono::nanoseconds(0));
-    store_ = *mvcc::Store::Open({.backend = backend_.get(), .clock = &SystemClock()});
+    store_ = *mvcc::Store::Open({.backend = backend_.get(), .clock = &SystemClock(), .budget = budget});
     store_->watch_hub().SetBehindCallback([this] {
       background_.Post([this] {
         while (store_->watch_hub().CatchUpStep(1000)) {
