@@ -34,12 +34,7 @@ void Records::Add(RecordPiece piece, bool keys_only) {
   count_ += piece.count;
   if (keys_only) {
     for (size_t i = 0; i < piece.count; ++i) {
-      if (i + kPrefetchKeys < piece.count) {
-        // The key precedes the value, and the lease follows.
-        const std::string_view later = piece.found.records[i + kPrefetchKeys];
-        Prefetch(later.data(), 1);
-        Prefetch(later.data() + later.size(), 1);
-      }
+      if (i + kPrefetchKeys < piece.count) Prefetch(piece.found.records[i + kPrefetchKeys].data(), 1);
       apply::AppendKvField(keys_, kKvs, piece.found.records[i], keys_only);
     }
     size_ = keys_.size();
