@@ -30,13 +30,13 @@ void PublishCertificateExpiry(const ProcessTls* tls, metrics::Registry* metrics,
   if (has_any) executor->PostAfter(kInterval, [=] { PublishCertificateExpiry(tls, metrics, executor); });
 }
 
-bool IsPeerIssuerExpired(const ProcessTls& tls, WallTime now) {
-  const auto is_expired = [now](const auto& context) {
+bool IsPeerIssuerValid(const ProcessTls& tls, WallTime now) {
+  const auto is_valid = [now](const auto& context) {
     const http::ExpiryTime issuer = context == nullptr ? std::nullopt : http::ExpiryOf(*context).issuer;
     return issuer &&
-           issuer->end.time_since_epoch() <= std::chrono::floor<std::chrono::seconds>(now.time_since_epoch());
+           issuer->end.time_since_epoch() > std::chrono::floor<std::chrono::seconds>(now.time_since_epoch());
   };
-  return is_expired(tls.peers.server) || is_expired(tls.peers.client);
+  return is_valid(tls.peers.server) && is_valid(tls.peers.client);
 }
 
 }  // namespace kvorum::server

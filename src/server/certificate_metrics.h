@@ -10,7 +10,7 @@ namespace kvorum::server {
 /// may wait for the disk. Everything is borrowed until the executor has stopped.
 void PublishCertificateExpiry(const ProcessTls* tls, metrics::Registry* metrics, Executor* executor);
 
-/// See health::Vitals::is_peer_issuer_expired. May wait for the disk.
-bool IsPeerIssuerExpired(const ProcessTls& tls, WallTime now);
+/// See health::Vitals::is_peer_issuer_valid. May wait for the disk.
+bool IsPeerIssuerValid(const ProcessTls& tls, WallTime now);
 
 }  // namespace kvorum::server

@@ -40,7 +40,7 @@ class VitalsMonitor {
   void Measure() {
     const health::Samples now(metrics_.Text(health::VitalMetrics()));
     health::Vitals vitals = history_.Add(now, executor_.clock().Now(), executor_.clock().WallNow());
-    vitals.is_peer_issuer_expired = IsPeerIssuerExpired(tls_, executor_.clock().WallNow());
+    vitals.is_peer_issuer_valid = IsPeerIssuerValid(tls_, executor_.clock().WallNow());
     for (const auto& [kind, certificate] : vitals.certificates) WarnOfExpiry(kind, certificate);
     notices_.SetVitals(std::move(vitals));
   }

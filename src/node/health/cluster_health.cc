@@ -104,10 +104,11 @@ const MemberHealth* ClusterHealth::FindExpiredPeer() const {
   const auto found = std::ranges::find_if(members, [](const MemberHealth& member) {
     if (!member.report || !member.report->vitals) return false;
     const Vitals& vitals = *member.report->vitals;
-    const auto own = vitals.certificates.find("peer");
-    return vitals.is_peer_issuer_expired ||
-           (vitals.certificates.contains("peer-ca") && own != vitals.certificates.end() &&
-            own->second.seconds_left <= 0);
+    const auto has_expired = [&vitals](const std::string& kind) {
+      return vitals.certificates.contains(kind) && vitals.certificates.at(kind).seconds_left <= 0;
+    };
+    return vitals.certificates.contains("peer-ca") &&
+           (has_expired("peer") || (has_expired("peer-ca") && !vitals.is_peer_issuer_valid));
   });
   return found == members.end() || members.size() == 1 ? nullptr : &*found;
 }

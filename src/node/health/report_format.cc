@@ -74,7 +74,7 @@ void Encode(const Vitals& vitals, kvorumpb::Vitals& encoded) {
   encoded.set_is_archive_failing(vitals.is_archive_failing);
   encoded.set_is_archive_cut_short(vitals.is_archive_cut_short);
   encoded.set_lacks_archive(vitals.lacks_archive);
-  encoded.set_is_peer_issuer_expired(vitals.is_peer_issuer_expired);
+  encoded.set_is_peer_issuer_valid(vitals.is_peer_issuer_valid);
   encoded.set_archive_lag(vitals.archive_lag);
   for (const auto& [kind, certificate] : vitals.certificates) {
     kvorumpb::Vitals::Certificate& added = *encoded.add_certificates();
@@ -101,7 +101,7 @@ Vitals Decode(const kvorumpb::Vitals& encoded) {
                 .is_archive_cut_short = encoded.is_archive_cut_short(),
                 .lacks_archive = encoded.lacks_archive(),
                 .archive_lag = encoded.archive_lag(),
-                .is_peer_issuer_expired = encoded.is_peer_issuer_expired()};
+                .is_peer_issuer_valid = encoded.is_peer_issuer_valid()};
   for (const auto& certificate : encoded.certificates())
     vitals.certificates[certificate.kind()] = {certificate.seconds_left(), certificate.lifetime_seconds()};
   return vitals;

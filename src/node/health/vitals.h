@@ -40,8 +40,8 @@ struct Vitals {
   bool is_archive_cut_short = false;
   bool lacks_archive = false;  ///< false from earlier releases, which do not report this
   double archive_lag = 0;      ///< in seconds
-  /// The CA of the member's own peer certificate has expired. False from releases up to 1.0.0.
-  bool is_peer_issuer_expired = false;
+  /// An unexpired CA has signed the member's own peer certificate. False from releases up to 1.0.0.
+  bool is_peer_issuer_valid = false;
   struct Certificate {
     int64_t seconds_left = 0;
     int64_t lifetime_seconds = 0;  ///< 0 if unknown

@@ -16,6 +16,11 @@ bool MayBeWrite(const raft::Entry& entry, uint32_t kind) {
     case KindNumber(kCompaction):
     case KindNumber(kAlarm):
     case KindNumber(kAuthenticate):
+    case KindNumber(kAuthStatus):
+    case KindNumber(kAuthUserGet):
+    case KindNumber(kAuthUserList):
+    case KindNumber(kAuthRoleGet):
+    case KindNumber(kAuthRoleList):
     case KindNumber(kClusterVersionSet):
     case KindNumber(kClusterMemberAttrSet):
       return false;

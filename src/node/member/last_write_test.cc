@@ -18,6 +18,7 @@ TEST(LastWrite, IsTheLastEntryThatIsAWriteOrWasNotApplied) {
   const std::vector<std::pair<raft::Entry, bool>> is_write = {
       {{}, false},
       {RequestEntry(kAuthenticate, ""), false},
+      {RequestEntry(kAuthUserList, ""), false},
       {RequestEntry(kClusterMemberAttrSet, apply::AttributesBody(MemberId(1), "m1")), false},
       {RequestEntry(kLeaseCheckpoint, apply::EncodeControl(apply::DigestRequest())), false},
       {RequestEntry(kLeaseCheckpoint, apply::EncodeControl(settings::Settings{

@@ -303,8 +303,10 @@ uint64_t ReadRefusal(Env& env, const std::string& path) {
 }
 
 absl::Status WriteRefusal(Env& env, const std::string& path, uint64_t index) {
-  if (index != 0) return Replace(env, path, Seal(std::to_string(index)));
-  KVORUM_RETURN_IF_ERROR(env.RemoveTree(path));
+  if (index == 0) KVORUM_RETURN_IF_ERROR(env.RemoveTree(path));
+  // A full disk still takes an empty file, which reads as unknown.
+  if (index != 0 && !Replace(env, path, Seal(std::to_string(index))).ok())
+    KVORUM_RETURN_IF_ERROR(env.OpenForWriting(path, Env::Create::kTruncate).status());
   return env.SyncDirectory(ParentDirectory(path));
 }
 

@@ -363,7 +363,8 @@ std::string DescribeForcedOut(const IdentityRecord& record, const std::string& r
       "history conflict: member {:x} at {} belongs to a cluster that was started with --force-new-cluster, "
       "which has removed this "
       "member, and the old cluster has no working quorum. This member does not serve, and keeps its files. "
-      "To rejoin, move the data directory away, and add this machine as a new member. If the forced start "
+      "If the old cluster does have a leader, start this member again. To join the forced cluster, "
+      "move the data directory away, and add this machine as a new member. If the forced start "
       "was a mistake, stop the forced cluster, remove {} and the same file of the other old members, "
       "unless they are being repaired, and start the old members",
       record.yielded_to.value(), record.yielded_to_url, record_path);

@@ -121,7 +121,8 @@ std::vector<std::string> HandshakeTargets(const LocalState& local, const Flags& 
 member::Greeting GreetingOf(const LocalState& local, const Flags& flags, const Heard& heard);
 /// A member whose Raft log has its own removal cannot be forced.
 inline constexpr std::string_view kAdviceOnRemoval =
-    "If no other member is left, `kvorumutl restore DATA_DIR` creates a new cluster from this member's data";
+    "If no other member is left, `kvorumutl restore DATA_DIR --data-dir NEW_DIR`, with the member's name and "
+    "URLs, creates a new cluster from this data";
 /// Why a member with IdentityRecord::yielded_to does not serve, and what an operator can do.
 std::string DescribeYielding(MemberId leader);
 /// The same for IdentityRecord::is_forced_out, without --join.

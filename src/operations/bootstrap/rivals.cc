@@ -112,12 +112,13 @@ std::optional<Plan> RefuseIfBehind(StartContext& start, std::optional<Plan> refu
   const uint64_t kept = start.local.read_log().value_or(LogEnd()).commit.value();
   if (start.refused_at <= kept) return refusal;
   Plan plan = refusal.value_or(
-      start.Do(Plan::Action::kRefuse, "--force-new-cluster has been refused before",
+      start.Do(Plan::Action::kRefuse, "--force-new-cluster would discard newer data",
                "Start without --force-new-cluster, or force the member with the newest data"));
-  plan.reason += start.refused_at == kUnknownIndex
-                     ? ". The other members may have any number of writes that this member lacks"
-                     : fmt::format(". This member is {} Raft log entries behind the other members' writes",
-                                   start.refused_at - kept);
+  plan.reason +=
+      start.refused_at == kUnknownIndex
+          ? ". The other members may have any number of writes that this member lacks"
+          : fmt::format(". This member is up to {} Raft log entries behind the other members' writes",
+                        start.refused_at - kept);
   plan.advice += ". To force this member and discard those writes, stop the other members, and then delete " +
                  start.local.refusal_path;
   return plan;
@@ -197,7 +198,13 @@ std::optional<Plan> RefuseDuplicate(const StartContext& start) {
 std::optional<Plan> CheckForcedStart(StartContext& start) {
   if (IsSeparateCopy(start)) return std::nullopt;
   std::optional<Plan> refusal = RefuseBesideRival(start);
-  if (refusal || start.refused_at != 0) refusal = RefuseIfBehind(start, std::move(refusal));
+  // After a recovery, a forgotten flag repeats a command that is as old as a refused one.
+  const IdentityRecord& record = start.record;
+  const bool may_be_leftover =
+      record.history.is_forced() &&
+      IsQuorum(RememberedMembers(record), [&](MemberId id) { return id != record.id; });
+  if (refusal || start.refused_at != 0 || may_be_leftover)
+    refusal = RefuseIfBehind(start, std::move(refusal));
   if (refusal || (FindLeader(start) == nullptr && !MayGetQuorumSoon(start))) return refusal;
   return start.Wait("before forcing a new cluster, in case the other members are about to form a quorum");
 }

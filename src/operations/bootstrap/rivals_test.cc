@@ -66,10 +66,17 @@ TEST(Rivals, AForcedStartIsRefusedBesideAQuorum) {
   EXPECT_EQ(ActionOf({.found = "SRR", .has_moved = true}), Plan::Action::kRefuse);
   EXPECT_EQ(ActionOf({.found = "SF-"}), Plan::Action::kRefuse);
   for (const std::string_view found : {"S--", "SR-", "SCC", "SRR--", "SF--R", "SR"}) {
-    for (const bool was_forced : {false, true})
-      EXPECT_EQ(ActionOf({.found = found, .was_forced = was_forced, .last_write = 200}), Plan::Action::kForce)
-          << found;
+    EXPECT_EQ(ActionOf({.found = found, .last_write = 200}), Plan::Action::kForce) << found;
+    EXPECT_EQ(ActionOf({.found = found, .was_forced = true}), Plan::Action::kForce) << found;
   }
+}
+
+TEST(Rivals, AfterARecoveryAMemberIsNotForcedBesideNewerWrites) {
+  const Plan plan = PlanOf({.found = "SR-", .was_forced = true, .last_write = 200});
+  EXPECT_EQ(plan.action, Plan::Action::kRefuse);
+  EXPECT_EQ(plan.refused_at, 200U);
+  // One of two voters commits nothing alone.
+  EXPECT_EQ(ActionOf({.found = "SR", .was_forced = true, .last_write = 200}), Plan::Action::kForce);
 }
 
 TEST(Rivals, AForcedStartWaitsOnlyWhileAQuorumMayAppear) {
@@ -101,7 +108,7 @@ TEST(Rivals, AfterARefusalOnlyAMemberThatIsNotBehindIsForced) {
   for (const std::string_view found : {"SRR", "S--"}) {
     const Plan plan = PlanOf({.found = found, .refused_at = kOwnCommit + 3});
     EXPECT_EQ(plan.action, Plan::Action::kRefuse);
-    EXPECT_NE(plan.reason.find("is 3 Raft log entries behind"), std::string::npos) << plan.reason;
+    EXPECT_NE(plan.reason.find("is up to 3 Raft log entries behind"), std::string::npos) << plan.reason;
     EXPECT_TRUE(plan.advice.ends_with("delete /refused-force")) << plan.advice;
   }
 }

@@ -61,7 +61,8 @@ class Iteration {
       case Action::kWait:
         return WaitingError(text);
       case Action::kRefuse:
-        return plan.record.is_forced_out && !options_.force_new_cluster
+        return plan.record.is_forced_out && plan.record.stage == IdentityRecord::Stage::kMember &&
+                       !options_.force_new_cluster
                    ? Tagged(StatusTag::kForcedOut, absl::FailedPreconditionError(text))
                    : absl::FailedPreconditionError(text);
       case Action::kStayOut:

@@ -55,6 +55,18 @@ class Recovery {
     Force();
   }
 
+  /// Returns the two voters that the forced cluster gets.
+  std::vector<Node*> RecoverAndRebuild() {
+    const std::vector<Node*> lost = others();
+    ForceAfterOutage();
+    for (Node* node : lost) scene.Leave(*node);
+    for (int i = 0; i < 2; ++i) {
+      scene.Start(uses_join_ ? scene.AddWithJoin({}) : scene.Add());
+      scene.Let(10 * kSecond);
+    }
+    return others();
+  }
+
   /// A supervisor keeps `nodes` running, and none of them may begin to serve the old history.
   void PassAsOneCluster(const std::vector<Node*>& nodes, Instant span) {
     for (const Instant end = scene.scheduler().now() + span; scene.scheduler().now() < end;) {
@@ -252,6 +264,18 @@ TEST_P(ForcedScenario, ARefusedStartDiscardsNoLaterWriteWhenOthersReboot) {
   }
 }
 
+TEST_P(ForcedScenario, ARefusalIsRememberedOnAFullDisk) {
+  Recovery site(GetParam(), 3);
+  ASSERT_NO_FATAL_FAILURE(site.BeginRefusedForce());
+  site.forced().disk().env().SetFull(true);
+  site.scene.Put(site.scene.node(1), "side", "new");
+  EXPECT_TRUE(absl::IsFailedPrecondition(site.forced().Start()));
+  for (Node* node : site.others()) node->Kill(/*power_cut=*/true);
+  site.forced().disk().env().SetFull(false);
+  Supervise(site.scene, {&site.forced()}, kSecond);
+  EXPECT_TRUE(absl::IsFailedPrecondition(site.forced().Start()));
+}
+
 /// Elections, lease countdowns and hash comparisons make the others' Raft log longer.
 TEST_P(ForcedScenario, ARetryThatLosesNothingWorks) {
   for (const bool was_leader : {false, true}) {
@@ -288,17 +312,23 @@ TEST_P(ForcedScenario, AnOperatorOrAnOrdinaryStartEndsARefusal) {
 
 TEST_P(ForcedScenario, ASecondRecoveryIsAsFastAsTheFirst) {
   Recovery site(GetParam(), 3);
-  const std::vector<Node*> lost = site.others();
-  site.ForceAfterOutage();
-  for (Node* node : lost) site.scene.Leave(*node);
-  for (int i = 0; i < 2; ++i) {
-    Node& added = GetParam() ? site.scene.AddWithJoin({}) : site.scene.Add();
-    site.scene.Start(added);
-    site.scene.Let(10 * kSecond);
-  }
+  site.RecoverAndRebuild();
   const Instant began = site.scene.scheduler().now();
   site.ForceAfterOutage();
   EXPECT_LT(site.scene.scheduler().now() - began, 7 * kSecond);
+}
+
+TEST_P(ForcedScenario, AForgottenFlagDiscardsNoWriteOfARunningMember) {
+  Recovery site(GetParam(), 3);
+  const std::vector<Node*> added = site.RecoverAndRebuild();
+  site.forced().Kill(false);
+  site.scene.Leader();
+  site.scene.Put(*added[0], "side", "new");
+  added[0]->Kill(/*power_cut=*/true);
+  site.forced().SetForceNewCluster(true);
+  Supervise(site.scene, {&site.forced()}, 4 * kSecond);
+  Supervise(site.scene, site.scene.nodes(), 10 * kSecond);
+  for (Node* node : added) EXPECT_EQ(site.scene.Get(*node, "side"), "new");
 }
 
 TEST_P(ForcedScenario, ADeadPeerDoesNotDelayARestartOnceTheLeaderHasResponded) {

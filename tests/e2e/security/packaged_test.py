@@ -63,18 +63,18 @@ def test_the_server_log_warns_of_an_expiring_certificate(new_cluster):
 def test_no_member_may_stop_once_the_peer_certificates_have_expired(new_cluster):
     members = new_cluster(["kvorum"] * 3, cluster.STABLE_LEADER, cluster_class=packaged(Cluster)).start()
 
-    def run(*arguments):
+    def ask(*arguments):
         return subprocess.run([KVORUMCTL, f"--endpoints={members.endpoints()}", *members.etcdctl_flags, *cluster.LONG_TIMEOUTS, *arguments],
                               capture_output=True, text=True, check=False)
 
     def answer():
-        done = run("status", "m2")
+        done = ask("status", "m2")
         return done.returncode, "peer certificate of" in done.stdout
 
     wait_until(lambda: answer() == (0, False), "m2 may stop")
     members.peer_authority.make("peer", LOCAL, age_days=2, until=time.time() - 3600)
     wait_until(lambda: answer() == (1, True), "m2 must not stop")
-    assert [member["may_stop"] for member in json.loads(run("status", "-w", "json").stdout)["members"]] == [False] * 3
+    assert [member["may_stop"] for member in json.loads(ask("status", "-w", "json").stdout)["members"]] == [False] * 3
     members.peer_authority.make("peer", LOCAL)
     wait_until(lambda: answer() == (0, False), "m2 may stop again")
     authority = members.peer_authority
@@ -83,7 +83,7 @@ def test_no_member_may_stop_once_the_peer_certificates_have_expired(new_cluster)
     authority.openssl("x509", "-in", authority.path("retired"), "-key", authority.path("retired.key"), "-days", "0", "-out", authority.path("expired"))
     Path(authority.path("both")).write_bytes(Path(authority.file).read_bytes() + Path(authority.path("expired")).read_bytes())
     os.replace(authority.path("both"), authority.file)
-    wait_until(lambda: re.search(r"a peer CA certificate of .* has expired", run("doctor").stdout), "the retired CA is reported")
+    wait_until(lambda: re.search(r"a peer CA certificate of .* has expired", ask("doctor").stdout), "the retired CA is reported")
     wait_until(lambda: answer() == (0, False), "m2 may stop beside a retired CA")
     authority.openssl("x509", "-in", authority.file, "-key", authority.path(authority.name + ".key"), "-days", "0", "-out", authority.path("expired"))
     os.replace(authority.path("expired"), authority.file)

@@ -106,6 +106,7 @@ def test_a_refused_start_of_the_former_leader_is_repeated_after_the_others_have_
     former.client().put("k", "v")
     former.terminate()
     assert [member.client().get("k") for member in others] == ["v"] * 2
+    assert former.name in ctl(others[0], "doctor", *cluster.LONG_TIMEOUTS).stdout
     wait_until(lambda: len({member.status()[field] for member in others for field in ("raftIndex", "raftAppliedIndex")}) == 1, "the log is applied")
     assert "behind" not in refusal_of(former)
     for member in others:
@@ -124,7 +125,7 @@ def test_the_data_of_a_removed_member_is_recovered_as_the_message_says(new_clust
     assert removed.wait() == 0
     lost.kill()
     removed.start(extra=extra)
-    assert removed.wait() == 0 and "`kvorumutl restore DATA_DIR`" in cluster.tail(removed.log_path, 1)
+    assert removed.wait() == 0 and "`kvorumutl restore DATA_DIR --data-dir" in cluster.tail(removed.log_path, 1)
     restore_directory(removed)
     removed.start()
     members.wait_ready([removed])
