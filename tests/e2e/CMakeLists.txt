@@ -20,7 +20,7 @@ kvorum_test(grpc_proxy_watch_test WAITS
 # Replaces operator new, and is therefore a program of its own.
 kvorum_test(watch_growth_test UNSANITIZED PART overload
   SRCS overload/watch_growth_test.cc
-  LIBS kvorum_api_v3 kvorum_api_gateway)
+  LIBS kvorum_api_v3 kvorum_api_gateway kvorum_proxy_grpc)
 
 # Database files and data directories, to etcd and from it.
 kvorum_test(interop_test WAITS UNSANITIZED

@@ -23,6 +23,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/synchronization/notification.h"
 #include "api/gateway/gateway.h"
+#include "api/proxy/grpc/proxy.h"
 #include "api/v3/services.h"
 #include "base/wire.h"
 #include "gtest/gtest.h"
@@ -250,6 +251,14 @@ class NetworkPath {
 
   Cost Grpc() { return OverGrpc(address_, /*fragment=*/false); }
   Cost Fragments() { return OverGrpc(address_, /*fragment=*/true); }
+  Cost GrpcProxy() {
+    metrics::Registry registry;
+    const std::unique_ptr<proxy_grpc::Proxy> proxy = *proxy_grpc::Proxy::Start(
+        {.listen_address = "127.0.0.1:0", .cluster = {.endpoints = {address_}}, .metrics = &registry});
+    const Cost cost = OverGrpc(proxy->address(), /*fragment=*/false);
+    proxy->Stop();
+    return cost;
+  }
   Cost Json() {
     return OverHttp("POST", "Transfer-Encoding: chunked",
                     [](const std::string& json) { return fmt::format("{:x}\r\n{}\r\n", json.size(), json); });
@@ -404,7 +413,8 @@ INSTANTIATE_TEST_SUITE_P(
                       PathOf("AcrossACompaction", &StorePath::AcrossACompaction),
                       PathOf("AfterASnapshot", &StorePath::AfterASnapshot),
                       PathOf("Grpc", &NetworkPath::Grpc), PathOf("Fragments", &NetworkPath::Fragments),
-                      PathOf("Json", &NetworkPath::Json), PathOf("WebSocket", &NetworkPath::WebSocket)),
+                      PathOf("Json", &NetworkPath::Json), PathOf("WebSocket", &NetworkPath::WebSocket),
+                      PathOf("GrpcProxy", &NetworkPath::GrpcProxy)),
     [](const ::testing::TestParamInfo<Path>& path) { return path.param.name; });
 
 }  // namespace

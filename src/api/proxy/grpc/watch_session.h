@@ -50,6 +50,7 @@ struct Broadcast {
   int64_t target = 0;      ///< behind this revision it has caught up
   bool created = false;    ///< on the current upstream stream
   std::string incomplete;  ///< events of a revision of which more is to come
+  int64_t incomplete_revision = 0;
   std::vector<Watcher*> receivers;
 };
 

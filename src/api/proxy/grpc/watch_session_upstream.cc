@@ -165,6 +165,12 @@ void WatchSession::OnCompacted(Broadcast* broadcast, const UpstreamResponse& res
 void WatchSession::OnEvents(Broadcast* broadcast, std::string_view message, UpstreamResponse response) {
   std::string whole;
   if (!broadcast->incomplete.empty()) {
+    // The earlier fragments are parsed again only once, when their revision ends.
+    if (response.fragment && response.events.front().revision == broadcast->incomplete_revision &&
+        response.events.back().revision == broadcast->incomplete_revision) {
+      for (const UpstreamEvent& event : response.events) broadcast->incomplete.append(event.field);
+      return;
+    }
     whole = std::exchange(broadcast->incomplete, {});
     whole.append(message);
     if (!ParseUpstreamResponse(whole, key_prefix_, &response)) {
@@ -180,6 +186,7 @@ void WatchSession::OnEvents(Broadcast* broadcast, std::string_view message, Upst
   if (response.fragment) {
     // The last revision may go on in the next response: it stays here until it is complete.
     const int64_t last = events.back().revision;
+    broadcast->incomplete_revision = last;
     while (!events.empty() && events.back().revision == last) events.remove_suffix(1);
     for (const UpstreamEvent& event : absl::MakeSpan(response.events).subspan(events.size())) {
       broadcast->incomplete.append(event.field);
