@@ -207,20 +207,34 @@ def bytes_after_compaction(leader: Server) -> int:
     return int(cluster.status(leader)["dbSizeInUse"])
 
 
+def list_pods(three: cluster.Cluster, process: subprocess.Popen[str], seconds: float) -> Figures:
+    cpu = -three.cpu_seconds()
+    go_on(process)
+    time.sleep(max(seconds, MIN_SECONDS / 2))
+    lists = finish(process, three)
+    cpu += three.cpu_seconds()
+    return {"paged list µs": lists["paged_list_us"], "streamed list µs": lists["streamed_list_us"], "CPU ms per list": cpu * 1e3 / lists["lists"]}
+
+
 def history(three: cluster.Cluster, seconds: float) -> Figures:
     """Writes the corpus, and then measures one operation at a time."""
     before, leader = totals(three), three.leader()
     with api_servers(three, lists=1) as (process, written):
         figures = costs(three, before, written) | {"per second": written["requests"] / written["seconds"],
                                                    "database MiB": int(cluster.status(leader)["dbSize"]) / 2**20}
-        cpu = -three.cpu_seconds()
-        go_on(process)
-        time.sleep(max(seconds, MIN_SECONDS / 2))
-        lists = finish(process, three)
-        cpu += three.cpu_seconds()
-    return figures | {"paged list µs": lists["paged_list_us"], "streamed list µs": lists["streamed_list_us"],
-                      "CPU ms per list": cpu * 1e3 / lists["lists"], "snapshot MiB": snapshot_bytes(three, leader) / 2**20,
-                      "new member's seconds": join(three, leader), "MiB in use after a compaction": bytes_after_compaction(leader) / 2**20}
+        figures |= list_pods(three, process, seconds)
+    return figures | {"snapshot MiB": snapshot_bytes(three, leader) / 2**20, "new member's seconds": join(three, leader),
+                      "MiB in use after a compaction": bytes_after_compaction(leader) / 2**20}
+
+
+def lists_on_own_cores(three: cluster.Cluster, seconds: float) -> Figures:
+    """After the writes, the members get one core and the load generator another, like a client on another machine."""
+    ours, theirs, *_ = os.sched_getaffinity(0)
+    with api_servers(three, lists=1) as (process, _):
+        time.sleep(SETTLE_SECONDS)
+        for core, pid in [(theirs, process.pid), *((ours, member.process.pid) for member in three.members)]:
+            subprocess.run(["taskset", "--all-tasks", "--cpu-list", "--pid", str(core), str(pid)], stdout=subprocess.DEVNULL, check=True)
+        return list_pods(three, process, seconds)
 
 
 def replace_under_load(three: cluster.Cluster, seconds: float, *, rate: int = 0) -> Figures:
@@ -264,3 +278,5 @@ MEASUREMENTS = {
     "Kubernetes at full speed": replace_under_load,
     "Kubernetes at equal load": functools.partial(replace_under_load, rate=500),
 }
+# These do not depend on the file system.
+LIST_MEASUREMENTS = {"Kubernetes' lists, a core each": lists_on_own_cores}

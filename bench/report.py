@@ -36,6 +36,7 @@ CPU, DISK = "CPU ms per 1,000", "disk bytes per write"
 AT_150, AT_1000 = "Kubernetes at 150 writes a second", "Kubernetes at 1,000 writes a second"
 FULL_SPEED, HISTORY = "Kubernetes at full speed", "Kubernetes' history"
 EQUAL_LOAD, PLAIN_HISTORY = "Kubernetes at equal load", "uncompressed: history"
+OWN_CORES = "Kubernetes' lists, a core each"
 API_SERVER = "one member under a real kube-apiserver"
 HEADLINES = (
     Headline("three members: get, linearizable, on any, 16 × 8", "per second", 1, "256-byte values: linearizable reads per second"),
@@ -66,6 +67,8 @@ HEADLINES = (
              "Kubernetes, 150 writes/s of encrypted values: data written to each member's disk per write (KiB)"),
     Headline(HISTORY, "paged list µs", 1000, "Kubernetes: paginated list of 3,000 pods (ms)"),
     Headline(HISTORY, "streamed list µs", 1000, "Kubernetes: streamed list of 3,000 pods (ms)", "Kubernetes：流式列出 3,000 个 Pod（毫秒）"),
+    Headline(OWN_CORES, "paged list µs", 1000, "Kubernetes, a core each for members and client: paginated list of 3,000 pods (ms)"),
+    Headline(OWN_CORES, "streamed list µs", 1000, "Kubernetes, a core each for members and client: streamed list of 3,000 pods (ms)"),
     Headline(HISTORY, "database MiB", 1, "Kubernetes: database size with full history (MiB)"),
     Headline(HISTORY, "MiB in use after a compaction", 1, "Kubernetes: database size in use after compaction (MiB)"),
     Headline(HISTORY, "peer bytes per write", 1024, "Kubernetes: peer traffic per write (KiB)"),
