@@ -14,6 +14,8 @@ constexpr auto kShortestPause = std::chrono::microseconds(100);
 /// So many steps go to the disk together. The next ones wait for them, so that removals never fill the buffer
 /// that writes need.
 constexpr int kStepsInCommit = 32;
+/// A watcher that reads nothing for this long counts as paused.
+constexpr auto kPausedWatcherTime = std::chrono::seconds(3);
 
 }  // namespace
 
@@ -40,6 +42,7 @@ void Compactor::Step() {
     running_ = false;
     return;
   }
+  ReleasePausedWatchersLater();
   const MonotonicTime start = ports_.clock->Now();
   if (!store_->CompactStep(options_.compaction_batch_limit)) {
     running_ = false;
@@ -53,6 +56,14 @@ void Compactor::Step() {
         std::max<std::chrono::nanoseconds>(kPartsForOthers * (ports_.clock->Now() - start), kShortestPause);
   }
   timer_ = ports_.apply_executor->PostAfter(pause, [this] { Step(); });
+}
+
+void Compactor::ReleasePausedWatchersLater() {
+  if (release_timer_) return;
+  release_timer_ = ports_.apply_executor->PostAfter(kPausedWatcherTime, [this] {
+    release_timer_.reset();
+    if (store_->watch_hub().ReleasePaused()) ReleasePausedWatchersLater();
+  });
 }
 
 void Compactor::StepWhenDurable() {
@@ -84,6 +95,7 @@ void Compactor::Finished() {
 void Compactor::Stop(const absl::Status& status) {
   stopped_ = true;
   ports_.apply_executor->CancelTimer(timer_);
+  if (release_timer_) ports_.apply_executor->CancelTimer(*release_timer_);
   for (auto& [revision, done] : std::exchange(waiting_, {})) done(status);
 }
 

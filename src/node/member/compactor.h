@@ -1,6 +1,7 @@
 #pragma once
 
 #include <map>
+#include <optional>
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
@@ -33,6 +34,7 @@ class Compactor {
   /// A step after the other, with turns for others in between; then begins to remove.
   void Hash();
   void Step();
+  void ReleasePausedWatchersLater();
   void StepWhenDurable();
   void Finished();
 
@@ -43,6 +45,7 @@ class Compactor {
   bool stopped_ = false;
   bool paused_ = false;
   Executor::TimerId timer_ = 0;
+  std::optional<Executor::TimerId> release_timer_;
   int steps_ = 0;
   std::multimap<int64_t, Done> waiting_;  // by revision
 };

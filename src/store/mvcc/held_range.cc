@@ -53,11 +53,10 @@ HeldRanges::List HeldRanges::Before(int64_t revision) {
   return list;
 }
 
-bool MayRescue(size_t bytes, const MemoryBudget& budget, const MemoryGauge* memory) {
+bool MayRescue(size_t bytes, const MemoryGauge* memory) {
   constexpr size_t kAlwaysBytes = 4 << 20;
-  constexpr uint64_t kMaxBytes = 1 << 30;
-  if (bytes <= kAlwaysBytes) return true;
-  return bytes <= std::min(budget.bytes(), kMaxBytes) && (memory == nullptr || !memory->IsShort());
+  constexpr size_t kMaxBytes = 1 << 30;
+  return bytes <= kAlwaysBytes || (bytes <= kMaxBytes && (memory == nullptr || !memory->IsShort()));
 }
 
 void RangeRescue::OnDropped(std::string_view key, std::span<const KeyHistory::Item> dropped,

@@ -8,7 +8,6 @@
 #include <vector>
 
 #include "absl/synchronization/mutex.h"
-#include "base/memory_budget.h"
 #include "base/memory_gauge.h"
 #include "store/backend/backend.h"
 #include "store/mvcc/key_index.h"
@@ -36,7 +35,7 @@ struct HeldRange {
 
 /// Whether so many bytes that compactions have removed may stay in memory for slow clients. `memory` may be
 /// null.
-bool MayRescue(size_t bytes, const MemoryBudget& budget, const MemoryGauge* memory);
+bool MayRescue(size_t bytes, const MemoryGauge* memory);
 
 /// The held ranges of a store. Thread-safe.
 class HeldRanges {
@@ -44,16 +43,15 @@ class HeldRanges {
   using List = std::vector<std::shared_ptr<HeldRange>>;  // shared with the readers
 
   /// `memory` may be null.
-  HeldRanges(const MemoryBudget& budget, const MemoryGauge* memory) : budget_(budget), memory_(memory) {}
+  explicit HeldRanges(const MemoryGauge* memory) : memory_(memory) {}
 
   std::shared_ptr<HeldRange> Add(const KeyRange& range, int64_t revision);
   /// The ranges that a compaction to `revision` affects.
   List Before(int64_t revision);
   /// Whether the ranges may hold `bytes` together.
-  bool MayHold(size_t bytes) const { return MayRescue(bytes, budget_, memory_); }
+  bool MayHold(size_t bytes) const { return MayRescue(bytes, memory_); }
 
  private:
-  const MemoryBudget budget_;
   const MemoryGauge* const memory_;
   absl::Mutex mutex_;
   std::vector<std::weak_ptr<HeldRange>> ranges_ ABSL_GUARDED_BY(mutex_);

@@ -31,6 +31,10 @@ struct LargeRevisions::Events {
     std::weak_ptr<const Bytes> content;
     std::shared_ptr<const Bytes> rescued;
   };
+  struct Position {
+    size_t cursors = 0;
+    bool is_recent = true;  // a cursor has arrived since the last call of ReleasePaused
+  };
 
   void EndMeasuring(Streams* measured) {
     is_measured.store(true, std::memory_order_release);
@@ -52,8 +56,8 @@ struct LargeRevisions::Events {
   Cursor::Size size{};
   std::vector<Piece> pieces{};
 
-  std::map<size_t, size_t> cursors_at{};  // how many cursors each piece is the next for
-  size_t released_end = 0;                // no cursor needs the pieces before
+  std::map<size_t, Position> cursors_at{};  // by the piece that the cursors read next
+  size_t released_end = 0;  // the pieces before are gone, and a cursor that needs one has failed
   size_t rescued_end = 0;
   std::optional<Holders::iterator> holder{};  // from the first rescue until the last piece is released
 };
@@ -80,7 +84,7 @@ std::unique_ptr<LargeRevisions::Cursor> LargeRevisions::Opener::Open(const Watch
   }
   const std::shared_ptr<Events>& events = opened_[position->second];
   events->waiting.push_back(watcher.stream->weak_from_this());
-  ++events->cursors_at[0];
+  ++events->cursors_at[0].cursors;
   ++cursors_;
   return std::make_unique<Cursor>(&owner_, events);
 }
@@ -118,6 +122,7 @@ bool LargeRevisions::Cursor::is_measured() const {
 absl::StatusOr<LargeRevisions::Cursor::Size> LargeRevisions::Cursor::size() const {
   const absl::MutexLock lock(&owner_.mutex_);
   KVORUM_RETURN_IF_ERROR(events_->failure);
+  if (position_ < events_->released_end) return CompactedError();
   // A snapshot has replaced the database.
   if (owner_.history_.oldest_stored_revision() > events_->selection.oldest_revision() &&
       !events_->is_rescued())
@@ -138,7 +143,9 @@ size_t LargeRevisions::Cursor::BytesWithin(size_t max_bytes) const {
 absl::StatusOr<Bytes> LargeRevisions::Cursor::Next() {
   KVORUM_ASSIGN_OR_RETURN(const std::shared_ptr<const Bytes> content, owner_.Load(*events_, position_));
   const absl::MutexLock lock(&owner_.mutex_);
-  ++events_->cursors_at[position_ + 1];
+  if (position_ < events_->released_end) return CompactedError();
+  Events::Position& next = events_->cursors_at[position_ + 1];
+  next = {.cursors = next.cursors + 1};
   owner_.LeavePosition(*events_, position_++);
   return *content;
 }
@@ -250,11 +257,25 @@ size_t LargeRevisions::Rescue(Events& events, Streams* measured) {
 }
 
 void LargeRevisions::ReleaseIfShort() {
-  while (!MayRescue(rescued_bytes_.load(std::memory_order_relaxed), budget_, memory_)) {
+  while (!MayRescue(rescued_bytes_.load(std::memory_order_relaxed), memory_)) {
     const absl::MutexLock lock(&mutex_);
     KVORUM_CHECK(!holders_.empty() || rescued_bytes_ == 0, "rescued pieces without a holder");
-    if (!holders_.empty()) Fail(*holders_.rbegin()->second, CompactedError());
+    if (!holders_.empty()) DropSlowest(*holders_.rbegin()->second);
   }
+}
+
+bool LargeRevisions::ReleasePaused() {
+  const absl::MutexLock lock(&mutex_);
+  const auto is_over_budget = [this] { return rescued_bytes_ > budget_.bytes(); };
+  std::vector<Events*> largest_first;
+  for (auto holder = holders_.rbegin(); holder != holders_.rend(); ++holder)
+    largest_first.push_back(holder->second);
+  for (Events* const events : largest_first) {
+    while (is_over_budget() && events->holder && !events->cursors_at.begin()->second.is_recent)
+      DropSlowest(*events);
+    for (auto& [piece, position] : events->cursors_at) position.is_recent = false;
+  }
+  return is_over_budget();
 }
 
 absl::StatusOr<std::shared_ptr<const Bytes>> LargeRevisions::Load(Events& events, size_t position) {
@@ -288,7 +309,15 @@ std::shared_ptr<const Bytes> LargeRevisions::Cache(Bytes content) {
 }
 
 void LargeRevisions::LeavePosition(Events& events, size_t position) {
-  if (--events.cursors_at[position] == 0) events.cursors_at.erase(position);
+  if (position < events.released_end) return;
+  const auto left = events.cursors_at.find(position);
+  KVORUM_CHECK(left != events.cursors_at.end(), "no cursor is at piece {}", position);
+  if (--left->second.cursors > 0) return;
+  left == events.cursors_at.begin() ? DropSlowest(events) : void(events.cursors_at.erase(left));
+}
+
+void LargeRevisions::DropSlowest(Events& events) {
+  events.cursors_at.erase(events.cursors_at.begin());
   Release(events, events.cursors_at.empty() ? events.pieces.size() : events.cursors_at.begin()->first);
 }
 

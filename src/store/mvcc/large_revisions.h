@@ -95,9 +95,11 @@ class LargeRevisions {
   /// Rescues for a few milliseconds what a compaction to `revision` would remove. Returns true if there is
   /// more to do. Calls ReleaseIfShort. Writer only.
   bool RescueStep(int64_t revision, Streams* measured);
-  /// Gives up rescued pieces until the rest fits into memory, so that a stalled client cannot keep them. The
-  /// cursors of the largest selections fail first, as compacted.
+  /// Gives up rescued pieces while the process is short of memory. The slowest cursors of the largest
+  /// selection fail first, as compacted.
   void ReleaseIfShort();
+  /// See WatchHub::ReleasePaused.
+  bool ReleasePaused();
 
  private:
   /// Null if no selection waits.
@@ -110,6 +112,7 @@ class LargeRevisions {
   absl::StatusOr<std::shared_ptr<const Bytes>> Load(Events& events, size_t position);
   std::shared_ptr<const Bytes> Cache(Bytes content) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void LeavePosition(Events& events, size_t position) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void DropSlowest(Events& events) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   /// Frees the rescued pieces before `end`.
   void Release(Events& events, size_t end) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void Fail(Events& events, const absl::Status& status) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);

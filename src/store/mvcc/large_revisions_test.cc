@@ -9,7 +9,6 @@
 #include "base/testing/manual_gauge.h"
 #include "gtest/gtest.h"
 #include "rapidcheck/gtest.h"
-#include "store/mvcc/held_range.h"
 #include "store/mvcc/store.h"
 #include "store/mvcc/testing/damaged_backend.h"
 #include "store/mvcc/testing/watch_texts.h"
@@ -171,16 +170,25 @@ TEST_F(LargeRevisionTest, APausedWatcherKeepsNoMoreThanTheBudgetAndGivesWayToASm
   const auto reading = Watch({with_previous});
   DeleteAll();
   Compact();
+  EXPECT_TRUE(store->watch_hub().ReleasePaused());
+  EXPECT_FALSE(store->watch_hub().ReleasePaused());
   EXPECT_TRUE(IsCompacted(begun.cursor->Next().status()));
   EXPECT_EQ(testing::TakeWhole(*reading, 1).at(0).event_count, 200U);
 }
 
-TEST_F(LargeRevisionTest, APausedListKeepsNoMoreThanTheBudget) {
-  Fill(800, 50'000);
-  const std::shared_ptr<const HeldRange> most = store->Hold({"k", Key(700)}, store->current_revision());
+TEST_F(LargeRevisionTest, AWatcherThatReadsOutlastsAPausedOneBeyondTheBudget) {
+  Fill(1000, 50'000);
+  const auto paused = Watch({with_previous});
+  const auto reading = Watch({with_previous});
   DeleteAll();
   Compact();
-  EXPECT_TRUE(most->is_lost);
+  WatchBatch batch = reading->Take(1).at(0);
+  while (batch.events.size() < batch.event_count) {
+    ASSERT_TRUE(testing::ReadPiece(batch).ok());
+    store->watch_hub().ReleasePaused();
+  }
+  EXPECT_EQ(batch.event_count, 1000U);
+  EXPECT_EQ(paused->Take(1).at(0).compact_revision, 3);
 }
 
 TEST_F(LargeRevisionTest, AWatcherFromThePastGetsALargeRevisionInOneBatch) {

@@ -43,7 +43,6 @@ StoreImpl::StoreImpl(const StoreOptions& options)
       clock_(options.clock),
       memory_(options.memory),
       metrics_(options.metrics),
-      held_(options.budget, memory_),
       compactor_(&index_, &mutex_, &held_, backend_, clock_, logger_, &metrics_),
       hub_(this, logger_, &metrics_, options.budget, memory_) {
   KVORUM_CHECK(backend_ != nullptr);

@@ -167,7 +167,7 @@ class StoreImpl final : public Store, public WatchHistory {
   const Clock* const clock_;
   const MemoryGauge* const memory_;
   StoreMetrics metrics_;
-  HeldRanges held_;
+  HeldRanges held_{memory_};
 
   mutable absl::Mutex mutex_;
   KeyIndex index_ ABSL_GUARDED_BY(mutex_);

@@ -111,6 +111,11 @@ class WatchHub {
   /// `on_behind` is called, from any thread, when a stream falls behind and no catch-up is known to be
   /// needed. It must return at once, without calling into the hub.
   virtual void SetBehindCallback(absl::AnyInvocable<void()> on_behind) = 0;
+
+  /// While the events that compactions have kept for watchers exceed the memory budget, cancels the watchers
+  /// that have read none of theirs since the previous call. Returns whether the budget is still exceeded.
+  /// Thread-safe.
+  virtual bool ReleasePaused() = 0;
 };
 
 }  // namespace kvorum::mvcc

@@ -96,6 +96,7 @@ class WatchHubImpl final : public WatchHub {
 
   std::unique_ptr<WatchStream> NewStream(absl::AnyInvocable<void()> ready) override;
   bool CatchUpStep(size_t max_records) override;
+  bool ReleasePaused() override { return large_.ReleasePaused(); }
   void SetBehindCallback(absl::AnyInvocable<void()> on_behind) override;
 
  private:

@@ -275,6 +275,21 @@ def test_a_large_revision_is_one_chunk_while_memory_is_free(watchers, keys, valu
             assert [len(next_chunk(response)["events"]) for response in responses] == [keys] * watchers
 
 
+def test_a_compaction_keeps_no_more_than_the_budget_for_a_paused_watcher(new_cluster):
+    budget = 64 << 20
+    (member,) = new_cluster(["kvorum"], flags=[f"--memory-budget-bytes={budget}", "--unsafe-no-fsync"]).start().members
+    everything = {"key": text64("d/"), "range_end": text64("d0")}
+    fill(member, 2500, 100_000)
+    with contextlib.closing(member.client().connect(cluster.PATIENCE)) as connection:
+        connection.request("POST", "/v3/watch", json.dumps({"create_request": everything | {"prev_kv": True}}))
+        response = connection.getresponse()
+        assert next_chunk(response)["created"]
+        call(member, "kv/deleterange", everything)
+        call(member, "kv/compaction", {"revision": member.client().put("other", ""), "physical": True})
+        status = Path(f"/proc/{member.process.pid}/status")
+        cluster.wait_until(lambda: int(re.search(r"RssAnon:\s*(\d+)", status.read_text(encoding="ascii"))[1]) << 10 < 2 * budget, "the events are released")
+
+
 def test_a_revision_larger_than_the_memory_limit_reaches_its_watcher():
     with limited_member() as member:
         fill(member, 800, 1_000_000)
