@@ -104,6 +104,15 @@ uint64_t NewestWrite(const StartContext& start, uint64_t index) {
   return index;
 }
 
+/// After a recovery, a forgotten flag repeats a command that is as old as a refused one. The member with the
+/// longest log can still be forced.
+bool IsStaleAfterRecovery(const StartContext& start) {
+  const IdentityRecord& record = start.record;
+  return record.history.is_forced() &&
+         IsQuorum(RememberedMembers(record), [&](MemberId id) { return id != record.id; }) &&
+         NewestWrite(start, 0) > start.local.read_log().value_or(LogEnd()).index.value();
+}
+
 /// A supervisor repeats a refused start until the others are down, and the others take writes meanwhile.
 /// `refusal` is the present one, if any.
 std::optional<Plan> RefuseIfBehind(StartContext& start, std::optional<Plan> refusal) {
@@ -198,12 +207,7 @@ std::optional<Plan> RefuseDuplicate(const StartContext& start) {
 std::optional<Plan> CheckForcedStart(StartContext& start) {
   if (IsSeparateCopy(start)) return std::nullopt;
   std::optional<Plan> refusal = RefuseBesideRival(start);
-  // After a recovery, a forgotten flag repeats a command that is as old as a refused one.
-  const IdentityRecord& record = start.record;
-  const bool may_be_leftover =
-      record.history.is_forced() &&
-      IsQuorum(RememberedMembers(record), [&](MemberId id) { return id != record.id; });
-  if (refusal || start.refused_at != 0 || may_be_leftover)
+  if (refusal || start.refused_at != 0 || IsStaleAfterRecovery(start))
     refusal = RefuseIfBehind(start, std::move(refusal));
   if (refusal || (FindLeader(start) == nullptr && !MayGetQuorumSoon(start))) return refusal;
   return start.Wait("before forcing a new cluster, in case the other members are about to form a quorum");

@@ -75,6 +75,8 @@ TEST(Rivals, AfterARecoveryAMemberIsNotForcedBesideNewerWrites) {
   const Plan plan = PlanOf({.found = "SR-", .was_forced = true, .last_write = 200});
   EXPECT_EQ(plan.action, Plan::Action::kRefuse);
   EXPECT_EQ(plan.refused_at, 200U);
+  EXPECT_EQ(ActionOf({.found = "SR-", .was_forced = true, .last_write = kOwnCommit + 5}),
+            Plan::Action::kForce);
   // One of two voters commits nothing alone.
   EXPECT_EQ(ActionOf({.found = "SR", .was_forced = true, .last_write = 200}), Plan::Action::kForce);
 }

@@ -64,6 +64,11 @@ class Recovery {
       scene.Start(uses_join_ ? scene.AddWithJoin({}) : scene.Add());
       scene.Let(10 * kSecond);
     }
+    const auto has_three_voters = [this] {
+      return std::ranges::count_if(forced().member()->cluster().members(), &cluster::Member::votes) == 3;
+    };
+    EXPECT_TRUE(scene.Until(has_three_voters, 120 * kSecond));
+    scene.Let(5 * kSecond);
     return others();
   }
 
