@@ -1,6 +1,7 @@
 #include "api/v3/audit.h"
 
 #include <algorithm>
+#include <array>
 #include <memory>
 #include <string>
 
@@ -18,17 +19,21 @@ using google::protobuf::Message;
 
 constexpr size_t kMaxRequestBytes = 1024;
 
-/// `status` is in the form that the client gets.
+/// `status` is in the form that the client gets. As in etcd, the errors of locks and elections have only the
+/// message of the original error, with the code Unknown.
 bool WasRefused(const absl::Status& status) {
   if (status.ok()) return false;
+  const auto matches = [&status](const absl::Status& refusal) {
+    return status.message() == ToClientError(refusal).message();
+  };
   return absl::IsPermissionDenied(status) || absl::IsUnauthenticated(status) ||
-         status == ToClientError(auth::UserEmptyError()) ||
-         status == ToClientError(auth::AuthenticationFailedError()) ||
-         status == ToClientError(auth::NoPasswordUserError());
+         std::ranges::any_of(std::array{auth::UserEmptyError(), auth::AuthenticationFailedError(),
+                                        auth::NoPasswordUserError(), auth::PermissionDeniedError(),
+                                        auth::InvalidTokenError()},
+                             matches);
 }
 
 bool IsSecret(const FieldDescriptor& field) {
-  if (field.full_name() == "kvorumpb.SettingsRequest.value") return false;
   const std::string_view name = field.name();
   return name == "value" || name == "password" || name == "hashedPassword" || name == "token";
 }
@@ -53,7 +58,7 @@ void RemoveSecrets(Message& message) {
 }
 
 /// Returns the request in protobuf text format, without secrets.
-std::string TextOf(std::string_view method, std::string_view request) {
+std::string TextOf(std::string_view method, std::string_view request, bool has_succeeded) {
   std::string name(method.substr(1));
   std::replace(name.begin(), name.end(), '/', '.');
   const auto* const known = google::protobuf::DescriptorPool::generated_pool()->FindMethodByName(name);
@@ -61,7 +66,9 @@ std::string TextOf(std::string_view method, std::string_view request) {
   const std::unique_ptr<Message> message(
       google::protobuf::MessageFactory::generated_factory()->GetPrototype(known->input_type())->New());
   if (!message->ParseFromArray(request.data(), static_cast<int>(request.size()))) return "malformed";
-  RemoveSecrets(*message);
+  // No valid setting is a secret, but a mistaken one may be.
+  if (!has_succeeded || known->input_type()->full_name() != "kvorumpb.SettingsRequest")
+    RemoveSecrets(*message);
   std::string text = message->ShortDebugString();
   if (text.size() > kMaxRequestBytes) {
     text.resize(kMaxRequestBytes);
@@ -90,7 +97,7 @@ void AuditLog::Record(const grpc::CallInfo& info, std::string_view user, std::st
                  {"certificate", certificate},
                  {"remote", info.remote},
                  {"method", info.method},
-                 {"request", TextOf(info.method, request)},
+                 {"request", TextOf(info.method, request, status.ok())},
                  {"revision", is_change && status.ok() ? revision : int64_t{0}},
                  {"error", std::string(status.message())}});
 }

@@ -76,7 +76,25 @@ def test_a_change_has_its_revision(new_cluster):
     assert [(line["msg"], line["revision"]) for line in audited.new_lines()] == [("done", revision), ("failed", 0)]
 
 
+def test_denied_locks_and_elections_are_logged_as_refused(new_cluster):
+    members = new_cluster(["kvorum"], flags=["--audit-log=changes", "--bcrypt-cost=4"]).start()
+    (member,) = members.members
+    for command in ("user add root:root", "user grant-role root root", "auth enable"):
+        Tool(members.members, members.folder).run(*command.split())
+    methods = {"/v3lockpb.Lock/Lock", "/v3electionpb.Election/Leader"}
+    for method in methods:
+        grpc(member.client_port, method, fields("name"))
+
+    def refused():
+        lines = Path(member.directory, "audit.log").read_text(encoding="utf-8").split("\n")[:-1]
+        return {line["method"] for line in map(json.loads, lines) if line["msg"] == "refused"}
+
+    wait_until(lambda: refused() >= methods, "both calls are logged as refused")
+
+
 def test_a_setting_is_logged_with_its_value(new_cluster):
     audited = AuditedMember(new_cluster)
     audited.tool.run("settings", "set", "quota", "3GiB")
     assert [line["request"] for line in audited.new_lines()] == ['name: "quota" value: "3GiB"']
+    audited.tool.run("settings", "set", "quota", "s3://key:secret@bucket", status=None)
+    assert [line["request"] for line in audited.new_lines()] == ['name: "quota"']

@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/strings/str_split.h"
 #include "base/piped_input.h"
 #include "base/status.h"
 #include "fmt/format.h"
@@ -66,8 +67,13 @@ std::vector<PemBlock> ReadBlocks(const std::string& path, std::string_view conte
 /// Whether a PEM file has more than `blocks` intact blocks and comments: a malformed block, or binary data.
 bool HasUnreadParts(std::string_view content, size_t blocks) {
   const auto is_binary = [](unsigned char byte) { return byte < '\t'; };  // the tags of DER, and UTF-16
+  std::string active;  // without the blocks that were commented out on purpose
+  for (const absl::string_view line :
+       absl::StrSplit(absl::string_view(content.data(), content.size()), '\n')) {
+    if (line.empty() || line.front() != '#') active.append(line.data(), line.size()).push_back('\n');
+  }
   return std::ranges::any_of(content, is_binary) ||
-         std::max({Count(content, "-----BEGIN"), Count(content, "-----END"), Count(content, "BEGIN X509")}) >
+         std::max({Count(active, "-----BEGIN"), Count(active, "-----END"), Count(active, "BEGIN X509")}) >
              blocks;
 }
 
@@ -208,8 +214,8 @@ absl::StatusOr<std::vector<CrlPtr>> ReadRevocationLists(const std::string& path)
                           : content.starts_with('0') ? ""  // DER of something else
                                                      : WhyNoPem(content));
     }
-    // A DER file may end with a line break, as etcd allows.
-    if (rest.find_first_not_of(" \t\r\n") != std::string_view::npos)
+    // A DER file may end with a line break or with padding, as etcd allows.
+    if (rest.find_first_not_of(std::string_view(" \t\r\n\0", 5)) != std::string_view::npos)
       return TlsFileError("x509: malformed crl", path,
                           "data follows the CRL; several CRLs need a PEM block each");
     lists.push_back(std::move(list));

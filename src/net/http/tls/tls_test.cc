@@ -400,7 +400,9 @@ TEST_F(TlsTest, RefusesACrlFileThatCanBeReadOnlyInPart) {
     return std::string(TlsContext::ForServer(options).status().message());
   };
   const std::string described = Shell("openssl crl -text -in " + files / "ca.crl");
-  for (const std::string& intact : {pem + pem, described + "# ------\n" + described, der, der + "\n"})
+  const std::string commented = Shell("sed 's/^/# /' " + files / "ca.crl");
+  for (const std::string& intact :
+       {pem + pem, commented + pem, described + "# ------\n" + described, der, der + "\n", der + '\0'})
     EXPECT_EQ(load(intact), "") << intact;
 
   const std::string first_half = pem.substr(0, pem.size() / 2);
