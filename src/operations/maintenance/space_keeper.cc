@@ -36,7 +36,7 @@ void SpaceKeeper::FollowSettings(const health::ClusterHealth& health) {
   const std::optional<int64_t> retention = health::SettingInForce(health, settings::kRetention);
   // While a setting is unknown, nothing is compacted, and nothing is refused for lack of a compaction.
   const bool is_ruled_out = maintains.value_or(member_.options().profile.maintains_space ? 1 : 0) == 0 ||
-                            retention.value_or(0) != 0 || database.IsCompactedByKubernetes();
+                            retention.value_or(0) != 0;
   space_.quota = quota.value_or(database.quota_bytes());
   space_.may_compact = !is_ruled_out && quota && maintains && retention;
   space_.is_paused = health.is_paused();
@@ -65,6 +65,7 @@ void SpaceKeeper::Lead(const health::ClusterHealth& health) {
   space_.in_use_after = std::min(space_.in_use_after, space_.in_use);
   space_.revision = member_.current_revision();
   space_.compacted = member_.database().compact_revision();
+  space_.is_kubernetes = member_.database().IsCompactedByKubernetes();
   space_.has_alarm = std::ranges::count(health.alarms, "NOSPACE", &health::Alarm::name) > 0;
   std::erase_if(defragmented_, [&health](const auto& entry) { return health.Find(entry.first) == nullptr; });
   // A defragmentation that compresses shrinks live data, too.
@@ -97,6 +98,12 @@ void SpaceKeeper::Lead(const health::ClusterHealth& health) {
     }
   }
   std::string activity = Warning(health);
+  if (space_.IsAheadOfKubernetes()) {
+    activity += fmt::format(
+        "{}history would have filled the quota, so the leader has compacted ahead of Kubernetes, "
+        "to revision {}: `kvorumctl doctor` names the cause",
+        activity.empty() ? "" : "; ", space_.compacted);
+  }
   if (const MonotonicTime now = ports_.executor->clock().Now(); !activity.empty() && now >= next_warning_) {
     next_warning_ = now + kWarningInterval;
     KVORUM_LOG(*ports_.logger, kWarn, "the database is filling up", {"reason", activity});
@@ -125,8 +132,6 @@ std::string SpaceKeeper::Warning(const health::ClusterHealth& health) const {
   std::string_view cause = "nothing is compacted: most voters lack auto-maintenance, or have not reported";
   if (space_.may_compact) {
     cause = "a running rollback or export is blocking compaction";
-  } else if (member_.database().IsCompactedByKubernetes()) {
-    cause = "Kubernetes controls compaction (the key compact_rev_key exists)";
   } else if (health::SettingInForce(health, settings::kRetention).value_or(0) != 0) {
     cause = "--auto-compaction-retention controls how much history is kept";
   }
@@ -162,12 +167,14 @@ void SpaceKeeper::Measure() {
 
 void SpaceKeeper::Compact(int64_t revision) {
   auto end = Begin(Lane::kCompacting,
-                   fmt::format("compacting to revision {}: {}% of the quota is in use", revision,
+                   fmt::format("compacting {}to revision {}: {}% of the quota is in use",
+                               space_.is_kubernetes ? "ahead of Kubernetes, " : "", revision,
                                PercentOf(space_.in_use, space_.quota)),
                    0, [this, revision, before = space_] {
                      space_.in_use_after = LeftByCompaction(before, member_.database().sizes().in_use_bytes,
                                                             member_.current_revision());
                      space_.took_all = revision == before.revision;
+                     space_.compacted_by_leader = revision;
                    });
   if (ports_.on_compact) ports_.on_compact(revision);
   ports_.actions->Compact(revision,

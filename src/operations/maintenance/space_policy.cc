@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/check.h"
 #include "base/planted_bug.h"
 #include "node/health/cluster_settings.h"
 #include "store/apply/quota.h"
@@ -10,6 +11,18 @@ namespace kvorum::maintenance {
 namespace {
 
 int64_t Percent(int64_t bytes, int percent) { return bytes / 100 * percent; }
+
+/// In percent of the quota, except for `rest_divisor`.
+struct CompactionLimits {
+  int start;         ///< compact once this much is in use
+  int goal;          ///< the use that a compaction aims for
+  int rest_divisor;  ///< history keeps at least the space that live data leaves, divided by this
+  int tolerance;     ///< compact again without new writes if this much more history remains than was meant to
+};
+/// Starts before the warning at 80%.
+constexpr CompactionLimits kUsualLimits{.start = 70, .goal = 55, .rest_divisor = 4, .tolerance = 25};
+/// Starts as late as is safe: from 90%, a member with a strict quota may refuse writes (apply::Quota::Fits).
+constexpr CompactionLimits kKubernetesLimits{.start = 85, .goal = 75, .rest_divisor = 2, .tolerance = 10};
 
 /// Returns the member's report if the member has a quota, and either is maintained or lets its database grow
 /// while the leader compacts. Otherwise returns null.
@@ -25,23 +38,26 @@ const health::Report* ReportOf(const health::ClusterHealth& health, const health
 
 std::optional<int64_t> DecideCompaction(const Space& space) {
   const int64_t revisions = space.revision - std::max<int64_t>(space.compacted, 1);
-  // Start at 70%, before the warning at 80%.
-  if (!space.may_compact || !space.live || revisions <= 0 || space.in_use < Percent(space.quota, 70))
+  const CompactionLimits& limits = space.is_kubernetes ? kKubernetesLimits : kUsualLimits;
+  if (!space.may_compact || !space.live || revisions <= 0 ||
+      space.in_use < Percent(space.quota, limits.start))
     return std::nullopt;
   // No compaction would make the data fit, and the quota may be a mistake.
   if (*space.live > space.quota) return std::nullopt;
   if (IsPlanted(PlantedBug::kHistoryKept)) return std::nullopt;
   const int64_t history = space.in_use - *space.live;
-  const int64_t kept =
-      std::max({Percent(space.quota, 55) - *space.live, (space.quota - *space.live) / 4, int64_t{0}});
+  const int64_t kept = std::max({Percent(space.quota, limits.goal) - *space.live,
+                                 (space.quota - *space.live) / limits.rest_divisor, int64_t{0}});
   const bool is_over = space.in_use >= space.quota;
   const bool has_grown = space.in_use >= space.in_use_after + Percent(space.quota, 5);
-  const bool fell_short = !space.took_all && (is_over || history >= kept + Percent(space.quota, 25));
+  const bool fell_short =
+      !space.took_all && (is_over || history >= kept + Percent(space.quota, limits.tolerance));
   if (history <= kept || !(has_grown || fell_short || space.has_alarm)) return std::nullopt;
   // Assume that all revisions have the same size. If they do not, another compaction follows.
   const double share =
       std::max(1 - static_cast<double>(kept) / static_cast<double>(history), is_over ? 0.5 : 0.1);
   const int64_t target = space.revision - static_cast<int64_t>((1 - share) * static_cast<double>(revisions));
+  KVORUM_CHECK(target > space.compacted && target <= space.revision, "compacting to {}", target);
   if (!space.held || target <= *space.held) return target;
   return *space.held > space.compacted ? space.held : std::nullopt;
 }

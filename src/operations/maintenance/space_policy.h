@@ -16,16 +16,22 @@ struct Space {
   std::optional<int64_t> live{};  ///< without history; measured only when it matters
   int64_t revision = 0;
   int64_t compacted = 0;
-  bool may_compact = true;  ///< neither Kubernetes nor a retention flag controls compaction
+  bool may_compact = true;     ///< auto-maintenance is on, and no retention controls compaction
+  bool is_kubernetes = false;  ///< an API server compacts on its own schedule, and expects recent history
   bool has_alarm = false;
   bool is_paused = false;
   std::optional<int64_t> held{};  ///< a revision that a reader has pinned against compaction
   // The outcome of this leader's last compaction.
   int64_t in_use_after = 0;
   bool took_all = false;
+  int64_t compacted_by_leader = 0;
 
   bool NeedsMeasuring() const { return has_alarm || in_use >= quota / 2; }
   bool IsLiveDataLarge() const { return live >= quota / 10 * 7; }
+  /// Whether this leader has discarded history that Kubernetes would still have kept.
+  bool IsAheadOfKubernetes() const {
+    return is_kubernetes && compacted_by_leader > 0 && compacted_by_leader == compacted;
+  }
 };
 
 /// The revision to compact to.

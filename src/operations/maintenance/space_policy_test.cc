@@ -1,7 +1,11 @@
 #include "operations/maintenance/space_policy.h"
 
+#include <deque>
+#include <numeric>
+
 #include "gtest/gtest.h"
 #include "node/health/testing/cluster_from_letters.h"
+#include "rapidcheck/gtest.h"
 
 namespace kvorum::maintenance {
 namespace {
@@ -19,6 +23,68 @@ TEST(SpacePolicy, KeepsAsMuchHistoryAsFits) {
   EXPECT_EQ(decide(1100, 1000), 1001);
   EXPECT_EQ(DecideCompaction({.quota = 1000, .in_use = 990, .live = 0, .revision = 9, .may_compact = false}),
             std::nullopt);
+}
+
+TEST(SpacePolicy, LeavesCompactionToKubernetesWhileThereIsRoom) {
+  const auto decide = [](int64_t in_use, int64_t live) {
+    return DecideCompaction(
+        {.quota = 1000, .in_use = in_use, .live = live, .revision = 1001, .is_kubernetes = true});
+  };
+  EXPECT_EQ(decide(840, 50), std::nullopt);
+  EXPECT_EQ(decide(850, 50), 126);
+  EXPECT_EQ(decide(890, 800), std::nullopt);
+  EXPECT_EQ(decide(1000, 800), 501);
+}
+
+/// A database with a constant amount of live data, and a leader that follows the policy.
+struct Model {
+  void Write(int64_t history_bytes) {
+    history.push_back(history_bytes);
+    ++space.revision;
+    space.in_use += history_bytes;
+  }
+
+  void Compact(int64_t revision) {
+    const auto end = history.begin() + (revision - space.compacted);
+    space.in_use -= std::accumulate(history.begin(), end, int64_t{0});
+    history.erase(history.begin(), end);
+    space.compacted = revision;
+    space.in_use_after = std::min(space.in_use_after, space.in_use);
+  }
+
+  void Lead() {
+    while (const std::optional<int64_t> revision = DecideCompaction(space)) {
+      RC_ASSERT(space.in_use >= space.quota / 100 * (space.is_kubernetes ? 85 : 70));
+      const Space before = space;
+      Compact(*revision);
+      space.in_use_after = LeftByCompaction(before, space.in_use, space.revision);
+      space.took_all = *revision == space.revision;
+    }
+  }
+
+  Space space;
+  std::deque<int64_t> history{};  // the bytes that compacting each further revision frees
+};
+
+RC_GTEST_PROP(SpacePolicyProperty, HistoryNeverFillsTheQuota, (bool is_kubernetes)) {
+  constexpr int64_t kQuota = 1'000'000;
+  const int64_t live = *rc::gen::inRange<int64_t>(0, kQuota / 100 * 95);
+  Model model{.space = {.quota = kQuota,
+                        .in_use = live,
+                        .live = live,
+                        .revision = 1,
+                        .compacted = 1,
+                        .is_kubernetes = is_kubernetes}};
+  for (int phase = *rc::gen::inRange(1, 20); phase > 0; --phase) {
+    const int64_t bytes = *rc::gen::element<int64_t>(1, 100, 5'000, 60'000, 400'000);
+    for (int writes = *rc::gen::inRange(1, 500); writes > 0; --writes) {
+      model.Write(bytes);
+      model.Lead();
+      RC_ASSERT(model.space.in_use < kQuota);
+    }
+    if (is_kubernetes && *rc::gen::inRange(0, 4) == 0)
+      model.Compact(*rc::gen::inRange(model.space.compacted, model.space.revision + 1));
+  }
 }
 
 TEST(SpacePolicy, ABurstDuringACompactionIsCompactedNext) {

@@ -459,10 +459,10 @@ def test_history_never_fills_the_quota():
         wait_until(lambda: all(int(member.status()["dbSize"]) < QUOTA for member in fleet.members), "the files shrink")
 
 
-def test_others_decide_how_much_history_there_is():
-    for flags, key, why in ((["--auto-compaction-retention=1h"], "k", "--auto-compaction-retention controls how much history"),
-                            ([], "compact_rev_key", "Kubernetes controls compaction")):
-        with alone("kvorum", "--auto-maintenance", f"--quota-backend-bytes={QUOTA}", *flags) as tool:
+def test_a_retention_decides_how_much_history_there_is():
+    for key in ("k", "compact_rev_key"):
+        why = "--auto-compaction-retention controls how much history"
+        with alone("kvorum", "--auto-maintenance", f"--quota-backend-bytes={QUOTA}", "--auto-compaction-retention=1h") as tool:
             client = tool.members[0].client()
             first = client.put(key, "1")
             wait_until(lambda tool=tool, client=client, why=why: why in tool.run("status") or

@@ -147,6 +147,7 @@ def test_one_member_changes_its_image_and_back():
         for image in (ours, ours, etcd, ours):
             node.write()
             node.replace(image)
+        node.etcdctl(*re.search(r"`etcdctl (settings set .*?)`", MANUAL.read_text(encoding="utf-8"))[1].split())
         node.write()
 
         # A user who has not read the manual switches back to etcd after a crash.
