@@ -21,6 +21,7 @@ kvorum_library(cmd_kvorumctl UNSANITIZED COLD
     import_command.cc
     importer.cc
     key_commands.cc
+    key_counts.cc
     key_output.cc
     key_requests.cc
     key_tree.cc
@@ -57,6 +58,7 @@ kvorum_library(cmd_kvorumctl UNSANITIZED COLD
     differences_test.cc
     findings_test.cc
     help_test.cc
+    key_counts_test.cc
     key_tree_test.cc
     loads_test.cc
     member_table_test.cc

@@ -1,5 +1,4 @@
 #include <algorithm>
-#include <map>
 #include <set>
 
 #include "absl/strings/str_join.h"
@@ -10,6 +9,7 @@
 #include "cmd/kvorumctl/certificate_expiry.h"
 #include "cmd/kvorumctl/cluster_view.h"
 #include "cmd/kvorumctl/command.h"
+#include "cmd/kvorumctl/key_counts.h"
 #include "cmd/kvorumctl/load_findings.h"
 #include "cmd/kvorumctl/member_probes.h"
 #include "cmd/kvorumctl/member_table.h"
@@ -84,12 +84,12 @@ absl::StatusOr<KeyCount> CountKeys(cli::Connection& connection) {
   if (all.count() > kMaxListedKeys) return KeyCount{all.count(), {}};
   range.set_count_only(false);
   range.set_keys_only(true);
-  std::map<std::string, uint64_t> keys;
+  PrefixCounts keys;
   KVORUM_RETURN_IF_ERROR(connection.ReadPairs(range).ForEach([&keys](const mvccpb::KeyValue& pair) {
-    ++keys[PrefixOf(pair.key())];
+    keys.Add(pair.key());
     return absl::OkStatus();
   }));
-  return KeyCount{all.count(), Highest(keys, 5)};
+  return KeyCount{all.count(), keys.Highest(5)};
 }
 
 /// Returns nullopt from etcd and earlier releases, which do not report stored sizes.

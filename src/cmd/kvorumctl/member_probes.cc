@@ -66,16 +66,4 @@ absl::StatusOr<std::vector<MemberProbe>> ProbeMembers(Session& session, cli::Con
   return ProbeMembers(session, list, connection.settings().cluster.endpoints[0]);
 }
 
-std::string PrefixOf(const std::string& key) {
-  const size_t slash = key.find('/', key.starts_with('/') ? 1 : 0);
-  return slash == std::string::npos ? key : key.substr(0, slash + 1);
-}
-
-Ranking Highest(const std::map<std::string, uint64_t>& counts, size_t limit) {
-  Ranking ranking(counts.begin(), counts.end());
-  std::ranges::stable_sort(ranking, std::greater<>(), &Ranking::value_type::second);
-  ranking.resize(std::min(ranking.size(), limit));
-  return ranking;
-}
-
 }  // namespace kvorum::ctl

@@ -1,5 +1,5 @@
 #include <algorithm>
-#include <map>
+#include <optional>
 
 #include "absl/strings/str_join.h"
 #include "absl/synchronization/mutex.h"
@@ -9,6 +9,7 @@
 #include "cmd/cli/readable.h"
 #include "cmd/kvorumctl/batch.h"
 #include "cmd/kvorumctl/command.h"
+#include "cmd/kvorumctl/key_counts.h"
 #include "cmd/kvorumctl/load_output.h"
 #include "cmd/kvorumctl/member_probes.h"
 #include "fmt/format.h"
@@ -17,10 +18,26 @@
 namespace kvorum::ctl {
 namespace {
 
-/// Counts events by prefix.
-class HotPrefixes {
+/// The changes in one interval. Only the requested counts are present.
+struct Changes {
+  std::optional<PrefixCounts> prefixes;
+  std::optional<NameCounts> keys;
+
+  explicit Changes(const Session& session) {
+    if (session.IsOn("prefixes")) prefixes.emplace();
+    if (session.IsOn("keys")) keys.emplace();
+  }
+  void Add(std::string_view key) {
+    if (prefixes) prefixes->Add(key);
+    if (keys) keys->Add(key);
+  }
+};
+
+/// Watches all keys, and counts the changes.
+class ChangeCounter {
  public:
-  explicit HotPrefixes(cli::Connection& connection) {
+  ChangeCounter(const Session& session, cli::Connection& connection)
+      : session_(session), counts_(std::make_shared<Counts>(session)) {
     const etcdserverpb::RangeRequest range = PrefixRange("");
     etcdserverpb::WatchCreateRequest request;
     request.set_key(range.key());
@@ -29,7 +46,7 @@ class HotPrefixes {
     callbacks.on_response = [counts = counts_](const etcdserverpb::WatchResponse& response) {
       const absl::MutexLock lock(&counts->mutex);
       counts->status.Update(client::RefusalOf(response));
-      for (const mvccpb::Event& event : response.events()) ++counts->events[PrefixOf(event.kv().key())];
+      for (const mvccpb::Event& event : response.events()) counts->changes.Add(event.kv().key());
     };
     callbacks.on_error = [counts = counts_](const absl::Status& status) {
       const absl::MutexLock lock(&counts->mutex);
@@ -37,26 +54,43 @@ class HotPrefixes {
     };
     watcher_ = client::Watcher::Start(connection.cluster(), std::move(request), std::move(callbacks));
   }
-  ~HotPrefixes() { watcher_->End(); }
-  HotPrefixes(const HotPrefixes&) = delete;
-  HotPrefixes& operator=(const HotPrefixes&) = delete;
+  ~ChangeCounter() { watcher_->End(); }
+  ChangeCounter(const ChangeCounter&) = delete;
+  ChangeCounter& operator=(const ChangeCounter&) = delete;
 
-  /// The busiest prefixes since the last call. Errors: why the watch has ended.
-  absl::StatusOr<Ranking> Take() {
+  /// The changes since the last call. Errors: why the watch has ended.
+  absl::StatusOr<Changes> Take() {
     const absl::MutexLock lock(&counts_->mutex);
     KVORUM_RETURN_IF_ERROR(counts_->status);
-    return Highest(std::exchange(counts_->events, {}), 10);
+    return std::exchange(counts_->changes, Changes(session_));
   }
 
  private:
   struct Counts {
+    explicit Counts(const Session& session) : changes(session) {}
     absl::Mutex mutex;
-    std::map<std::string, uint64_t> events;
+    Changes changes;
     absl::Status status;
   };
-  const std::shared_ptr<Counts> counts_ = std::make_shared<Counts>();
+  const Session& session_;
+  const std::shared_ptr<Counts> counts_;  // shared with the watcher's callbacks
   std::shared_ptr<client::Watcher> watcher_;
 };
+
+void PrintChanges(Session& session, const Changes& changes, double seconds) {
+  constexpr size_t kListedNames = 10;
+  const auto print = [&](const char* field, const Ranking& ranking) {
+    for (const auto& [name, events] : ranking) {
+      const double rate = static_cast<double>(events) / seconds;
+      session.PrintResult(
+          fmt::format("{:>8} changes/s  {}", RateText(rate), cli::ReadableKey(name)),
+          cli::JsonObject().Text(field, name).Raw("changes_per_second", fmt::format("{:.0f}", rate)));
+    }
+  };
+  if (changes.prefixes) print("prefix", changes.prefixes->Highest(kListedNames));
+  if (changes.prefixes && changes.keys && !session.json()) session.out << '\n';
+  if (changes.keys) print("key", changes.keys->Highest(kListedNames));
+}
 
 /// Prints the members' rates since the previous probe.
 void PrintMembers(Session& session, const std::vector<MemberProbe>& all,
@@ -111,8 +145,8 @@ absl::Status Top(Session& session) {
   KVORUM_ASSIGN_OR_RETURN(const int64_t heaviest, IntegerOf(session.arguments(), "heaviest"));
   if (heaviest < 0) return BadArguments("--heaviest must not be negative");
   KVORUM_ASSIGN_OR_RETURN(cli::Connection * connection, session.Connect());
-  std::unique_ptr<HotPrefixes> prefixes;
-  if (session.IsOn("prefixes")) prefixes = std::make_unique<HotPrefixes>(*connection);
+  std::optional<ChangeCounter> counter;
+  if (session.IsOn("prefixes") || session.IsOn("keys")) counter.emplace(session, *connection);
   const std::chrono::seconds pause(std::max<int64_t>(interval, 1));
   KVORUM_ASSIGN_OR_RETURN(std::vector<MemberProbe> before, ProbeMembers(session, *connection));
   MonotonicTime last = SystemClock().Now();
@@ -122,11 +156,9 @@ absl::Status Top(Session& session) {
     const MonotonicTime time = SystemClock().Now();
     const double seconds = std::chrono::duration<double>(time - std::exchange(last, time)).count();
     PrintMembers(session, now, before, seconds);
-    KVORUM_ASSIGN_OR_RETURN(const Ranking hottest, prefixes == nullptr ? Ranking() : prefixes->Take());
-    for (const auto& [prefix, events] : hottest) {
-      const std::string rate = fmt::format("{:.0f}", static_cast<double>(events) / seconds);
-      session.PrintResult(fmt::format("{:>8} changes/s  {}", rate, cli::ReadableKey(prefix)),
-                          cli::JsonObject().Text("prefix", prefix).Raw("changes_per_second", rate));
+    if (counter) {
+      KVORUM_ASSIGN_OR_RETURN(const Changes changes, counter->Take());
+      PrintChanges(session, changes, seconds);
     }
     if (heaviest > 0) PrintLoads(session, MergeLoads(now), static_cast<size_t>(heaviest));
     KVORUM_RETURN_IF_ERROR(session.Flush());
@@ -150,6 +182,9 @@ std::vector<Command> TopCommands() {
             {"heaviest", "5", "How many of the heaviest clients and prefixes to show (0: none)"},
             {"prefixes", "false",
              "Also show the prefixes with the most changes; this makes the cluster send every change here",
+             true},
+            {"keys", "false",
+             "Also show the keys with the most changes; this makes the cluster send every change here",
              true}},
        .output = Output::kTable,
        .run = &Top}};
