@@ -133,24 +133,43 @@ void Search(Call call) {
       });
 }
 
+/// `Out` is a PrefixUsage or a UsageResponse.
+template <typename Out>
+void SetSize(const reads::Size& size, Out& out) {
+  out.set_keys(size.keys);
+  out.set_bytes(size.bytes);
+  out.set_stored_bytes(size.stored_bytes);
+  out.set_history_bytes(size.history_bytes);
+  out.set_stored_history_bytes(size.stored_history_bytes);
+}
+
 void Usage(Call call) {
+  using Order = reads::UsageQuery::Order;
+  static_assert(static_cast<int>(Order::kStoredBytes) == kvorumpb::UsageRequest::STORED_BYTES &&
+                static_cast<int>(Order::kStoredHistoryBytes) == kvorumpb::UsageRequest::Order_MAX);
   kvorumpb::UsageRequest request;
   if (!Parse(call.request(), &request)) return call.FailWith(MalformedRequestError());
+  if (!kvorumpb::UsageRequest::Order_IsValid(request.order()))
+    return call.FailWith(absl::InvalidArgumentError("kvorum: unknown order"));
+  if (request.depth() < 0) return call.FailWith(absl::InvalidArgumentError("kvorum: the depth is negative"));
+  const reads::UsageQuery query{.prefix = request.prefix(),
+                                .from = {.key = request.from(), .revision = request.from_revision()},
+                                .depth = request.depth(),
+                                .order = static_cast<Order>(request.order())};
   ReadTree(
-      std::move(call),
-      [request](const KeyTree& tree) { return tree.Measure(request.prefix(), request.from()); },
-      [](const Call&, const KeyTree::Usage& usage) {
+      std::move(call), [query](const KeyTree& tree) { return tree.Measure(query); },
+      [has_history = query.with_history()](const Call&, const reads::Usage& usage) {
         kvorumpb::UsageResponse response;
-        for (const KeyTree::Size& size : usage.prefixes) {
+        for (const reads::Size& size : usage.children) {
           kvorumpb::PrefixUsage& out = *response.add_prefixes();
           out.set_name(size.name);
-          out.set_keys(size.keys);
-          out.set_bytes(size.bytes);
+          out.set_is_key(size.is_key);
+          SetSize(size, out);
         }
-        response.set_next(usage.next);
-        response.set_keys(usage.all.keys);
-        response.set_bytes(usage.all.bytes);
-        response.set_stored_bytes(usage.stored_bytes);
+        SetSize(usage.all, response);
+        response.set_next(usage.next.key);
+        response.set_next_revision(usage.next.revision);
+        response.set_has_history(has_history);
         return response;
       });
 }

@@ -10,6 +10,7 @@ kvorum_library(cmd_kvorumctl UNSANITIZED COLD
     diff_command.cc
     differences.cc
     doctor_command.cc
+    du_command.cc
     edit_commands.cc
     endpoint_commands.cc
     endpoints.cc
@@ -50,6 +51,7 @@ kvorum_library(cmd_kvorumctl UNSANITIZED COLD
     top_command.cc
     txn_command.cc
     txn_text.cc
+    usage.cc
     user_commands.cc
     watch_command.cc
   USES base config http grpc lock health client cmd_cli cmd_chart

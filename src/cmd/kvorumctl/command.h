@@ -48,6 +48,7 @@ std::vector<Command> MirrorCommands();
 std::vector<Command> CheckCommands();
 std::vector<Command> EditCommands();
 std::vector<Command> ListCommands();
+std::vector<Command> DuCommands();
 std::vector<Command> ExportCommands();
 std::vector<Command> ImportCommands();
 std::vector<Command> DiffCommands();

@@ -162,12 +162,12 @@ const std::vector<Command>& Commands() {
   static const auto& commands = *new std::vector<Command>([] {
     std::vector<Command> all;
     for (std::vector<Command> (*list)() :
-         {&KeyCommands,       &TxnCommands,      &WatchCommands,  &LeaseCommands,    &ListCommands,
-          &EditCommands,      &ExportCommands,   &ImportCommands, &DiffCommands,     &HistoryCommands,
-          &AutopilotCommands, &SettingsCommands, &MemberCommands, &EndpointCommands, &MaintenanceCommands,
-          &SnapshotCommands,  &DoctorCommands,   &TopCommands,    &LockCommands,     &UserCommands,
-          &RoleCommands,      &CheckCommands,    &MirrorCommands, &ContextCommands,  &PodCommands,
-          &BuiltinCommands}) {
+         {&KeyCommands,         &TxnCommands,       &WatchCommands,    &LeaseCommands,  &ListCommands,
+          &DuCommands,          &EditCommands,      &ExportCommands,   &ImportCommands, &DiffCommands,
+          &HistoryCommands,     &AutopilotCommands, &SettingsCommands, &MemberCommands, &EndpointCommands,
+          &MaintenanceCommands, &SnapshotCommands,  &DoctorCommands,   &TopCommands,    &LockCommands,
+          &UserCommands,        &RoleCommands,      &CheckCommands,    &MirrorCommands, &ContextCommands,
+          &PodCommands,         &BuiltinCommands}) {
       std::ranges::move(list(), std::back_inserter(all));
     }
     return all;

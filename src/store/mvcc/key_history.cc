@@ -53,6 +53,11 @@ std::vector<KeyHistory::Item> KeyHistory::Changes(int64_t before, size_t most) c
   return changes;
 }
 
+std::span<const KeyHistory::Item> KeyHistory::Between(int64_t from, int64_t to) const {
+  if (from > to) return {};
+  return {items_.data() + (Position(from - 1) + 1), items_.data() + (Position(to) + 1)};
+}
+
 bool KeyHistory::Compact(int64_t at, std::vector<Item>* dropped) {
   ptrdiff_t position = Position(at);
   if (position < 0) return true;

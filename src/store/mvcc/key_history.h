@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <vector>
 
 #include "absl/container/inlined_vector.h"
@@ -48,6 +49,9 @@ class KeyHistory {
 
   /// The changes with main < before, newest first, `most` at most.
   std::vector<Item> Changes(int64_t before, size_t most) const;
+
+  /// The changes with from <= main <= to, oldest first.
+  std::span<const Item> Between(int64_t from, int64_t to) const;
 
   bool live() const { return items_.back().tombstone == 0; }
   Revision newest() const { return items_.back().revision(); }

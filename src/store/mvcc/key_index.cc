@@ -324,6 +324,32 @@ bool KeyIndex::NewestSome(int64_t at, size_t max_keys, std::string* cursor,
   return true;
 }
 
+void KeyIndex::ForEachRevision(const KeyRange& range, int64_t from, int64_t at, RevisionVisitor visit) const {
+  KVORUM_CHECK(!range.single() && from >= 0);
+  for (std::string_view cursor = range.key;;) {
+    Path path;
+    const Leaf* leaf = Descend(cursor, &path);
+    bool equal = false;
+    for (int i = leaf->LowerBound(cursor, &equal); i < leaf->count; ++i) {
+      const IndexedKey& key = *leaf->keys[i];
+      if (!range.open_ended() && key.view() >= range.end) return;
+      const int64_t oldest = from > 0 && key.view() == range.key ? from : 0;
+      const Slot& slot = leaf->slots[i];
+      if (!slot.has_history()) {
+        if (oldest <= slot.main && slot.main <= at && !visit(key, {slot.main, slot.sub, 0}, true)) return;
+        continue;
+      }
+      const std::span<const KeyHistory::Item> items = slot.history->Between(oldest, at);
+      for (const KeyHistory::Item& item : items) {
+        if (!visit(key, item, &item == &items.back() && item.tombstone == 0)) return;
+      }
+    }
+    const IndexedKey* next = path.Upper();
+    if (next == nullptr) return;
+    cursor = next->view();
+  }
+}
+
 int64_t KeyIndex::live_count() const { return CountNode(root_, {nullptr, nullptr}, INT64_MAX); }
 
 size_t KeyIndex::CheckNode(const Node* node, const IndexedKey* lower, const IndexedKey* upper) {

@@ -73,6 +73,13 @@ class KeyIndex {
   /// How many keys those two look at because something near them changed after `at`, deleted ones included.
   int64_t CountChangedAround(const KeyRange& range, int64_t at) const;
 
+  /// `is_live`: a reader at `at` sees this revision.
+  using RevisionVisitor = absl::FunctionRef<bool(const IndexedKey& key, KeyHistory::Item item, bool is_live)>;
+  /// Visits all revisions up to `at` of the keys in `range`, including deleted keys, by key and oldest first,
+  /// until `visit` returns false. For the key `range.key`, starts at the main revision `from`.
+  /// REQUIRES: !range.single(); from >= 0
+  void ForEachRevision(const KeyRange& range, int64_t from, int64_t at, RevisionVisitor visit) const;
+
   /// Gets the revisions that a key has lost, and the rest of its history, which may be null.
   using OnDropped = absl::FunctionRef<void(std::string_view key, std::span<const KeyHistory::Item> dropped,
                                            const KeyHistory* rest)>;

@@ -100,6 +100,20 @@ struct HashResult {
   int64_t current_revision = 0;
 };
 
+/// The size of one revision of a key.
+struct RecordSize {
+  std::string_view key;
+  bool is_live = false;  ///< otherwise history: an old value, or a deletion
+  int64_t plain_bytes = 0;
+  int64_t stored_bytes = 0;  ///< after compression
+};
+
+/// Where Store::VisitSizes continues.
+struct SizeCursor {
+  std::string key;
+  int64_t revision = 0;  ///< the older revisions of `key` have been visited
+};
+
 class WriteTxn;
 
 /// The multi-version store: an index of keys in memory over the revisions in the backend
@@ -130,7 +144,12 @@ class Store {
   virtual std::optional<std::string> VisitKeys(
       const KeyRange& range, size_t most,
       absl::FunctionRef<void(std::string_view key, Revision revision)> visit) = 0;
-  /// How many there are. Thread-safe; takes no longer for many.
+  /// Visits a few thousand records from `from` to the range end `end`, by key, and returns where to continue.
+  /// Neither verifies nor decompresses values. Thread-safe. Errors: DataLoss. REQUIRES: `end` is not empty
+  virtual absl::StatusOr<std::optional<SizeCursor>> VisitSizes(
+      const SizeCursor& from, std::string_view end, bool with_history,
+      absl::FunctionRef<void(const RecordSize& record)> visit) = 0;
+  /// How many keys there are. Thread-safe; takes no longer for many.
   virtual int64_t CountKeys(const KeyRange& range) = 0;
   /// How many keys a read at an old revision has to look at, deleted ones included. Thread-safe.
   virtual int64_t CountKeysToWalk(const KeyRange& range, int64_t revision) = 0;

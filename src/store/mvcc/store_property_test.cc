@@ -147,6 +147,17 @@ struct Run {
     const auto view = backend->NewReadView();
     RC_ASSERT(view->Scan(backend::Bucket::kKey, "", "", [&](auto, auto) { return ++found > 0; }).ok());
     RC_ASSERT(found == expected);
+    size_t measured = 0;
+    Model::State live = model.At(model.revision);
+    const auto next = store->VisitSizes({}, std::string(1, '\0'), true, [&](const RecordSize& record) {
+      ++measured;
+      RC_ASSERT(record.plain_bytes > 0);
+      if (record.is_live) RC_ASSERT(live.erase(std::string(record.key)) == 1U);
+    });
+    RC_ASSERT(next.ok());
+    RC_ASSERT(!next->has_value());
+    RC_ASSERT(measured == expected);
+    RC_ASSERT(live.empty());
   }
 
   void Restart() {

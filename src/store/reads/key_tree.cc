@@ -5,7 +5,6 @@
 #include <deque>
 #include <iterator>
 
-#include "base/record_room.h"
 #include "base/status.h"
 
 namespace kvorum::reads {
@@ -23,8 +22,7 @@ constexpr size_t kChangesPerCall = 20'000;
 /// A record counts as one more change per this many bytes.
 constexpr size_t kBytesPerChange = 4096;
 
-constexpr int64_t kKeysPerUsage = 32 * kKeysPerLock;
-constexpr size_t kLargestPrefixes = 100;
+constexpr int64_t kRecordsPerUsage = 32 * kKeysPerLock;
 
 constexpr std::string_view kOpenEnd("\0", 1);
 
@@ -63,63 +61,37 @@ void ForEachPart(const auth::RangeSet& keys, std::string_view from, std::string_
   }
 }
 
-/// REQUIRES: keys are added in sorted order
-void AddSize(std::string_view prefix, std::string_view key, size_t bytes, KeyTree::Usage* usage) {
-  const auto add = [bytes](KeyTree::Size& size) {
-    ++size.keys;
-    size.bytes += static_cast<int64_t>(bytes);
-  };
-  add(usage->all);
-  const size_t slash = key.find('/', prefix.size());
-  if (slash == std::string_view::npos) return;
-  const std::string_view name = key.substr(0, slash + 1);
-  std::vector<KeyTree::Size>& prefixes = usage->prefixes;
-  add(prefixes.empty() || prefixes.back().name != name
-          ? prefixes.emplace_back(KeyTree::Size{std::string(name)})
-          : prefixes.back());
-}
-
-void KeepLargest(std::vector<KeyTree::Size>* sizes) {
-  if (sizes->size() <= kLargestPrefixes + 2) return;
-  const auto kept_end = sizes->begin() + 1 + kLargestPrefixes;
-  std::ranges::nth_element(sizes->begin() + 1, kept_end, sizes->end() - 1, std::greater(),
-                           &KeyTree::Size::bytes);
-  sizes->erase(kept_end, sizes->end() - 1);
-}
-
 }  // namespace
 
-absl::StatusOr<KeyTree::Usage> KeyTree::Measure(std::string_view prefix, std::string_view from) const {
+absl::StatusOr<Usage> KeyTree::Measure(const UsageQuery& query) const {
   Usage usage;
+  int64_t records = 0;
   size_t name_bytes = 0;
+  const auto add = [&](const mvcc::RecordSize& record) {
+    ++records;
+    name_bytes += record.key.size();
+    usage.Add(query, record);
+  };
   absl::Status status;
   const auto measure = [&](std::string_view begin, std::string_view end) {
-    for (std::optional<std::string> next(begin); next && status.ok();) {
-      if (usage.all.keys >= kKeysPerUsage || name_bytes >= kNameBytesPerPage) {
+    std::optional next = mvcc::SizeCursor{.key = std::string(begin),
+                                          .revision = begin == query.from.key ? query.from.revision : 0};
+    while (next) {
+      if (records >= kRecordsPerUsage || name_bytes >= kNameBytesPerPage) {
         usage.next = *std::move(next);
         return false;
       }
-      const std::string at = *std::move(next);
-      std::vector<std::string> names;
-      next = store_->VisitKeys({at, end}, kKeysPerLock,
-                               [&names](std::string_view key, mvcc::Revision) { names.emplace_back(key); });
-      if (names.empty()) break;
-      // The names come from the index, because using a record's key requires verifying the whole record.
-      const absl::StatusOr<mvcc::RangeResult> found =
-          store_->Range({.range = {at, next ? *next : end}, .limit = std::ssize(names), .check_later = true});
-      status = found.status();
-      for (size_t i = 0; found.ok() && i < found->records.size(); ++i) {
-        name_bytes += names[i].size();
-        AddSize(prefix, names[i], found->SizeOf(i), &usage);
-        usage.stored_bytes += RoomFor(std::ssize(found->records[i]));
-      }
+      auto visited = store_->VisitSizes(*next, end, query.with_history(), add);
+      status = visited.status();
+      if (!status.ok()) return false;
+      next = *std::move(visited);
     }
-    return status.ok();
+    return true;
   };
-  ForEachPart(reach_.keys, std::max(prefix, from), EndOf(prefix), measure);
+  ForEachPart(reach_.keys, std::max(query.prefix, query.from.key), EndOf(query.prefix), measure);
   KVORUM_RETURN_IF_ERROR(status);
   KVORUM_RETURN_IF_ERROR(reach_.permit.Check());
-  KeepLargest(&usage.prefixes);
+  usage.KeepLargest(query.order);
   return usage;
 }
 

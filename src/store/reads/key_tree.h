@@ -10,6 +10,7 @@
 #include "absl/status/statusor.h"
 #include "store/auth/store.h"
 #include "store/mvcc/store.h"
+#include "store/reads/usage.h"
 
 namespace kvorum::reads {
 
@@ -49,20 +50,8 @@ class KeyTree {
   /// The last `limit` changes after a revision. Errors: as Level, and DataLoss.
   absl::StatusOr<Changes> Recent(int64_t after, size_t limit, std::string_view prefix = "") const;
 
-  struct Size {
-    std::string name;
-    int64_t keys = 0;
-    int64_t bytes = 0;
-  };
-  struct Usage {
-    Size all;
-    std::vector<Size> prefixes;  ///< the largest ones one level down, and the first and the last one
-    std::string next;            ///< see Page::next
-    int64_t stored_bytes = 0;    ///< what all these keys take in the database
-  };
-  /// Sums the record sizes of one page of keys under `prefix`, starting at `from`, without reading values.
-  /// During concurrent writes, a size may be attributed to a neighbouring key. Errors: as Recent.
-  absl::StatusOr<Usage> Measure(std::string_view prefix, std::string_view from) const;
+  /// Sums the record sizes of one page of keys, without reading values. Errors: as Recent.
+  absl::StatusOr<Usage> Measure(const UsageQuery& query) const;
 
   /// Finds the keys that contain `text`, ignoring ASCII case, starting at `from`.
   absl::StatusOr<Page> Search(std::string_view text, std::string_view from, size_t limit) const;

@@ -1,8 +1,12 @@
 """`du`, `top --keys` and `doctor` show what fills the database, and only names that the caller may read."""
 
+import collections
 import json
 import os
+import random
+import re
 
+import calls
 import pytest
 from tool import alone
 
@@ -10,10 +14,102 @@ import cluster
 from cluster import text64, wait_until
 
 HOT = "/registry/configmaps/team/hot"
+ANN = "--user=ann:ann"
+
+
+def du(tool, *arguments):
+    return json.loads(tool.run("du", "-w", "json", *arguments))
+
+
+def names(report):
+    return [child.get("key") or child["prefix"] for child in report["children"]]
 
 
 def put_all(client, pairs):
     client.call("kv/txn", {"success": [{"request_put": {"key": text64(key), "value": text64(value)}} for key, value in pairs]}, cluster.PATIENCE)
+
+
+def child_of(key, prefix, depth):
+    ends = [match.end() for match in re.finditer("/", key) if match.start() >= max(len(prefix), 1)]
+    return key[:ends[depth - 1]] if 0 < depth <= len(ends) else key
+
+
+def test_du_agrees_with_a_model():
+    """The history takes several pages, and pages end within a prefix and within the history of a key."""
+    chance = random.Random(1)
+    often = [f"/registry/leases/node{number}" for number in range(100)]
+    rarely = ["/", "/registry", "/registry/", "flat", "a//b", *(f"/registry/pods/n{number % 150}/p{number}" for number in range(3000))]
+    live, history = {}, collections.defaultdict(list)
+    with alone("kvorum", "--unsafe-no-fsync") as tool:
+        client = tool.members[0].client()
+        for keys in [rarely[:5]] + [often + chance.sample(rarely, 20) for _ in range(600)]:
+            pairs = [(key, "v" * chance.randrange(100)) for key in keys]
+            put_all(client, pairs)
+            for key, value in pairs:
+                history[key] += [live[key]] if key in live else []
+                live[key] = len(key) + len(value)
+        tool.run("del", "--prefix", "/registry/pods/n7/")
+        for key in [key for key in live if key.startswith("/registry/pods/n7/")]:
+            history[key] += [live.pop(key), len(key)]
+
+        def check(usage, keys):
+            assert usage["keys"] == sum(key in live for key in keys)
+            for field, sizes in (("live_bytes", [live[key] for key in keys if key in live]),
+                                 ("history_bytes", [size for key in keys for size in history[key]])):
+                assert sum(sizes) + 2 * len(sizes) <= usage[field] <= sum(sizes) + 15 * len(sizes), (usage, field)
+
+        for prefix, depth in (("", 1), ("", 2), ("", 3), ("", 0), ("/registry/", 1), ("/registry/leases/", 1), ("/registry/po", 2), ("none", 1)):
+            children = collections.defaultdict(list)
+            for key in history:
+                if key.startswith(prefix):
+                    children[child_of(key, prefix, depth)].append(key)
+            report = du(tool, prefix, f"--depth={depth}")
+            listed = names(report)
+            assert len(set(listed)) == len(listed) == min(len(children), 100)
+            sizes = [child["live_bytes"] + child["history_bytes"] for child in report["children"]]
+            assert sizes == sorted(sizes, reverse=True)
+            check(report["total"], [key for keys in children.values() for key in keys])
+            for name, child in zip(listed, report["children"], strict=True):
+                check(child, children.pop(name))
+            check(report["others"], [key for keys in children.values() for key in keys])
+        assert set(names(du(tool, "--depth=0"))) == set(often)
+
+        tool.run("compaction", str(client.put("flat", "v")), "--physical")
+        assert du(tool)["total"]["history_bytes"] == 0
+        # A request without a depth gets the answer of 1.0.0.
+        old = client.call("console/usage", {})
+        assert [cluster.plain(one["name"]) for one in old["prefixes"]] == ["/", "a/"] and "has_history" not in old
+
+
+def test_du_shows_text_and_only_what_the_caller_may_read():
+    with alone() as tool:
+        client = tool.members[0].client()
+        for key in ("secret/a", "secret/a", "secret/gone", "ann/\x1b[2J", "ann/old/k", "ann/old/k", "ann/old/k"):
+            client.put(key, cluster.noise(10_000))
+        tool.run("del", "secret/gone")
+        lines = tool.run("du", "--depth=2").splitlines()
+        assert lines[0].split() == ["KEYS", "LIVE", "HISTORY", "STORED", "NAME"]
+        assert re.fullmatch(r" +1 +10 kB +20 kB +\d+ kB  ann/old/", lines[1]), lines
+        assert re.fullmatch(r" +0 +0 B +10 kB +\d+ kB  secret/gone", lines[3]), lines
+        assert re.fullmatch(r" +3 +30 kB +40 kB +\d+ kB  \(total\)", lines[-1]) and "\x1b" not in "".join(lines), lines
+        assert "must not be negative" in tool.run("du", "--depth=-1", status=None)
+        for request in ({"order": 7}, {"depth": -1}):
+            with pytest.raises(cluster.Refused):
+                client.call("console/usage", request)
+        assert client.call("console/usage", {"depth": 1, "from_revision": -1, "order": "STORED_BYTES"})["keys"] == "3"
+
+        readable = du(tool, "ann/")["total"]
+        calls.secure(tool.members[0])
+        report = du(tool, ANN)
+        assert names(report) == ["ann/"] and report["total"]["history_bytes"] == readable["history_bytes"]
+        assert names(du(tool, ANN, "secret/")) == []
+        assert "secret" not in tool.run("top", "--keys", "--count=1", "--interval=1", ANN, status=None)
+        assert "user name is empty" in tool.run("du", status=1)
+
+
+def test_du_says_that_etcd_cannot_measure():
+    with alone("etcd") as tool:
+        assert "cannot measure history" in tool.run("du", status=1)
 
 
 @pytest.mark.parametrize("kind", ["kvorum", "etcd"], ids=["top_names_the_keys_of_kvorum", "top_names_the_keys_of_etcd"])
