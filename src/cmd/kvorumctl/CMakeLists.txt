@@ -48,6 +48,7 @@ kvorum_library(cmd_kvorumctl UNSANITIZED COLD
     session.cc
     settings_command.cc
     snapshot_command.cc
+    space_findings.cc
     top_command.cc
     txn_command.cc
     txn_text.cc

@@ -14,6 +14,7 @@
 #include "cmd/kvorumctl/member_probes.h"
 #include "cmd/kvorumctl/member_table.h"
 #include "cmd/kvorumctl/open_accounts.h"
+#include "cmd/kvorumctl/space_findings.h"
 #include "fmt/format.h"
 #include "fmt/ostream.h"
 #include "node/health/summary.h"
@@ -90,48 +91,6 @@ absl::StatusOr<KeyCount> CountKeys(cli::Connection& connection) {
     return absl::OkStatus();
   }));
   return KeyCount{all.count(), keys.Highest(5)};
-}
-
-/// Returns nullopt from etcd and earlier releases, which do not report stored sizes.
-std::optional<int64_t> MeasureStoredBytes(cli::Connection& connection) {
-  kvorumpb::UsageRequest request;
-  request.set_serializable(true);
-  int64_t bytes = 0;
-  do {
-    const auto page = connection.Read<kvorumpb::UsageResponse>("/kvorumpb.Console/Usage", request);
-    if (!page.ok() || (page->keys() > 0 && page->stored_bytes() == 0)) return std::nullopt;
-    bytes += page->stored_bytes();
-    request.set_from(page->next());
-  } while (!request.from().empty());
-  return bytes;
-}
-
-/// Subtracts the live data from the size of a full database. Stops early if history is not the main cause.
-std::optional<History> MeasureHistory(cli::Connection& connection, const std::vector<MemberProbe>& probes,
-                                      const std::vector<Problem>& problems) {
-  constexpr int64_t kRecordOverhead = 60;
-  const auto full = std::ranges::find_if(probes, [&problems](const MemberProbe& probe) {
-    return probe.error.empty() && std::ranges::any_of(problems, [&probe](const Problem& problem) {
-             return problem.code == Code::kDatabaseFull && problem.member.value() == probe.member.id();
-           });
-  });
-  if (full == probes.end()) return std::nullopt;
-  History history{.bytes = full->status.dbsizeinuse(), .revision = full->status.header().revision()};
-  const auto subtract = [&](int64_t live_bytes) {
-    history.bytes -= live_bytes;
-    // Pages may be half empty.
-    return 5 * history.bytes > 3 * full->status.dbsizeinuse() ? absl::OkStatus() : absl::CancelledError("");
-  };
-  etcdserverpb::RangeRequest range = PrefixRange("");
-  range.set_serializable(true);
-  const std::optional<int64_t> stored = MeasureStoredBytes(connection);
-  const absl::Status scan =
-      stored ? subtract(*stored) : connection.ReadPairs(range).ForEach([&](const mvccpb::KeyValue& pair) {
-        return subtract(static_cast<int64_t>(pair.ByteSizeLong()) + kRecordOverhead);
-      });
-  const auto compacted =
-      full->metrics ? static_cast<int64_t>(full->metrics->Sum("etcd_debugging_mvcc_compact_revision")) : 0;
-  return scan.ok() && compacted < history.revision ? std::optional(history) : std::nullopt;
 }
 
 /// Findings with the same advice form one paragraph, at the place of the most severe.
@@ -235,8 +194,7 @@ absl::Status Doctor(Session& session) {
     findings.push_back({Code::kHistoryConflict, Severity::kCritical, MemberId(0), DescribeHistories(*view),
                         health::AdviceOnConflict()});
   }
-  if (const std::optional<History> history = MeasureHistory(*connection, probes, findings))
-    findings.push_back(ProblemOf(*history));
+  ExamineSpace(*connection, health, probes, findings);
   if (!alarms.ok()) {
     findings.push_back(
         {Code::kNotChecked, Severity::kCritical, health.local.id,

@@ -1,18 +1,22 @@
 """`du`, `top --keys` and `doctor` show what fills the database, and only names that the caller may read."""
 
 import collections
+import contextlib
 import json
 import os
 import random
 import re
+import tempfile
 
 import calls
+import kvorum_release
 import pytest
-from tool import alone
+from tool import Tool, alone
 
 import cluster
 from cluster import text64, wait_until
 
+QUOTA = "--quota-backend-bytes=8000000"
 HOT = "/registry/configmaps/team/hot"
 ANN = "--user=ann:ann"
 
@@ -112,6 +116,22 @@ def test_du_says_that_etcd_cannot_measure():
         assert "cannot measure history" in tool.run("du", status=1)
 
 
+@pytest.mark.part("releases")
+@pytest.mark.needs("kvorum_release_1.0.0")
+def test_1_0_0_cannot_measure_history_but_gets_a_diagnosis():
+    with tempfile.TemporaryDirectory() as folder:
+        member = cluster.Member("kvorum", "m1", os.path.join(folder, "data"), [QUOTA], program=kvorum_release.program("1.0.0"))
+        member.start()
+        try:
+            wait_until(member.serves, "the member serves")
+            tool = Tool([member], folder)
+            fill(member.client(), lambda _: HOT)
+            assert "cannot measure history" in tool.run("du", status=1)
+            wait_until(lambda: "history fills the quota" in tool.run("doctor", status=1), "doctor finds the history")
+        finally:
+            member.kill()
+
+
 @pytest.mark.parametrize("kind", ["kvorum", "etcd"], ids=["top_names_the_keys_of_kvorum", "top_names_the_keys_of_etcd"])
 def test_top_names_keys_and_deep_prefixes(kind):
     with alone(kind) as tool, tool.running("top", "--keys", "--prefixes", "--interval=1", "-w", "json") as top:
@@ -125,3 +145,39 @@ def test_top_names_keys_and_deep_prefixes(kind):
             return HOT in keys[::10] and {"/registry/pods/", "/registry/configmaps/team/"} <= {line.get("prefix") for line in lines}
 
         wait_until(has_listed_all, "top names the key first, and both prefixes")
+
+
+def fill(client, key_of, values=1000):
+    with contextlib.suppress(cluster.Refused):
+        for number in range(values):
+            client.put(key_of(number), cluster.noise(50_000))
+
+
+def causes(tool, *flags):
+    findings = json.loads(tool.run("doctor", "-w", "json", *flags, status=None))["findings"]
+    return [one["what"] for one in findings if re.match("(history|live data) (takes|fills)", one["what"]) and one["code"] == "database-full"]
+
+
+def test_doctor_names_what_fills_the_database():
+    with alone("kvorum", QUOTA) as tool:
+        client = tool.members[0].client()
+        fill(client, lambda number: f"/registry/example.com/widgets/namespace{number}/w", 40)
+        assert causes(tool) == []
+        fill(client, lambda _: HOT, 65)
+        history, live = wait_until(lambda: causes(tool), "doctor names the causes before the database is full")
+        assert re.fullmatch(rf"history takes most of the database \(.*\); largest: the key {HOT} \(3.\d MB\)", history)
+        assert re.fullmatch(r"live data takes the rest .*; largest: the prefix /registry/example.com/widgets/ \(2.\d MB\)", live)
+
+        tool.run("compaction", str(client.revision()), "--physical")
+        fill(client, lambda number: f"{'ann/jobs' if number % 3 else 'secret'}/{number}")
+        (live,) = wait_until(lambda: "NOSPACE" in tool.run("alarm", "list") and causes(tool), "the database is full")
+        assert re.match(r"live data takes most .*; largest: the prefix ann/ .* the prefix secret/", live), live
+
+
+def test_doctor_names_only_what_the_caller_may_read():
+    with alone("kvorum", QUOTA) as tool:
+        fill(tool.members[0].client(), lambda number: f"{'secret' if number % 20 else 'ann'}/{number}", 135)
+        calls.secure(tool.members[0])
+        report = wait_until(lambda: "of its quota" in (text := tool.run("doctor", ANN, status=None)) and text, "the database is nearly full")
+        assert "the keys that you may read" in report and "ann/" in report, report
+        assert "secret" not in report and "history fills" not in report, report
