@@ -272,6 +272,24 @@ def test_a_prefix_is_measured_exported_and_undone() -> None:
             page.check_quiet()
 
 
+def test_history_counts_for_the_largest_prefixes_and_keys() -> None:
+    with cluster.Cluster(["kvorum"]) as members, browser(members.start().members[0]) as page:
+        client = members.any_client()
+        client.put("/registry/pods/a", "x" * 5000)
+        for _ in range(101):
+            client.put("/registry/configmaps/team/<b>hot", "x" * 1000)
+        page.open()
+        name, sizes = page.wait("hot", ".biggest").split("\n")[:2]
+        assert name == "/registry/configmaps/team/<b>hot" and "of history" in sizes, (name, sizes)
+        page.go("#/keys/?/registry/")
+        assert page.wait("pods/", ".prefix .biggest").split("\n")[0] == "/registry/configmaps/"
+        page.wait("History", ".prefix .figures")
+        for width in WIDTHS:
+            page.resize(width)
+            assert not page.driver.execute_script(OVERHANGING), width
+        page.check_quiet()
+
+
 def test_one_slow_response_does_not_freeze_a_prefix() -> None:
     with cluster.Cluster(["kvorum"]) as members, browser(members.start().members[0]) as page:
         client = members.any_client()

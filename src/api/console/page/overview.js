@@ -4,24 +4,25 @@ import { fill, h, icon, keyName, nothing, timeAgo } from './dom.js';
 import { number, size } from './format.js';
 import { leader, live, state } from './live.js';
 import { t } from './text.js';
-import { byBytes, measure, prefixItems, Recount } from './usage.js';
+import { allBytes, byBytes, measure, Recount, usageItems } from './usage.js';
 
 const BIGGEST = 6;
 const CHANGES = 12;
 const DOMINANT_SHARE = 0.8; // a prefix with this share of all bytes is replaced by its children,
-const MIN_SHARE = 0.05; // unless even the largest child has less than this share
+const MIN_SHARE = 0.05; // unless the largest child is a prefix with less than this share, or a key that is not dominant
 const MAX_LEVELS = 4;
 
-/** The prefixes that take the most room: all of Kubernetes is below "/registry/". */
+/** The prefixes and keys that take the most room: all of Kubernetes is below "/registry/". */
 async function count(signal) {
-  const { keys, bytes, prefixes } = await measure('', signal);
-  for (let i = 1; i < MAX_LEVELS && prefixes[0]?.bytes > bytes * DOMINANT_SHARE; i += 1) {
-    const below = (await measure(prefixes[0].name, signal)).prefixes;
-    if (below.length === 0 || below[0].bytes < bytes * MIN_SHARE) break;
-    prefixes.splice(0, 1, ...below.slice(0, BIGGEST));
-    prefixes.sort(byBytes);
+  const usage = await measure('', signal);
+  const { children } = usage;
+  for (let i = 1; i < MAX_LEVELS && children[0]?.isPrefix && allBytes(children[0]) > allBytes(usage) * DOMINANT_SHARE; i += 1) {
+    const below = (await measure(children[0].name, signal)).children;
+    if (below.length === 0 || allBytes(below[0]) < allBytes(usage) * (below[0].isPrefix ? MIN_SHARE : DOMINANT_SHARE)) break;
+    children.splice(0, 1, ...below.slice(0, BIGGEST));
+    children.sort(byBytes);
   }
-  return { keys, bytes, prefixes: prefixes.slice(0, BIGGEST) };
+  return usage;
 }
 
 export class Overview {
@@ -33,7 +34,7 @@ export class Overview {
     this.changes = h('ol', { class: 'changes' });
     this.element = h('article', { class: 'overview' },
       h('h1', { class: 'only-screen-reader' }, t('Overview')), this.facts,
-      h('section', {}, h('h2', {}, t('Largest prefixes')), this.biggest),
+      h('section', {}, h('h2', {}, t('Largest prefixes and keys')), this.biggest),
       h('section', {}, h('h2', {}, t('Latest changes')), this.changes));
     this.onMembers = () => this.renderFacts();
     this.onChanges = ({ detail }) => {
@@ -57,10 +58,10 @@ export class Overview {
   }
 
   async count(signal) {
-    const { keys, bytes, prefixes } = await count(signal);
-    this.keys = keys;
-    fill(this.biggest, prefixes.length > 0 ? prefixItems(prefixes, bytes, (name) => this.open(name, true))
-      : h('li', { class: 'soft' }, keys === 0 ? t('There are no keys yet.') : t('No key has a “/” in its name.')));
+    const usage = await count(signal);
+    this.keys = usage.keys;
+    fill(this.biggest, usage.children.length > 0 ? usageItems(usage.children.slice(0, BIGGEST), usage, this.open)
+      : h('li', { class: 'soft' }, t('There are no keys yet.')));
     this.renderFacts();
   }
 

@@ -7,7 +7,7 @@ import { deletePrefix } from './key_actions.js';
 import { isSerializable, live, mayWrite } from './live.js';
 import { exportPrefix, undoPrefix } from './prefix_actions.js';
 import { counted, t } from './text.js';
-import { measure, prefixItems, Recount } from './usage.js';
+import { measure, Recount, usageItems } from './usage.js';
 
 const BIGGEST = 10;
 const CHANGES = 1000;
@@ -43,12 +43,12 @@ export class PrefixView {
   }
 
   async showSizes(signal) {
-    const { keys, bytes, prefixes } = await measure(this.prefix, signal);
-    fill(this.facts, [[t('Keys'), number(keys)], [t('Size'), size(bytes)]]
+    const usage = await measure(this.prefix, signal);
+    fill(this.facts, [[t('Keys'), number(usage.keys)], [t('Size'), size(usage.bytes)], [t('History'), size(usage.historyBytes)]]
       .map(([name, text]) => h('div', {}, h('dt', {}, name), h('dd', {}, text))));
-    this.biggest.hidden = prefixes.length === 0;
-    fill(this.biggest, h('h2', {}, t('Largest prefixes')),
-      h('ul', { class: 'biggest' }, prefixItems(prefixes.slice(0, BIGGEST), bytes, (name) => this.open(name, true))));
+    this.biggest.hidden = usage.children.length === 0;
+    fill(this.biggest, h('h2', {}, t('Largest prefixes and keys')),
+      h('ul', { class: 'biggest' }, usageItems(usage.children.slice(0, BIGGEST), usage, this.open)));
   }
 
   /** A line for each revision: the deletion of a thousand keys is one thing to undo. */

@@ -4,28 +4,34 @@ import { call, fromBase64, toBase64 } from './api.js';
 import { h, keyName } from './dom.js';
 import { size } from './format.js';
 import { isSerializable } from './live.js';
-import { counted } from './text.js';
+import { counted, t } from './text.js';
 
 const RECOUNT_MS = 1000;
 const IDLE_SHARE = 20; // the pause between counts, as a multiple of a count's duration
 
-export const byBytes = (a, b) => b.bytes - a.bytes;
+export const allBytes = ({ bytes, historyBytes }) => bytes + historyBytes;
+export const byBytes = (a, b) => allBytes(b) - allBytes(a);
 
-/** The keys and bytes below a prefix, and of the largest prefixes one level down. */
+/** The keys, live bytes and history bytes below a prefix, and those of the largest prefixes and keys one level down. */
 export async function measure(prefix, signal) {
-  const all = { keys: 0, bytes: 0 };
+  const zero = { keys: 0, bytes: 0, historyBytes: 0 };
+  const all = { ...zero };
   const below = new Map();
-  const add = (sum, part) => Object.assign(sum, { keys: sum.keys + Number(part.keys ?? 0), bytes: sum.bytes + Number(part.bytes ?? 0) });
-  let from = '';
+  const add = (sum, part) => Object.assign(sum, {
+    keys: sum.keys + Number(part.keys ?? 0),
+    bytes: sum.bytes + Number(part.bytes ?? 0),
+    historyBytes: sum.historyBytes + Number(part.history_bytes ?? 0),
+  });
+  let piece = {};
   do {
-    const piece = await call('console/usage', { serializable: isSerializable(), prefix: toBase64(prefix), from }, { signal });
+    const request = { serializable: isSerializable(), prefix: toBase64(prefix), depth: 1, from: piece.next, from_revision: piece.next_revision };
+    piece = await call('console/usage', request, { signal });
     add(all, piece);
     for (const part of piece.prefixes ?? []) {
-      below.set(part.name, add(below.get(part.name) ?? { name: fromBase64(part.name), keys: 0, bytes: 0 }, part));
+      below.set(part.name, add(below.get(part.name) ?? { name: fromBase64(part.name), isPrefix: !part.is_key, ...zero }, part));
     }
-    from = piece.next;
-  } while (from);
-  return { ...all, prefixes: [...below.values()].sort(byBytes) };
+  } while (piece.next);
+  return { ...all, children: [...below.values()].sort(byBytes) };
 }
 
 /** Runs `count(signal)` at once, and again after `soon()`, but never so often that it burdens the member. */
@@ -65,7 +71,11 @@ export class Recount {
   }
 }
 
-/** Items of a list of the class "biggest". */
-export const prefixItems = (prefixes, allBytes, open) => prefixes.map(({ name, keys, bytes }) => h('li', {},
-  h('button', { type: 'button', on: { click: () => open(name) }, vars: { share: bytes / allBytes } },
-    keyName(name), h('span', { class: 'count' }, `${size(bytes)} · ${counted(keys, '{n} key', '{n} keys')}`))));
+/** Items of a list of the class "biggest". `open(name, isPrefix)` is called for the selected item. */
+export const usageItems = (children, total, open) => children.map((child) => h('li', {},
+  h('button', { type: 'button', on: { click: () => open(child.name, child.isPrefix) }, vars: { share: allBytes(child) / allBytes(total) } },
+    keyName(child.name), h('span', { class: 'count' }, [
+      size(child.bytes),
+      child.historyBytes > 0 && t('{size} of history', { size: size(child.historyBytes) }),
+      child.isPrefix && counted(child.keys, '{n} key', '{n} keys'),
+    ].filter(Boolean).join(' · ')))));
