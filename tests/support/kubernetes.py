@@ -43,6 +43,16 @@ def with_nodes(test: Callable[[Path], None]) -> None:
         containers.isolated(test)
 
 
+def api_server_flags(folder: Path, store_endpoints: Sequence[str]) -> list[str]:
+    """What every API server needs. Writes the files into `folder`. An administrator's bearer token is "token"."""
+    key, tokens = folder / "key.pem", folder / "tokens.csv"
+    run("openssl", "genrsa", "-out", key)
+    tokens.write_text("token,admin,admin,system:masters\n", encoding="ascii")
+    return ["--etcd-servers=" + ",".join(f"http://{endpoint}" for endpoint in store_endpoints), f"--cert-dir={folder}/certificates",
+            f"--token-auth-file={tokens}", f"--service-account-key-file={key}", f"--service-account-signing-key-file={key}",
+            "--service-account-issuer=test", f"--service-cluster-ip-range={SERVICES}"]
+
+
 class Kubernetes:
     """A control plane on Kvorum, a name server, a proxy for services, nodes in three zones, and volumes for all claims."""
 
@@ -77,18 +87,14 @@ class Kubernetes:
         folder = self.folder
         store = cluster.Member("kvorum", "store", str(folder / "store"), ["--unsafe-no-fsync"])
         store.start()
-        key, tokens, config = folder / "key.pem", folder / "tokens.csv", folder / "kubeconfig"
-        run("openssl", "genrsa", "-out", key)
-        tokens.write_text("token,admin,admin,system:masters\n", encoding="ascii")
+        config = folder / "kubeconfig"
         config.write_text(json.dumps({
             "apiVersion": "v1", "kind": "Config", "current-context": "test",
             "clusters": [{"name": "test", "cluster": {"server": "https://127.0.0.1:6443", "insecure-skip-tls-verify": True}}],
             "users": [{"name": "test", "user": {"token": "token"}}],
             "contexts": [{"name": "test", "context": {"cluster": "test", "user": "test"}}]}), encoding="ascii")
         os.environ.update(KUBECONFIG=str(config), KUBECACHEDIR=str(folder / "cache"), HELM_CACHE_HOME=str(folder / "cache"))
-        self.start("kube-apiserver", f"--etcd-servers=http://{store.endpoint}", f"--cert-dir={folder}/certificates",
-                   f"--token-auth-file={tokens}", f"--service-account-key-file={key}", f"--service-account-signing-key-file={key}",
-                   "--service-account-issuer=test", f"--service-cluster-ip-range={SERVICES}", f"--advertise-address={HOST}",
+        self.start("kube-apiserver", *api_server_flags(folder, [store.endpoint]), f"--advertise-address={HOST}",
                    "--authorization-mode=RBAC", "--kubelet-preferred-address-types=InternalIP")
         cluster.wait_until(self.is_ready, "the API server is ready", 3 * cluster.PATIENCE)
         return config

@@ -1,0 +1,129 @@
+"""Under a real kube-apiserver, an object that is rewritten without end does not stop the cluster."""
+
+import concurrent.futures
+import contextlib
+import http.client
+import json
+import re
+import ssl
+import threading
+from pathlib import Path
+
+import pytest
+from kubernetes import api_server_flags, program
+from tool import Process, Tool
+
+import cluster
+from cluster import wait_until
+
+pytestmark = [pytest.mark.part("containers-kubeadm"), pytest.mark.alone, pytest.mark.time_limit(900), pytest.mark.needs("kubernetes"),
+              pytest.mark.no_tsan]
+
+QUOTA = 16 << 20
+OBJECT_BYTES = 400_000
+TIMEOUT_SECONDS = 5 * cluster.PATIENCE
+MAPS = "/api/v1/namespaces/default/configmaps"
+LEASES = "/apis/coordination.k8s.io/v1/namespaces/default/leases"
+WIDGETS = "/apis/example.com/v1/namespaces/default/widgets"
+WIDGET_DEFINITION = {"metadata": {"name": "widgets.example.com"}, "spec": {
+    "group": "example.com", "scope": "Namespaced", "names": {"plural": "widgets", "kind": "Widget"},
+    "versions": [{"name": "v1", "served": True, "storage": True,
+                  "schema": {"openAPIV3Schema": {"type": "object", "x-kubernetes-preserve-unknown-fields": True}}}]}}
+
+
+class Api:
+    def __init__(self, port):
+        self.port = port
+        self.tls = ssl.create_default_context()
+        self.tls.check_hostname, self.tls.verify_mode = False, ssl.CERT_NONE
+
+    @contextlib.contextmanager
+    def request(self, method, path, body=None):
+        with contextlib.closing(http.client.HTTPSConnection("127.0.0.1", self.port, context=self.tls, timeout=TIMEOUT_SECONDS)) as connection:
+            connection.request(method, path, body and json.dumps(body), {"Authorization": "Bearer token", "Content-Type": "application/json"})
+            yield connection.getresponse()
+
+    def call(self, method, path, body=None):
+        with self.request(method, path, body) as response:
+            assert response.status < 300, f"{method} {path}: {response.read()[:500]}"
+            return json.load(response)
+
+    def serves(self, path):
+        with contextlib.suppress(OSError), self.request("GET", path) as response:
+            return response.status == 200
+        return False
+
+
+def renew_lease(api, stop):
+    """Returns the number of renewals. A renewal that fails is not repeated, but fails the test."""
+    lease, renewals = api.call("POST", LEASES, {"metadata": {"name": "node"}}), 0
+    while not stop.wait(0.05):
+        renewals += 1
+        lease = api.call("PUT", f"{LEASES}/node", lease | {"spec": {"leaseTransitions": renewals}})
+    return renewals
+
+
+def follow_counter(api, stop):
+    """As an informer does, until the object is deleted: lists, watches, and lists again once the watch has expired."""
+    while not stop.is_set():
+        listed = api.call("GET", f"{MAPS}?fieldSelector=metadata.name=hot")
+        if not listed["items"]:
+            return
+        count, version = int(listed["items"][0]["data"]["count"]), listed["metadata"]["resourceVersion"]
+        while version and not stop.is_set():
+            with api.request("GET", f"{MAPS}?fieldSelector=metadata.name=hot&watch=1&timeoutSeconds=10&resourceVersion={version}") as events:
+                for event in map(json.loads, events):
+                    if event["type"] == "ERROR":
+                        assert event["object"]["code"] == 410, event
+                        version = None
+                        break
+                    if event["type"] == "DELETED":
+                        assert int(event["object"]["data"]["count"]) == count, "the watch has missed the last changes"
+                        return
+                    count, version = count + 1, event["object"]["metadata"]["resourceVersion"]
+                    assert int(event["object"]["data"]["count"]) == count, "the watch has missed a change"
+
+
+def test_one_object_is_rewritten_for_ten_times_the_quota(new_cluster):
+    members = new_cluster(["kvorum"] * 3, [f"--quota-backend-bytes={QUOTA}", "--unsafe-no-fsync", *cluster.STABLE_LEADER]).start()
+    tool, api, stop = Tool(members.members, members.folder), Api(cluster.free_port()), threading.Event()
+    tool.run("settings", "set", "auto-maintenance", "on")
+    command = [program("kube-apiserver"), *api_server_flags(Path(members.folder), [member.endpoint for member in members.members]),
+               "--bind-address=127.0.0.1", "--advertise-address=127.0.0.1", "--endpoint-reconciler-type=none", f"--secure-port={api.port}",
+               "--etcd-compaction-interval=20s"]
+    with Process(command, members.folder), concurrent.futures.ThreadPoolExecutor() as threads, contextlib.ExitStack() as cleanup:
+        cleanup.callback(stop.set)
+        wait_until(lambda: api.serves("/readyz") and api.serves("/api/v1/namespaces/default"), "the API server is ready", TIMEOUT_SECONDS)
+        api.call("POST", "/apis/apiextensions.k8s.io/v1/customresourcedefinitions", WIDGET_DEFINITION)
+        wait_until(lambda: api.serves(WIDGETS), "the custom resource is served", TIMEOUT_SECONDS)
+        for number in range(QUOTA // 4 // 50_000):
+            api.call("POST", WIDGETS, {"apiVersion": "example.com/v1", "kind": "Widget", "metadata": {"name": f"w{number}"},
+                                       "spec": cluster.noise(50_000)})
+        count = 0
+        api.call("POST", MAPS, {"metadata": {"name": "hot"}, "data": {"count": "0"}})
+        wait_until(lambda: tool.run("get", "compact_rev_key"), "the API server compacts", TIMEOUT_SECONDS)
+        renewals, watch = threads.submit(renew_lease, api, stop), threads.submit(follow_counter, api, stop)
+
+        def rewrite(total_bytes):
+            nonlocal count
+            for _ in range(total_bytes // OBJECT_BYTES + 1):
+                count += 1
+                api.call("PUT", f"{MAPS}/hot", {"metadata": {"name": "hot"}, "data": {"count": str(count), "noise": cluster.noise(OBJECT_BYTES)}})
+
+        def is_explained():
+            rewrite(QUOTA // 10)  # Kubernetes' own compaction may just have removed the history
+            report = tool.run("doctor", status=None)
+            return ("compacted ahead of Kubernetes" in tool.run("status") and
+                    re.search(r"history takes most .* the key /registry/configmaps/default/hot ", report) and
+                    re.search(r"live data takes .* the prefix /registry/example.com/widgets/", report))
+
+        rewrite(10 * QUOTA)
+        wait_until(is_explained, "status and doctor name the causes", TIMEOUT_SECONDS)
+        api.call("DELETE", f"{MAPS}/hot")
+        watch.result(TIMEOUT_SECONDS)
+        wait_until(lambda: "Kubernetes" not in tool.run("status") and json.loads(tool.run("du", "-w", "json"))["total"]["history_bytes"] < OBJECT_BYTES,
+                   "the API server compacts again", TIMEOUT_SECONDS)
+        stop.set()
+        assert renewals.result() > 0
+        assert len(api.call("GET", WIDGETS)["items"]) == QUOTA // 4 // 50_000
+    assert not tool.run("alarm", "list")
