@@ -29,7 +29,6 @@ kvorum_library(api_v3
     requests.cc
     reserved_source.cc
     root_check.cc
-    setting_text.cc
     settings_service.cc
     snapshot_service.cc
     stream.cc
@@ -52,7 +51,6 @@ kvorum_library(api_v3
     lease_service_test.cc
     maintenance_service_test.cc
     requests_test.cc
-    setting_text_test.cc
     snapshot_service_test.cc
     first_key_test.cc
     user_limits_test.cc

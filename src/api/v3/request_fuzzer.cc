@@ -7,11 +7,10 @@
 
 #include "api/v3/flat_message.h"
 #include "api/v3/requests.h"
-#include "api/v3/setting_text.h"
 #include "base/check.h"
 #include "proto/rpc.pb.h"
 #include "store/apply/request_view.h"
-#include "store/settings/settings.h"
+#include "store/settings/descriptors.h"
 
 namespace {
 
@@ -108,8 +107,8 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
       CheckGenerated<etcdserverpb::WatchRequest>(bytes);
       break;
   }
-  kvorum::api_v3::ParseSettingName(bytes).IgnoreError();
-  for (const std::string_view name : kvorum::settings::kNames)
-    kvorum::api_v3::ParseSetting(name, bytes).IgnoreError();
+  kvorum::settings::ParseSettingName(bytes).IgnoreError();
+  for (const kvorum::settings::Descriptor& setting : kvorum::settings::AllDescriptors())
+    kvorum::settings::ParseSetting(setting.name, bytes).IgnoreError();
   return 0;
 }

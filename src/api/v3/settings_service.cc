@@ -3,7 +3,6 @@
 #include "api/v3/call.h"
 #include "api/v3/core.h"
 #include "api/v3/errors.h"
-#include "api/v3/setting_text.h"
 #include "base/status.h"
 #include "base/utf8.h"
 #include "fmt/format.h"
@@ -11,12 +10,15 @@
 #include "node/health/setting_advice.h"
 #include "node/health/verdicts.h"
 #include "proto/console.pb.h"
+#include "store/settings/descriptors.h"
 
 namespace kvorum::api_v3 {
 namespace {
 
 using health::ClusterHealth;
 using health::MemberHealth;
+using settings::Descriptor;
+using settings::Origin;
 
 std::string WhyReadOnly(const ClusterHealth& health) {
   const MemberHealth* const old = health::FindMemberWithoutSettings(health);
@@ -55,29 +57,42 @@ std::string WhyNoQuota(const ClusterHealth& health, int64_t quota) {
 }
 
 std::string WhyRefused(const ClusterHealth& health, std::string_view name, const settings::Value& value) {
-  if (name == settings::kPaused) return value.number != 0 ? health::WhyNoPause(health) : "";
-  if (name == settings::kArchive)
-    return value.number != 0 ? "the setting archive turns on when the members have written to --archive" : "";
-  if (std::string why = WhyReadOnly(health); !why.empty()) return why;
-  if (name == settings::kQuota) return WhyNoQuota(health, value.number);
-  if (name == settings::kVoters && !health.runs_itself())
-    return "the number of voters needs --join on all members";
-  if (name == settings::kPeerEncryption && value.number != 0 && health::AgreedFlag(health, name) != 1)
-    return "all members need a join secret, and none may have --disable-abilities=peer-encryption";
+  const Descriptor& setting = settings::DescriptorOf(name);
+  const bool turns_on = value.number != 0;
+  if (setting.origin == Origin::kMembers && turns_on)
+    return fmt::format("the setting {0} turns on when the members have written to --{0}", name);
+  if (setting.with_old_members != settings::WithOldMembers::kChangeable) {
+    if (std::string why = WhyReadOnly(health); !why.empty()) return why;
+  }
+  switch (setting.precondition) {
+    case settings::Precondition::kNone:
+      break;
+    case settings::Precondition::kRoomForQuota:
+      return WhyNoQuota(health, value.number);
+    case settings::Precondition::kAutopilot:
+      return health.runs_itself() ? "" : "the number of voters needs --join on all members";
+    case settings::Precondition::kPausable:
+      return turns_on ? health::WhyNoPause(health) : "";
+    case settings::Precondition::kJoinSecret:
+      if (!turns_on || health::AgreedFlag(health, name) == 1) break;
+      return "all members need a join secret, and none may have --disable-abilities=peer-encryption";
+  }
   return "";
 }
 
 absl::StatusOr<settings::Settings> ChangeFor(const ClusterHealth& health,
                                              const kvorumpb::SettingsRequest& request) {
-  KVORUM_ASSIGN_OR_RETURN(const std::string_view name, ParseSettingName(request.name()));
+  KVORUM_ASSIGN_OR_RETURN(const std::string_view name, settings::ParseSettingName(request.name()));
+  const Descriptor& setting = settings::DescriptorOf(name);
   const settings::Settings now = health::Reconcile(health);
   settings::Value value = now.Find(name) == nullptr ? settings::Value() : *now.Find(name);
   value.is_by_command = !request.reset();
   if (!request.reset()) {
-    KVORUM_ASSIGN_OR_RETURN(value.number, ParseSetting(name, request.value()));
-  } else if (value.flag || !settings::HasFlag(name)) {
+    KVORUM_ASSIGN_OR_RETURN(value.number, settings::ParseSetting(name, request.value()));
+  } else if (value.flag || !setting.has_flag()) {
     value.number = value.flag.value_or(0);
-    if (name == settings::kVoters && value.number == 0) value.number = health::Profile::kDefaultVoters;
+    if (setting.origin == Origin::kAutopilotFlags && value.number == 0)
+      value.number = health::Profile::kDefaultVoters;
   } else {
     return absl::FailedPreconditionError(fmt::format("kvorum: the members' flags do not agree on {}", name));
   }
@@ -87,28 +102,32 @@ absl::StatusOr<settings::Settings> ChangeFor(const ClusterHealth& health,
 }
 
 /// The value that this member uses, if the recorded value has no effect.
-std::optional<int64_t> OverridingValue(const ClusterHealth& health, std::string_view name) {
+std::optional<int64_t> OverridingValue(const ClusterHealth& health, const Descriptor& setting) {
   const health::Report& own = health.local.report;
-  if (name == settings::kVoters && !health.runs_itself()) return 0;
-  if (name == settings::kAutoMaintenance && health::FindMemberWithoutSettings(health) != nullptr)
-    return own.profile.maintains_space;
+  if (setting.origin == Origin::kAutopilotFlags && !health.runs_itself()) return 0;
+  if (setting.with_old_members == settings::WithOldMembers::kOwnFlag &&
+      health::FindMemberWithoutSettings(health) != nullptr)
+    return health::OwnFlag(health, setting.name);
   const bool compresses_alone =
       !settings::CompressionOf(health.settings) && own.vitals && own.vitals->compresses;
-  return name == settings::kCompression && compresses_alone ? std::optional<int64_t>(1) : std::nullopt;
+  return setting.name == settings::kCompression && compresses_alone ? std::optional<int64_t>(1)
+                                                                    : std::nullopt;
 }
 
-void Describe(const ClusterHealth& health, std::string_view name, const settings::Value* value,
+void Describe(const ClusterHealth& health, const Descriptor& descriptor, const settings::Value* value,
               kvorumpb::Setting& setting) {
+  const std::string_view name = descriptor.name;
+  const bool is_for_autopilot = descriptor.origin == Origin::kAutopilotFlags;
   setting.set_name(std::string(name));
-  const std::optional<int64_t> own = OverridingValue(health, name);
+  const std::optional<int64_t> own = OverridingValue(health, descriptor);
   if (own) value = nullptr;
-  const bool has_own = (settings::HasFlag(name) || own) && name != settings::kVoters;
+  const bool has_own = (descriptor.has_flag() || own) && !is_for_autopilot;
   const std::optional<int64_t> number = own ? own : health::SettingInForce(health, name);
   setting.set_value(number || !has_own ? settings::Format(name, number.value_or(0)) : "unknown");
   if (value == nullptr) {
     setting.set_source(has_own ? "own flag" : "default");
   } else {
-    const bool is_by_flags = has_own || value->flag.value_or(0) != 0 || name == settings::kArchive;
+    const bool is_by_flags = has_own || value->flag.value_or(0) != 0 || descriptor.origin == Origin::kMembers;
     setting.set_source(value->is_by_command || (has_own && value->flag != value->number) ? "command"
                        : is_by_flags                                                     ? "flags"
                                                                                          : "default");
@@ -117,7 +136,7 @@ void Describe(const ClusterHealth& health, std::string_view name, const settings
   if (agreed) setting.set_flag(settings::Format(name, *agreed));
   for (const MemberHealth& peer : health.members) {
     const std::optional<int64_t> flag = health::FlagOf(health, peer, name);
-    if (!flag || flag == agreed || (name == settings::kVoters && flag == 0)) continue;
+    if (!flag || flag == agreed || (is_for_autopilot && flag == 0)) continue;
     kvorumpb::Setting::Deviation& deviation = *setting.add_deviations();
     deviation.set_id(peer.id.value());
     deviation.set_name(ToUtf8(peer.label()));
@@ -139,8 +158,8 @@ void WithFreshView(Call call, absl::AnyInvocable<void(Call, const ClusterHealth&
 void ReplyWithSettings(Call call, const ClusterHealth& health) {
   const settings::Settings in_force = health::Reconcile(health);
   kvorumpb::SettingsResponse response;
-  for (const std::string_view name : settings::kNames)
-    Describe(health, name, in_force.Find(name), *response.add_settings());
+  for (const Descriptor& setting : settings::AllDescriptors())
+    Describe(health, setting, in_force.Find(setting.name), *response.add_settings());
   response.set_why_read_only(ToUtf8(WhyReadOnly(health)));
   call.Reply(call.member().current_revision(), call.member().status().term, response.SerializeAsString());
 }

@@ -3,9 +3,13 @@
 #include <algorithm>
 #include <utility>
 
+#include "store/settings/descriptors.h"
+
 namespace kvorum::health {
 namespace {
 
+using settings::DescriptorOf;
+using settings::Origin;
 using settings::Settings;
 
 bool IsFresh(const MemberHealth& member) { return member.answers && !member.is_outdated; }
@@ -17,12 +21,36 @@ bool MayVote(const ClusterHealth& health, const MemberHealth& member) {
   return member.votes() || (health.runs_itself() && !member.profile().is_replica);
 }
 
-std::optional<int64_t> OwnFlag(const ClusterHealth& health, std::string_view name) {
-  const Report& own = health.local.report;
-  if (name == settings::kQuota) return own.profile.quota_bytes;
-  if (name == settings::kRetention) return own.profile.retention;
-  if (name == settings::kAutoMaintenance) return own.profile.maintains_space;
-  return std::nullopt;
+/// The flags that a member follows while the members do not agree.
+settings::Flags OwnFlags(const ClusterHealth& health) {
+  const Profile& own = health.local.report.profile;
+  return {
+      .quota_bytes = own.quota_bytes, .retention = own.retention, .auto_maintenance = own.maintains_space};
+}
+
+/// A flag that etcd or an early release does not report is assumed to equal the observer's.
+settings::Flags ReportedFlags(const ClusterHealth& health, const MemberHealth& member) {
+  settings::Flags flags;
+  if (member.versions) flags.peer_encryption = member.versions->abilities.contains(cluster::kPeerEncryption);
+  // Without a report, a member of this release could be mistaken for etcd.
+  const bool is_etcd = member.versions && member.versions->kvorum.empty();
+  if (!member.report && !is_etcd) return flags;
+  const Profile& profile = member.profile();
+  const settings::Flags own = OwnFlags(health);
+  flags.auto_maintenance = profile.maintains_space;
+  flags.voters = profile.has_explicit_voters() ? profile.voters : 0;
+  const bool lacks_retention =
+      !profile.is_after_0_2 || (profile.retention == settings::kUnknownRetention && own.retention != 0);
+  flags.retention = lacks_retention ? own.retention : profile.retention;
+  if (profile.quota_bytes != 0) {
+    flags.quota_bytes = profile.quota_bytes;
+  } else if (member.report && member.report->quota_bytes != 0) {
+    // Releases up to 0.3 report only the quota that they enforce, which is their flag.
+    flags.quota_bytes = std::max(member.report->quota_bytes, settings::kUnlimited);
+  } else {
+    flags.quota_bytes = own.quota_bytes;
+  }
+  return flags;
 }
 
 std::optional<int64_t> AgreedEncryption(const ClusterHealth& health) {
@@ -53,7 +81,7 @@ const Settings& Newest(const ClusterHealth& health) {
 std::optional<settings::Value> Reconcile(const ClusterHealth& health, std::string_view name) {
   const settings::Value* const recorded = Newest(health).Find(name);
   const std::optional<int64_t> flag = AgreedFlag(health, name);
-  const bool is_voters = name == settings::kVoters;
+  const bool is_voters = DescriptorOf(name).origin == Origin::kAutopilotFlags;
   if (is_voters && !health.runs_itself())
     return recorded == nullptr ? std::nullopt : std::optional(*recorded);
   const bool has_lapsed = recorded != nullptr && !recorded->is_by_command && OwnFlag(health, name) &&
@@ -79,32 +107,18 @@ std::optional<settings::Value> Reconcile(const ClusterHealth& health, std::strin
 
 }  // namespace
 
+std::optional<int64_t> OwnFlag(const ClusterHealth& health, std::string_view name) {
+  return DescriptorOf(name).FlagIn(OwnFlags(health));
+}
+
 std::optional<int64_t> FlagOf(const ClusterHealth& health, const MemberHealth& member,
                               std::string_view name) {
-  if (!IsFresh(member) || !settings::HasFlag(name)) return std::nullopt;
-  if (name == settings::kPeerEncryption)
-    return member.versions ? std::optional(member.versions->abilities.contains(cluster::kPeerEncryption))
-                           : std::nullopt;
-  // Without a report, a member of this release could be mistaken for etcd.
-  const bool is_etcd = member.versions && member.versions->kvorum.empty();
-  if (!member.report && !is_etcd) return std::nullopt;
-  const Profile& profile = member.profile();
-  if (name == settings::kAutoMaintenance) return profile.maintains_space;
-  if (name == settings::kVoters) return profile.has_explicit_voters() ? profile.voters : 0;
-  const std::optional<int64_t> own = OwnFlag(health, name);
-  if (name == settings::kRetention) {
-    const bool is_unreported =
-        !profile.is_after_0_2 || (profile.retention == settings::kUnknownRetention && own != 0);
-    return is_unreported ? own : profile.retention;
-  }
-  if (profile.quota_bytes != 0) return profile.quota_bytes;
-  return member.report && member.report->quota_bytes != 0
-             ? std::max(member.report->quota_bytes, settings::kUnlimited)
-             : own;
+  return IsFresh(member) ? DescriptorOf(name).FlagIn(ReportedFlags(health, member)) : std::nullopt;
 }
 
 std::optional<int64_t> AgreedFlag(const ClusterHealth& health, std::string_view name) {
-  if (name == settings::kPeerEncryption) return AgreedEncryption(health);
+  const Origin origin = DescriptorOf(name).origin;
+  if (origin == Origin::kAllFlags) return AgreedEncryption(health);
   const auto count = [&health](ClusterHealth::Predicate which) {
     return static_cast<size_t>(std::ranges::count_if(
         health.members, [&](const MemberHealth& other) { return MayVote(health, other) && which(other); }));
@@ -115,7 +129,7 @@ std::optional<int64_t> AgreedFlag(const ClusterHealth& health, std::string_view 
     const auto agrees = [&](const MemberHealth& other) { return FlagOf(health, other, name) == flag; };
     if (!flag || count(agrees) < majority) continue;
     // New machines can grow a cluster without a restart of its only voter.
-    const bool adds_voters = name == settings::kVoters &&
+    const bool adds_voters = origin == Origin::kAutopilotFlags &&
                              std::cmp_greater(*flag == 0 ? Profile::kDefaultVoters : *flag, health.voters());
     if (adds_voters || health.IsQuorum(agrees)) return flag;
   }
@@ -135,7 +149,8 @@ std::optional<int64_t> RemainingFlag(const ClusterHealth& health, std::string_vi
 
 Settings Reconcile(const ClusterHealth& health) {
   Settings reconciled = Newest(health);
-  for (const std::string_view name : settings::kNames) {
+  for (const settings::Descriptor& setting : settings::AllDescriptors()) {
+    const std::string_view name = setting.name;
     reconciled.values.erase(std::string(name));
     if (const std::optional<settings::Value> value = Reconcile(health, name)) reconciled.Set(name, *value);
   }
@@ -145,7 +160,7 @@ Settings Reconcile(const ClusterHealth& health) {
 std::optional<int64_t> SettingInForce(const ClusterHealth& health, std::string_view name) {
   if (const std::optional<settings::Value> value = Reconcile(health, name)) {
     // In a mixed cluster, no leader records that the last member has got the secret.
-    const bool may_be_stale = name == settings::kPeerEncryption && value->flag == 0 &&
+    const bool may_be_stale = DescriptorOf(name).origin == Origin::kAllFlags && value->flag == 0 &&
                               !AgreedFlag(health, name) && FindMemberWithoutSettings(health) != nullptr;
     return may_be_stale ? std::nullopt : std::optional(value->number);
   }

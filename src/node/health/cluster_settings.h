@@ -13,6 +13,9 @@ namespace kvorum::health {
 // How the members' flags and the recorded settings give the values in force (docs/reference/configuration.md,
 // "Cluster settings").
 
+/// The observer's flag, for a setting in which each member can follow its own flag. Null for the others.
+std::optional<int64_t> OwnFlag(const ClusterHealth& health, std::string_view name);
+
 /// The member's flag for a setting. Null if the member has not reported since the cluster last changed, or if
 /// the setting has no flag. A member that cannot report a flag is assumed to have the observer's.
 std::optional<int64_t> FlagOf(const ClusterHealth& health, const MemberHealth& member, std::string_view name);

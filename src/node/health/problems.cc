@@ -10,6 +10,7 @@
 #include "node/health/member_problems.h"
 #include "node/health/setting_advice.h"
 #include "node/health/summary.h"
+#include "store/settings/descriptors.h"
 
 namespace kvorum::health {
 namespace {
@@ -30,9 +31,11 @@ class ClusterProblems {
           .commands = {"kvorumctl resume"};
     }
     const settings::Settings in_force = Reconcile(health_);
-    for (const std::string_view name :
-         {settings::kQuota, settings::kRetention, settings::kAutoMaintenance, settings::kVoters})
-      Flags(name, in_force.Find(name));
+    for (const settings::Descriptor& setting : settings::AllDescriptors()) {
+      if (setting.origin == settings::Origin::kMostFlags ||
+          setting.origin == settings::Origin::kAutopilotFlags)
+        Flags(setting, in_force.Find(setting.name));
+    }
     Encryption(in_force.Find(settings::kPeerEncryption));
     Compression();
     Archive();
@@ -121,9 +124,11 @@ class ClusterProblems {
     }
   }
 
-  void Flags(std::string_view name, const settings::Value* in_force) {
+  void Flags(const settings::Descriptor& setting, const settings::Value* in_force) {
+    const std::string_view name = setting.name;
+    const bool is_for_autopilot = setting.origin == settings::Origin::kAutopilotFlags;
     if (const MemberHealth* const old = FindMemberWithoutSettings(health_);
-        old != nullptr && name != settings::kVoters && in_force != nullptr && in_force->is_by_command &&
+        old != nullptr && !is_for_autopilot && in_force != nullptr && in_force->is_by_command &&
         in_force->number != in_force->flag) {
       Add(Code::kFlagDiffers, Severity::kWarning,
           fmt::format("{} is {} by command, but {} runs etcd or an earlier release, and follows its own flag",
@@ -137,7 +142,7 @@ class ClusterProblems {
     for (const MemberHealth& member : health_.members) {
       const std::optional<int64_t> flag = FlagOf(health_, member, name);
       // Members without --voters accept any number.
-      if (!flag || (name == settings::kVoters && (flag == 0 || !health_.runs_itself()))) continue;
+      if (!flag || (is_for_autopilot && (flag == 0 || !health_.runs_itself()))) continue;
       if (!usual) usual = flag;
       if (flag == usual || (in_force != nullptr && flag == in_force->number)) continue;
       Add(Code::kFlagDiffers, Severity::kWarning,

@@ -10,6 +10,7 @@
 #include "store/apply/conf_state.h"
 #include "store/apply/entry_view.h"
 #include "store/apply/errors.h"
+#include "store/settings/descriptors.h"
 
 namespace kvorum::apply {
 namespace {
@@ -144,7 +145,8 @@ void State::ChangeSettings(const settings::Settings& change) {
   const settings::Settings before = cluster_.settings();
   const settings::Settings after = settings::Apply(before, change);
   if (after == before) return;
-  for (const std::string_view name : settings::kNames) {
+  for (const settings::Descriptor& setting : settings::AllDescriptors()) {
+    const std::string_view name = setting.name;
     const settings::Value* const value = after.Find(name);
     if (value == nullptr || value->number == before.Number(name)) continue;
     KVORUM_LOG(logger(), kInfo, "a cluster setting has a new value", {"name", name},

@@ -4,6 +4,7 @@
 
 #include "base/status.h"
 #include "store/cluster/cluster.h"
+#include "store/settings/descriptors.h"
 
 namespace kvorum::cluster {
 namespace {
@@ -49,17 +50,15 @@ void WriteSettings(backend::Backend& backend, ClusterId cluster, const settings:
 }
 
 settings::Settings KeptByRestore(settings::Settings kept) {
-  // The restored data may need the quota and the retention.
-  for (const std::string_view name :
-       {settings::kVoters, settings::kPaused, settings::kPeerEncryption, settings::kArchive})
-    kept.values.erase(std::string(name));
-  // Otherwise the restored members could not turn the retention off, because their flags would be unchanged.
-  if (const settings::Value* retention = kept.Find(settings::kRetention);
-      retention != nullptr && retention->flag.value_or(0) == 0)
-    kept.values.erase(std::string(settings::kRetention));
-  // For the same reason, an absent flag has to overrule this one command.
-  if (const auto retention = kept.values.find(settings::kRetention); retention != kept.values.end())
-    retention->second.is_by_command = false;
+  for (const settings::Descriptor& setting : settings::AllDescriptors()) {
+    const auto value = kept.values.find(setting.name);
+    if (value == kept.values.end() || setting.after_restore == settings::AfterRestore::kKept) continue;
+    if (setting.after_restore == settings::AfterRestore::kKeptAsFlag && value->second.flag.value_or(0) != 0) {
+      value->second.is_by_command = false;
+    } else {
+      kept.values.erase(value);
+    }
+  }
   return kept;
 }
 

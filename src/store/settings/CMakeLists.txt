@@ -1,4 +1,4 @@
 kvorum_library(settings COLD
-  SRCS settings.cc
-  USES base
-  TESTS settings_test.cc)
+  SRCS descriptors.cc settings.cc syntax.cc
+  USES base config
+  TESTS descriptors_test.cc settings_test.cc)

@@ -1,10 +1,7 @@
 #include "store/settings/settings.h"
 
-#include <chrono>
-
-#include "base/log.h"
 #include "base/wire.h"
-#include "fmt/format.h"
+#include "store/settings/descriptors.h"
 
 namespace kvorum::settings {
 namespace {
@@ -30,23 +27,6 @@ bool DecodeValue(std::string_view encoded, Settings& settings) {
   }
   settings.Set(name, value);
   return reader.ok() && !name.empty();
-}
-
-/// Exact, so that two different sizes never look the same.
-std::string FormatBytes(int64_t bytes) {
-  constexpr std::pair<int64_t, std::string_view> kUnits[] = {
-      {int64_t{1} << 30, "GiB"}, {1'000'000'000, "GB"}, {int64_t{1} << 20, "MiB"}, {1'000'000, "MB"}};
-  for (const auto& [unit, suffix] : kUnits) {
-    if (bytes % unit == 0) return fmt::format("{}{}", bytes / unit, suffix);
-  }
-  return fmt::to_string(bytes);
-}
-
-std::string FormatRetention(int64_t number) {
-  if (number == 0) return "off";
-  if (number == kUnknownRetention) return "on";
-  if (number < 0) return fmt::format("{} revisions", 0 - static_cast<uint64_t>(number));
-  return FormatDuration(std::chrono::nanoseconds(number));
 }
 
 }  // namespace
@@ -108,11 +88,7 @@ std::optional<Settings> Decode(std::string_view encoded) {
 }
 
 std::string Format(std::string_view name, int64_t number) {
-  if (name == kQuota) return number < 0 ? "unlimited" : FormatBytes(number);
-  if (name == kRetention) return FormatRetention(number);
-  if (name == kVoters)
-    return number == kAsManyAsFit ? "auto" : number == 0 ? "not set" : fmt::to_string(number);
-  return number != 0 ? "on" : "off";
+  return DescriptorOf(name).syntax->format(number);
 }
 
 }  // namespace kvorum::settings

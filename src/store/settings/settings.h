@@ -1,6 +1,5 @@
 #pragma once
 
-#include <array>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -10,7 +9,7 @@
 
 namespace kvorum::settings {
 
-// The names of the settings. Each value is one number.
+// The names of the settings. Each value is one number. descriptors.cc has the other properties.
 
 /// In bytes, or kUnlimited.
 inline constexpr std::string_view kQuota = "quota-backend-bytes";
@@ -26,13 +25,6 @@ inline constexpr std::string_view kPeerEncryption = "peer-encryption";
 inline constexpr std::string_view kArchive = "archive";
 /// Whether members compress values, in the WAL too. See CompressionOf.
 inline constexpr std::string_view kCompression = "compression";
-inline constexpr std::array kNames = {kQuota,  kRetention,      kAutoMaintenance, kVoters,
-                                      kPaused, kPeerEncryption, kArchive,         kCompression};
-
-/// False for the settings that only a command or the cluster itself changes.
-inline bool HasFlag(std::string_view name) {
-  return name != kPaused && name != kArchive && name != kCompression;
-}
 
 inline constexpr int64_t kUnlimited = -1;
 inline constexpr int64_t kAsManyAsFit = UINT32_MAX;
@@ -77,6 +69,7 @@ std::string Encode(const Settings& settings);
 std::optional<Settings> Decode(std::string_view encoded);
 
 /// The number as `kvorumctl settings` shows and accepts it: "2GiB", "1h0m0s", "1000 revisions", "on".
+/// REQUIRES: `name` is one of the names above
 std::string Format(std::string_view name, int64_t number);
 
 }  // namespace kvorum::settings

@@ -2,6 +2,7 @@
 
 #include "base/random.h"
 #include "gtest/gtest.h"
+#include "store/settings/descriptors.h"
 
 namespace kvorum::settings {
 namespace {
@@ -12,7 +13,8 @@ TEST(Settings, SurviveTheirEncoding) {
     const auto any = [&random] { return static_cast<int64_t>(random.Below(UINT64_MAX)); };
     Settings settings{.version = random.Below(UINT64_MAX)};
     settings.Set("of-a-later-release", {.number = any()});
-    for (const std::string_view name : kNames) {
+    for (const Descriptor& setting : AllDescriptors()) {
+      const std::string_view name = setting.name;
       Value value{.number = any(), .is_by_command = random.OneIn(1, 2)};
       if (random.OneIn(1, 2)) value.flag = any();
       if (random.OneIn(1, 2)) settings.Set(name, value);

@@ -1,16 +1,11 @@
-#include "api/v3/setting_text.h"
+#include "store/settings/descriptors.h"
 
 #include "base/random.h"
 #include "gtest/gtest.h"
 #include "store/settings/settings.h"
 
-namespace kvorum::api_v3 {
+namespace kvorum::settings {
 namespace {
-
-using settings::kPaused;
-using settings::kQuota;
-using settings::kRetention;
-using settings::kVoters;
 
 TEST(SettingText, AcceptsUsualSpellings) {
   const std::tuple<std::string_view, std::string_view, int64_t> rows[] = {
@@ -49,10 +44,19 @@ TEST(SettingText, ReadsWhatItShows) {
                         (random.OneIn(1, 2) ? 1'000'000 : 1 << random.Below(31));
     for (const auto& [name, value] :
          {std::pair(kQuota, number), {kRetention, -number}, {kRetention, number / 1000 * 1'000'000}})
-      EXPECT_EQ(ParseSetting(name, settings::Format(name, value)).value_or(-2), value)
-          << settings::Format(name, value);
+      EXPECT_EQ(ParseSetting(name, Format(name, value)).value_or(-2), value) << Format(name, value);
+  }
+}
+
+TEST(Descriptors, AreConsistent) {
+  for (const Descriptor& setting : AllDescriptors()) {
+    EXPECT_EQ(&DescriptorOf(setting.name), &setting);
+    EXPECT_EQ(ParseSettingName(setting.alias.empty() ? setting.name : setting.alias).value_or(""),
+              setting.name);
+    EXPECT_EQ(setting.has_flag(), setting.origin != Origin::kDefault && setting.origin != Origin::kMembers)
+        << setting.name;
   }
 }
 
 }  // namespace
-}  // namespace kvorum::api_v3
+}  // namespace kvorum::settings
