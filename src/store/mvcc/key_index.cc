@@ -1,6 +1,6 @@
 #include "store/mvcc/key_index.h"
 
-#include "store/mvcc/key_index_node.h"
+#include "store/mvcc/key_index_path.h"
 
 namespace kvorum::mvcc {
 
@@ -75,6 +75,7 @@ void KeyIndex::SplitLeaf(Path* path, Leaf* leaf, int position) {
   right->count = static_cast<uint16_t>(kNodeCapacity - keep);
   std::copy_n(leaf->keys + keep, right->count, right->keys);
   std::copy_n(leaf->slots + keep, right->count, right->slots);
+  right->CopySizes(*leaf, keep, 0);
   leaf->count = static_cast<uint16_t>(keep);
   leaf->Rehead();
   right->Rehead();
@@ -105,6 +106,7 @@ void KeyIndex::InsertChild(Path* path, int level, IndexedKey* separator, Node* r
     std::copy_n(parent->children + keep, sibling->count, sibling->children);
     std::copy_n(parent->live + keep, sibling->count, sibling->live);
     std::copy_n(parent->newest + keep, sibling->count, sibling->newest);
+    std::copy_n(parent->bytes + keep, sibling->count, sibling->bytes);
     parent->count = static_cast<uint16_t>(keep);
     parent->Rehead();
     sibling->Rehead();
@@ -118,7 +120,8 @@ void KeyIndex::InsertChild(Path* path, int level, IndexedKey* separator, Node* r
   parent->Insert(position, separator, right);
 }
 
-KeyIndex::PutResult KeyIndex::PutOrRestore(std::string_view key, Revision revision, KeyHistory::Life life) {
+KeyIndex::PutResult KeyIndex::PutOrRestore(std::string_view key, Revision revision, KeyHistory::Life life,
+                                           const SizeOf* size_of) {
   KVORUM_CHECK(revision.sub <= INT32_MAX, "sub revision {}", revision.sub);
   Path path;
   const Place place = FindOrInsert(key, &path);
@@ -141,6 +144,7 @@ KeyIndex::PutResult KeyIndex::PutOrRestore(std::string_view key, Revision revisi
   }
   slot.main = revision.main;
   path.Touch(revision.main, was_live ? 0 : 1);
+  path.SetSize(place.leaf, place.position, size_of == nullptr ? 0 : (*size_of)(life));
   return {place.leaf->keys[place.position], life};
 }
 
@@ -164,6 +168,7 @@ const IndexedKey* KeyIndex::Tombstone(std::string_view key, Revision revision) {
   slot.history->Tombstone(revision);
   slot.main = revision.main;
   path.Touch(revision.main, -1);
+  path.SetSize(leaf, position, 0);
   return leaf->keys[position];
 }
 
@@ -367,6 +372,7 @@ size_t KeyIndex::CheckNode(const Node* node, const IndexedKey* lower, const Inde
     for (int i = 0; i < leaf->count; ++i) {
       if (!leaf->slots[i].has_history()) continue;
       ++histories;
+      KVORUM_CHECK(leaf->slots[i].live() || leaf->SizeAt(i) == 0);
       leaf->slots[i].history->CheckInvariants();
       KVORUM_CHECK(leaf->slots[i].history->newest().main == leaf->slots[i].main);
     }
@@ -381,6 +387,7 @@ size_t KeyIndex::CheckNode(const Node* node, const IndexedKey* lower, const Inde
     sums.children[0] = inner->children[i];
     sums.Refresh(0);
     KVORUM_CHECK(sums.live[0] == inner->live[i], "{} live keys, not {}", sums.live[0], inner->live[i]);
+    KVORUM_CHECK(sums.bytes[0] == inner->bytes[i], "{} bytes, not {}", sums.bytes[0], inner->bytes[i]);
     KVORUM_CHECK(sums.newest[0] <= inner->newest[i]);
     keys += CheckNode(inner->children[i], i == 0 ? lower : inner->keys[i],
                       i + 1 == inner->count ? upper : inner->keys[i + 1]);

@@ -32,6 +32,9 @@ struct IndexedKey {
 /// newest main revision in it, so that counting goes into those children only that changed since the revision
 /// asked for.
 ///
+/// A live key can have a size. The nodes keep sums of the sizes in the same way, so the size of any range
+/// takes one search. A leaf has room for sizes only once one of its keys has a size.
+///
 /// Not thread-safe; const functions may run beside each other.
 class KeyIndex {
  public:
@@ -46,6 +49,16 @@ class KeyIndex {
   };
   /// REQUIRES: `revision` is newer than every other in the index
   PutResult Put(std::string_view key, Revision revision);
+  using SizeOf = absl::FunctionRef<size_t(KeyHistory::Life life)>;
+  /// As Put, and gives the key a size.
+  PutResult PutSized(std::string_view key, Revision revision, SizeOf size_of);
+  /// Does nothing unless `revision` is the key's newest change, and a put.
+  void SetSize(std::string_view key, Revision revision, size_t size);
+  /// Frees the memory of all sizes.
+  void ForgetSizes();
+  /// The sum for the keys that live after the newest change. A key without a size counts as 0.
+  /// REQUIRES: !range.single()
+  int64_t SumSizes(const KeyRange& range) const;
   /// Null where the key does not live. REQUIRES: as Put
   const IndexedKey* Tombstone(std::string_view key, Revision revision);
 
@@ -119,7 +132,8 @@ class KeyIndex {
   Place FindOrInsert(std::string_view key, Path* path);
   void SplitLeaf(Path* path, Leaf* leaf, int position);
   void InsertChild(Path* path, int level, IndexedKey* separator, Node* right);
-  PutResult PutOrRestore(std::string_view key, Revision revision, KeyHistory::Life life);
+  PutResult PutOrRestore(std::string_view key, Revision revision, KeyHistory::Life life,
+                         const SizeOf* size_of = nullptr);
   void CompactLeaf(Leaf* leaf, int64_t at, std::vector<KeyHistory::Item>* dropped, OnDropped on_dropped);
   void RemoveEmptyLeaf(const Path& path);
   void JoinLeaf(const Path& path);
@@ -129,6 +143,8 @@ class KeyIndex {
   static bool VisitNode(const Node* node, const Bounds& bounds, int64_t at, Visitor visit);
   static int64_t CountNode(const Node* node, const Bounds& bounds, int64_t at);
   static int64_t CountChangedNode(const Node* node, const Bounds& bounds, int64_t at);
+  static int64_t SumSizesOfNode(const Node* node, const Bounds& bounds);
+  static void ForgetSizesOfNode(Node* node);
   static void Destroy(Node* node);
   static size_t CheckNode(const Node* node, const IndexedKey* lower, const IndexedKey* upper);
 

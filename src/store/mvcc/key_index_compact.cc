@@ -1,5 +1,5 @@
 #include "store/mvcc/key_index.h"
-#include "store/mvcc/key_index_node.h"
+#include "store/mvcc/key_index_path.h"
 
 namespace kvorum::mvcc {
 
@@ -53,6 +53,7 @@ void KeyIndex::CompactLeaf(Leaf* leaf, int64_t at, std::vector<KeyHistory::Item>
     leaf->slots[kept] = slot;
     leaf->keys[kept] = leaf->keys[i];
     leaf->heads[kept] = leaf->heads[i];
+    leaf->SetSize(kept, leaf->SizeAt(i));
     ++kept;
   }
   leaf->count = static_cast<uint16_t>(kept);
@@ -91,6 +92,7 @@ void KeyIndex::JoinLeaf(const Path& path) {
     if (to->count + from->count > kNodeJoinLimit) continue;
     std::copy_n(from->keys, from->count, to->keys + to->count);
     std::copy_n(from->slots, from->count, to->slots + to->count);
+    to->CopySizes(*from, 0, to->count);
     to->count = static_cast<uint16_t>(to->count + from->count);
     to->Rehead();
     to->CountHistories();
@@ -117,6 +119,7 @@ void KeyIndex::JoinInner(const Path& path, int level) {
     std::copy_n(from->children, from->count, to->children + to->count);
     std::copy_n(from->live, from->count, to->live + to->count);
     std::copy_n(from->newest, from->count, to->newest + to->count);
+    std::copy_n(from->bytes, from->count, to->bytes + to->count);
     to->count = static_cast<uint16_t>(to->count + from->count);
     to->Rehead();
     delete from;

@@ -1,9 +1,12 @@
 #pragma once
 
 #include <algorithm>
+#include <array>
 #include <cstddef>
 #include <cstring>
+#include <memory>
 #include <new>
+#include <numeric>
 #include <string_view>
 
 #include "base/check.h"
@@ -178,8 +181,28 @@ struct KeyIndex::Node {
 };
 
 struct KeyIndex::Leaf : KeyIndex::Node {
+  /// Beside the slots; null if all are 0. Invariant: a deleted key has the size 0.
+  std::unique_ptr<std::array<uint32_t, kNodeCapacity>> sizes;
   Slot slots[kNodeCapacity];
   Leaf() : Node(true) {}
+
+  uint32_t SizeAt(int position) const { return sizes == nullptr ? 0 : (*sizes)[position]; }
+  /// Returns the growth.
+  int64_t SetSize(int position, size_t size) {
+    if (sizes == nullptr && size == 0) return 0;
+    if (sizes == nullptr) sizes = std::make_unique<std::array<uint32_t, kNodeCapacity>>();
+    const auto capped = static_cast<uint32_t>(std::min<size_t>(size, UINT32_MAX));
+    return int64_t{capped} - std::exchange((*sizes)[position], capped);
+  }
+  /// Copies the sizes of `from`, beginning with its slot `first`, to the slots from `position` on.
+  void CopySizes(const Leaf& from, int first, int position) {
+    if (sizes == nullptr && from.sizes == nullptr) return;
+    for (int i = first; i < from.count; ++i) SetSize(position + i - first, from.SizeAt(i));
+  }
+  int64_t SumSizes(int begin, int end) const {
+    if (sizes == nullptr || begin >= end) return 0;
+    return std::accumulate(sizes->begin() + begin, sizes->begin() + end, int64_t{0});
+  }
 
   /// What a put of `key` reads, or has to move.
   [[gnu::always_inline]] void PrefetchFrom(std::string_view key) const {
@@ -189,6 +212,10 @@ struct KeyIndex::Leaf : KeyIndex::Node {
   }
   Slot* Insert(int position, IndexedKey* key) {
     std::memmove(slots + position + 1, slots + position, (count - position) * sizeof slots[0]);
+    if (sizes != nullptr) {
+      std::copy_backward(sizes->begin() + position, sizes->begin() + count, sizes->begin() + count + 1);
+      (*sizes)[position] = 0;
+    }
     PlaceKey(position, key);
     return &slots[position];
   }
@@ -210,6 +237,7 @@ struct KeyIndex::Inner : KeyIndex::Node {
   Node* children[kNodeCapacity];
   int64_t live[kNodeCapacity];    ///< keys under the child that live now
   int64_t newest[kNodeCapacity];  ///< no revision under the child is newer
+  int64_t bytes[kNodeCapacity];   ///< the sum of the sizes under the child
   Inner() : Node(false) {}
 
   /// The child that has `key`.
@@ -223,13 +251,16 @@ struct KeyIndex::Inner : KeyIndex::Node {
     if (node->leaf) {
       live[child] = static_cast<const Leaf*>(node)->CountLive();
       newest[child] = static_cast<const Leaf*>(node)->Newest();
+      bytes[child] = static_cast<const Leaf*>(node)->SumSizes(0, node->count);
       return;
     }
     const auto* inner = static_cast<const Inner*>(node);
     live[child] = 0;
     newest[child] = 0;
+    bytes[child] = 0;
     for (int i = 0; i < inner->count; ++i) {
       live[child] += inner->live[i];
+      bytes[child] += inner->bytes[i];
       newest[child] = std::max(newest[child], inner->newest[i]);
     }
   }
@@ -238,6 +269,7 @@ struct KeyIndex::Inner : KeyIndex::Node {
     std::memmove(children + position + 1, children + position, moved * sizeof children[0]);
     std::memmove(live + position + 1, live + position, moved * sizeof live[0]);
     std::memmove(newest + position + 1, newest + position, moved * sizeof newest[0]);
+    std::memmove(bytes + position + 1, bytes + position, moved * sizeof bytes[0]);
     children[position] = child;
     PlaceKey(position, separator);
     Refresh(position);
@@ -253,42 +285,9 @@ struct KeyIndex::Inner : KeyIndex::Node {
     std::memmove(children + position, children + position + 1, moved * sizeof children[0]);
     std::memmove(live + position, live + position + 1, moved * sizeof live[0]);
     std::memmove(newest + position, newest + position + 1, moved * sizeof newest[0]);
+    std::memmove(bytes + position, bytes + position + 1, moved * sizeof bytes[0]);
     --count;
   }
-};
-
-/// The way from the root to a leaf.
-struct KeyIndex::Path {
-  int depth = 0;
-  Inner* nodes[kMaxHeight];
-  int children[kMaxHeight];
-
-  /// The lowest bound above the leaf; null where the leaf is the last.
-  const IndexedKey* Upper() const {
-    for (int i = depth - 1; i >= 0; --i) {
-      if (children[i] + 1 < nodes[i]->count) return nodes[i]->keys[children[i] + 1];
-    }
-    return nullptr;
-  }
-  /// Counts a change in the leaf in on the way.
-  void Touch(int64_t main, int live_delta) const {
-    for (int i = 0; i < depth; ++i) {
-      nodes[i]->live[children[i]] += live_delta;
-      nodes[i]->newest[children[i]] = std::max(nodes[i]->newest[children[i]], main);
-    }
-  }
-};
-
-struct KeyIndex::Place {
-  Leaf* leaf;
-  int position;
-  bool inserted;  ///< the slot is to be filled
-};
-
-/// What of a subtree is meant; null: without that bound.
-struct KeyIndex::Bounds {
-  const std::string_view* from;
-  const std::string_view* to;
 };
 
 }  // namespace kvorum::mvcc

@@ -109,10 +109,13 @@ std::optional<Record> ParseRecord(std::string_view encoded) {
   return record;
 }
 
+size_t RecordSize(const Record& r) {
+  return BytesSize(r.key.size()) + IntSize(r.create_revision) + IntSize(r.mod_revision) + IntSize(r.version) +
+         (r.value.empty() ? 0 : BytesSize(r.value.size())) + IntSize(r.lease.value());
+}
+
 Bytes EncodeRecord(const Record& r) {
-  const size_t size = BytesSize(r.key.size()) + IntSize(r.create_revision) + IntSize(r.mod_revision) +
-                      IntSize(r.version) + (r.value.empty() ? 0 : BytesSize(r.value.size())) +
-                      IntSize(r.lease.value());
+  const size_t size = RecordSize(r);
   return Bytes::Build(size, [&](char* out) {
     [[maybe_unused]] const char* begin = out;
     out = PutBytes(out, kKeyTag, r.key);

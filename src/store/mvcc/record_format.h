@@ -51,6 +51,8 @@ struct Record {
 /// Nothing where `encoded` is no mvccpb.KeyValue.
 std::optional<Record> ParseRecord(std::string_view encoded);
 
+/// The size of EncodeRecord's result.
+size_t RecordSize(const Record& record);
 Bytes EncodeRecord(const Record& record);
 /// The value of a deletion's record: the key alone.
 Bytes EncodeTombstone(std::string_view key);

@@ -153,6 +153,7 @@ void StoreImpl::Take(Content* content) {
   compacted_.store(compacted, std::memory_order_release);
   oldest_stored_.store(compacted, std::memory_order_release);
   live_keys_.store(index_.live_count(), std::memory_order_relaxed);
+  RestartSizing();
   metrics_.keys.Set(key_count());
   metrics_.current_revision.Set(current_revision());
   metrics_.compact_revision.Set(compacted);

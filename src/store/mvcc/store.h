@@ -154,6 +154,20 @@ class Store {
   /// How many keys a read at an old revision has to look at, deleted ones included. Thread-safe.
   virtual int64_t CountKeysToWalk(const KeyRange& range, int64_t revision) = 0;
 
+  /// Begins or ends keeping the size of each live key in the index, which takes about 5 bytes for each key.
+  /// Keys that exist already, also after a Reload, have no size until MeasureSizesStep reaches them.
+  /// Writer only. REQUIRES: no transaction is open
+  virtual void TrackSizes(bool is_wanted) = 0;
+  /// Looks up a few hundred of the missing sizes, without decompressing a value. Returns true if more are
+  /// missing. Thread-safe; may wait for the disk. Errors: DataLoss.
+  virtual absl::StatusOr<bool> MeasureSizesStep() = 0;
+  /// The live data in a range, perhaps with a part of the open transaction. Thread-safe; takes no longer for
+  /// many keys. REQUIRES: !range.single()
+  virtual Usage UsageOf(const KeyRange& range) = 0;
+  /// Counters that never fall. While sizes are tracked, no range has grown by more than these counters.
+  /// Thread-safe, without a lock.
+  virtual Usage growth() const = 0;
+
   struct ChangeView {
     std::string_view key;
     Revision revision;

@@ -49,6 +49,10 @@ class StoreImpl final : public Store, public WatchHistory {
   std::shared_ptr<const HeldRange> Hold(const KeyRange& range, int64_t revision) override;
   int64_t CountKeys(const KeyRange& range) override;
   int64_t CountKeysToWalk(const KeyRange& range, int64_t revision) override;
+  void TrackSizes(bool is_wanted) override;
+  absl::StatusOr<bool> MeasureSizesStep() override;
+  Usage UsageOf(const KeyRange& range) override;
+  Usage growth() const override { return {.keys = grown_keys_.load(), .bytes = grown_bytes_.load()}; }
   absl::Status VisitChanges(int64_t from, int64_t to,
                             absl::FunctionRef<bool(const ChangeView& change)> visit) override;
   std::unique_ptr<WriteTxn> Begin() override;
@@ -161,6 +165,13 @@ class StoreImpl final : public Store, public WatchHistory {
            generation_.load(std::memory_order_acquire) == what.generation;
   }
 
+  /// The index has no sizes now.
+  void RestartSizing() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void AddGrowth(Usage growth) {
+    grown_keys_ += growth.keys;
+    grown_bytes_ += growth.bytes;
+  }
+
   /// The key's lease from now on; zero: none. Writer only.
   void BindLease(const IndexedKey* key, LeaseId lease);
 
@@ -175,6 +186,16 @@ class StoreImpl final : public Store, public WatchHistory {
   mutable absl::Mutex mutex_;
   KeyIndex index_ ABSL_GUARDED_BY(mutex_);
   CountCache counts_;
+
+  /// How far MeasureSizesStep has come.
+  struct Sizing {
+    uint64_t round = 0;                 ///< rises whenever the index loses its sizes
+    std::optional<std::string> from{};  ///< all earlier keys have a size; nullopt: nothing is left to do
+    bool operator==(const Sizing&) const = default;
+  };
+  Sizing sizing_ ABSL_GUARDED_BY(mutex_);
+  std::atomic<int64_t> grown_keys_{0};
+  std::atomic<int64_t> grown_bytes_{0};
 
   // Written by the writer only; atomic because readers look without its turn. `compacted_` is raised under
   // `mutex_`, so that a walk over the index sees one value.
@@ -200,6 +221,7 @@ class StoreImpl final : public Store, public WatchHistory {
 
   // The writer's.
   bool in_txn_ = false;
+  bool tracks_sizes_ = false;
   bool abandoned_ = false;  // the open transaction will never end
   /// Invariant: each key lives.
   absl::flat_hash_map<const IndexedKey*, LeaseId> leases_;

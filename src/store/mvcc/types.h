@@ -35,6 +35,20 @@ struct KeyRange {
   }
 };
 
+/// An amount of live data. The bytes are those of the uncompressed records (RecordSize).
+struct Usage {
+  int64_t keys = 0;
+  int64_t bytes = 0;
+
+  Usage operator+(const Usage& other) const {
+    return {.keys = keys + other.keys, .bytes = bytes + other.bytes};
+  }
+  Usage operator-(const Usage& other) const {
+    return {.keys = keys - other.keys, .bytes = bytes - other.bytes};
+  }
+  bool operator==(const Usage&) const = default;
+};
+
 /// OutOfRange "mvcc: required revision has been compacted".
 absl::Status CompactedError();
 /// OutOfRange "mvcc: required revision is a future revision".

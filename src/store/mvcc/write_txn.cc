@@ -36,17 +36,25 @@ void StoreImpl::Txn::Put(std::string_view key, std::string_view value, LeaseId l
   KVORUM_CHECK(!ended_);
   FlushPack();
   const Revision revision = NextRevision();
+  const auto record_of = [&](KeyHistory::Life life) {
+    return Record{.key = key,
+                  .create_revision = life.created,
+                  .mod_revision = revision.main,
+                  .version = life.version,
+                  .value = value,
+                  .lease = lease};
+  };
   KeyIndex::PutResult put{};
   {
+    const auto size_of = [&](KeyHistory::Life life) { return RecordSize(record_of(life)); };
     absl::MutexLock lock(&store_.mutex_);
-    put = store_.index_.Put(key, revision);
+    put = store_.tracks_sizes_ ? store_.index_.PutSized(key, revision, size_of)
+                               : store_.index_.Put(key, revision);
   }
-  Bytes record = EncodeRecord({.key = key,
-                               .create_revision = put.life.created,
-                               .mod_revision = revision.main,
-                               .version = put.life.version,
-                               .value = value,
-                               .lease = lease});
+  Bytes record = EncodeRecord(record_of(put.life));
+  // After the index has changed, so that whoever sees the growth also sees the key.
+  if (store_.tracks_sizes_)
+    store_.AddGrowth({.keys = put.life.version == 1 ? 1 : 0, .bytes = static_cast<int64_t>(record.size())});
   store_.backend_->Put(backend::Bucket::kKey, RevisionKey(revision).view(), record);
   store_.BindLease(put.key, lease);
   ++puts_;
