@@ -224,6 +224,16 @@ groups:
           docs: history-conflict
           manual: See "History conflict" in share/doc/kvorum/manual/guide/troubleshooting.md
 
+      - alert: KvorumPrefixAlmostFull
+        expr: max by (job) (kvorum_problem_severity{code="prefix-full"}) >= 2
+        for: 5m
+        labels: { severity: warning, source: problems }
+        annotations:
+          summary: "A prefix in {{ $labels.job }} is close to its quota"
+          description: "At 100% the prefix refuses new keys. `kvorumctl quota list` names the prefix. Delete keys there, or raise the limit."
+          docs: prefix-quota-exceeded
+          manual: See "Prefix quota exceeded" in share/doc/kvorum/manual/guide/troubleshooting.md
+
       - alert: KvorumFileDescriptorsAlmostUsed
         expr: kvorum_problem_severity{code="open-files"} >= 2
         for: 10m

@@ -190,6 +190,7 @@ tests:
       - { series: 'kvorum_problem_severity{job="kvorum", instance="m1", code="archive-failing"}', values: "3x130" }
       - { series: 'kvorum_problem_severity{job="kvorum", instance="m1", code="archive-cut-short"}', values: "3x130" }
       - { series: 'kvorum_problem_severity{job="kvorum", instance="m1", code="archive-stopped"}', values: "3x130" }
+      - { series: 'kvorum_problem_severity{job="kvorum", instance="m1", code="prefix-full"}', values: "3x130" }
       - { series: 'kvorum_problem_severity{job="kvorum", instance="m1", code="flag-differs"}', values: "3x130" }
       # Autopilot is making room on m2, and its disk is worth only a note.
       - { series: 'kvorum_problem_severity{job="kvorum", instance="m2", code="disk-slow"}', values: "1x130" }
@@ -198,5 +199,5 @@ tests:
     promql_expr_test:
       - expr: count(count by (alertname) (ALERTS{alertstate="firing"} unless ALERTS{instance="m2"}))
         eval_time: 125m
-        exp_samples: [{ labels: "{}", value: 17 }]
+        exp_samples: [{ labels: "{}", value: 18 }]
       - { expr: 'ALERTS{instance="m2"}', eval_time: 125m, exp_samples: [] }

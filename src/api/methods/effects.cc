@@ -63,4 +63,9 @@ bool SettingsOnlyReads(std::string_view request) {
   return ParseRequest(request, settings) && settings.name().empty();
 }
 
+bool QuotasOnlyReads(std::string_view request) {
+  kvorumpb::QuotasRequest quotas;
+  return ParseRequest(request, quotas) && quotas.pattern().empty();
+}
+
 }  // namespace kvorum::api_methods

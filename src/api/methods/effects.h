@@ -15,5 +15,7 @@ bool AlarmOnlyReads(std::string_view request);
 bool DowngradeOnlyReads(std::string_view request);
 /// The request lists the settings.
 bool SettingsOnlyReads(std::string_view request);
+/// The request lists the prefix quotas.
+bool QuotasOnlyReads(std::string_view request);
 
 }  // namespace kvorum::api_methods

@@ -131,6 +131,8 @@ constexpr Method kMethods[] = {
     {"/kvorumpb.Console/Pause", kRoot, kWrite, kRelayed, {"console/pause"}, {.runs_on_learner = true}},
     {"/kvorumpb.Console/Settings", kRoot, kWrite, kRelayed, {"console/settings"},
      {.only_reads = &SettingsOnlyReads, .runs_on_learner = true}},
+    {"/kvorumpb.Console/Quotas", kRoot, kWrite, kRefused, {"console/quotas"},
+     {.only_reads = &QuotasOnlyReads, .runs_on_learner = true, .may_take_long = true}},
 
     {"/grpc.health.v1.Health/Check", kOpen, kRead, kServed, {}, {.is_exempt_from_overload = true}},
     {"/grpc.health.v1.Health/List", kOpen, kRead, kServed},

@@ -23,6 +23,8 @@ kvorum_library(api_v3
     lock_service.cc
     maintenance_service.cc
     propose.cc
+    quota_check.cc
+    quota_service.cc
     range.cc
     range_stream.cc
     request_stats.cc
@@ -37,7 +39,7 @@ kvorum_library(api_v3
     user_limits.cc
     watch_response.cc watch_sender.cc
     watch_service.cc
-  USES base api_methods admission config auth backend bbolt lock mvcc lease cluster http grpc tracing replication apply reads member
+  USES base api_methods admission config auth backend bbolt lock mvcc lease cluster http grpc tracing replication apply quotas reads member
   LIBS kvorum_proto OpenSSL::Crypto
   TESTS
     audit_test.cc

@@ -65,6 +65,7 @@ void Services::Register(grpc::Server* server) {
   RegisterHistory(core_.get(), server);
   RegisterConsole(core_.get(), server);
   RegisterSettings(core_.get(), server);
+  RegisterQuotas(core_.get(), server);
 }
 
 }  // namespace kvorum::api_v3

@@ -58,5 +58,6 @@ void RegisterElection(Core* core, grpc::Server* server);
 void RegisterHistory(Core* core, grpc::Server* server);
 void RegisterConsole(Core* core, grpc::Server* server);
 void RegisterSettings(Core* core, grpc::Server* server);
+void RegisterQuotas(Core* core, grpc::Server* server);
 
 }  // namespace kvorum::api_v3

@@ -6,12 +6,14 @@
 #include "api/v3/core.h"
 #include "api/v3/errors.h"
 #include "api/v3/long_read.h"
+#include "api/v3/quota_check.h"
 #include "api/v3/range.h"
 #include "api/v3/requests.h"
 #include "base/status.h"
 #include "store/apply/kv.h"
 #include "store/apply/read_cost.h"
 #include "store/auth/errors.h"
+#include "store/quotas/enforcer.h"
 
 namespace kvorum::api_v3 {
 namespace {
@@ -65,15 +67,30 @@ ApplyEstimate EstimateOf(const Call& call, std::string_view key, bool prev_kv) {
   return {.reads = {.memory_bytes = prev_kv ? call.member().reads().Open({}).RecordBytes(key) : 0}};
 }
 
+void ProposePut(Call call, const apply::PutRequestView& put, std::string_view encoded) {
+  if (absl::Status quota = call.member().writes().CheckQuota(apply::QuotaCost(put)); !quota.ok()) {
+    return call.Fail(quota);
+  }
+  const ApplyEstimate estimate = EstimateOf(call, put.key, put.prev_kv);
+  Propose(std::move(call), apply::RequestKind::kPut, encoded, estimate);
+}
+
 void Put(Call call) {
   const auto put = ParsePut(call.request());
   if (!put.ok()) return call.FailWith(put.status());
-  if (absl::Status quota = call.member().writes().CheckQuota(apply::QuotaCost(put->view)); !quota.ok()) {
-    return call.Fail(quota);
-  }
   const std::string_view encoded = put->encoded(call.request());
-  const ApplyEstimate estimate = EstimateOf(call, put->view.key, put->view.prev_kv);
-  Propose(std::move(call), apply::RequestKind::kPut, encoded, estimate);
+  if (call.member().prefix_quotas().SurelyFits(put->view))
+    return ProposePut(std::move(call), put->view, encoded);
+  // It is checked as a transaction with this one operation.
+  auto request = std::make_unique<ParsedTxn>();
+  request->encoded = put->reencoded;
+  apply::RequestOpView& op = request->view.success.emplace_back();
+  op.kind = apply::RequestOpView::Kind::kPut;
+  op.put = put->view;  // points into the call, which outlives the check
+  CheckPrefixQuotas(std::move(call), std::move(request), [](Call checked, std::unique_ptr<ParsedTxn> txn) {
+    const std::string_view body = txn->encoded.empty() ? checked.request() : std::string_view(txn->encoded);
+    ProposePut(std::move(checked), txn->view.success.front().put, body);
+  });
 }
 
 void DeleteRange(Call call) {
@@ -152,6 +169,18 @@ bool NamesKeys(const apply::TxnRequestView& txn) {
          std::ranges::any_of(txn.failure, names_keys);
 }
 
+/// `login`: whether the caller was admitted as a user.
+void ProposeTxn(Call call, std::unique_ptr<ParsedTxn> txn, const absl::Status& login) {
+  if (absl::Status quota = call.member().writes().CheckQuota(apply::QuotaCost(txn->view)); !quota.ok()) {
+    return call.Fail(quota);
+  }
+  if (login.ok()) return ProposeMeasured(std::move(call), apply::RequestKind::kTxn, std::move(txn));
+  if (login != auth::UserEmptyError()) return call.Fail(login);
+  // The entry will be refused, but its size and the alarms are checked first. Measuring the transaction would
+  // let anonymous callers cause work.
+  Propose(std::move(call), apply::RequestKind::kTxn, txn->encoded);
+}
+
 void Txn(Call call) {
   absl::StatusOr<std::unique_ptr<ParsedTxn>> parsed =
       ParseTxn(call.request(), call.core().options().max_txn_ops);
@@ -165,14 +194,12 @@ void Txn(Call call) {
       AnswerReadTxn(std::move(confirmed), std::move(txn));
     });
   }
-  if (absl::Status quota = call.member().writes().CheckQuota(apply::QuotaCost(txn.view)); !quota.ok()) {
-    return call.Fail(quota);
-  }
-  if (login.ok()) return ProposeMeasured(std::move(call), apply::RequestKind::kTxn, *std::move(parsed));
-  if (login != auth::UserEmptyError()) return call.Fail(login);
-  // The entry will be refused, but its size and the alarms are checked first. Measuring the transaction would
-  // let anonymous callers cause work.
-  Propose(std::move(call), apply::RequestKind::kTxn, txn.encoded);
+  if (!login.ok() || call.member().prefix_quotas().SurelyFits(txn.view))
+    return ProposeTxn(std::move(call), *std::move(parsed), login);
+  CheckPrefixQuotas(std::move(call), *std::move(parsed),
+                    [](Call checked, std::unique_ptr<ParsedTxn> fitting) {
+                      ProposeTxn(std::move(checked), std::move(fitting), absl::OkStatus());
+                    });
 }
 
 /// Answers when the removal is finished and on disk here.

@@ -3,6 +3,7 @@
 #include "api/v3/call.h"
 #include "api/v3/core.h"
 #include "api/v3/errors.h"
+#include "api/v3/settings_calls.h"
 #include "base/status.h"
 #include "base/utf8.h"
 #include "fmt/format.h"
@@ -144,17 +145,6 @@ void Describe(const ClusterHealth& health, const Descriptor& descriptor, const s
   }
 }
 
-/// Polls the other members, and continues on the call's loop.
-void WithFreshView(Call call, absl::AnyInvocable<void(Call, const ClusterHealth&)> then) {
-  member::Member& member = call.member();
-  http::Loop& loop = call.loop();
-  member.health().Poll(member.options().election_timeout, std::nullopt,
-                       [&member, &loop, call = std::move(call), then = std::move(then)]() mutable {
-                         loop.Post([health = member.health().Current(), call = std::move(call),
-                                    then = std::move(then)]() mutable { then(std::move(call), health); });
-                       });
-}
-
 void ReplyWithSettings(Call call, const ClusterHealth& health) {
   const settings::Settings in_force = health::Reconcile(health);
   kvorumpb::SettingsResponse response;
@@ -172,13 +162,8 @@ void Settings(Call call) {
   WithFreshView(std::move(call), [request](Call seen, const ClusterHealth& health) {
     const absl::StatusOr<settings::Settings> change = ChangeFor(health, request);
     if (!change.ok()) return seen.FailWith(change.status());
-    member::Writes& writes = seen.member().writes();
-    auto answer = AnswerOnLoop<absl::Status>(std::move(seen), [](Call changed, const absl::Status&) {
-      WithFreshView(std::move(changed), &ReplyWithSettings);
-    });
-    writes.ProposeControl(
-        *change, member::Leader::kAny,
-        [answer = std::move(answer)](const apply::Result& result) mutable { answer(result.status); });
+    ProposeSettings(std::move(seen), *change,
+                    [](Call changed) { WithFreshView(std::move(changed), &ReplyWithSettings); });
   });
 }
 
@@ -189,12 +174,9 @@ void Pause(Call call) {
   const settings::Value value{.number = request.pause() ? 1 : 0, .is_by_command = true};
   if (const std::string why = WhyRefused(member.health().Current(), settings::kPaused, value); !why.empty())
     return call.FailWith(absl::FailedPreconditionError("kvorum: " + why));
-  auto answer = AnswerOnLoop<absl::Status>(std::move(call), [](Call changed, const absl::Status&) {
+  ProposeSettings(std::move(call), settings::ChangeOf(settings::kPaused, value), [](Call changed) {
     changed.Reply(changed.member().current_revision(), changed.member().status().term, "");
   });
-  member.writes().ProposeControl(
-      settings::ChangeOf(settings::kPaused, value), member::Leader::kAny,
-      [answer = std::move(answer)](const apply::Result& result) mutable { answer(result.status); });
 }
 
 }  // namespace

@@ -44,6 +44,7 @@ kvorum_library(cmd_kvorumctl UNSANITIZED COLD
     pager.cc
     pod_commands.cc
     process.cc
+    quota_commands.cc
     role_commands.cc
     session.cc
     settings_command.cc
@@ -55,7 +56,7 @@ kvorum_library(cmd_kvorumctl UNSANITIZED COLD
     usage.cc
     user_commands.cc
     watch_command.cc
-  USES base config http grpc lock health client cmd_cli cmd_chart
+  USES base config http grpc lock settings health client cmd_cli cmd_chart
   LIBS kvorum_proto OpenSSL::SSL OpenSSL::Crypto Boost::json
   TESTS
     differences_test.cc

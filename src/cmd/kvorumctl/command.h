@@ -58,6 +58,7 @@ std::vector<Command> TopCommands();
 std::vector<Command> ContextCommands();
 std::vector<Command> AutopilotCommands();
 std::vector<Command> SettingsCommands();
+std::vector<Command> QuotaCommands();
 std::vector<Command> PodCommands();
 
 }  // namespace kvorum::ctl

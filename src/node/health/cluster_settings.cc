@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "store/settings/descriptors.h"
+#include "store/settings/quota_rules.h"
 
 namespace kvorum::health {
 namespace {
@@ -154,6 +155,7 @@ Settings Reconcile(const ClusterHealth& health) {
     reconciled.values.erase(std::string(name));
     if (const std::optional<settings::Value> value = Reconcile(health, name)) reconciled.Set(name, *value);
   }
+  settings::DropDeletedQuotaRules(reconciled);
   return reconciled;
 }
 
@@ -174,6 +176,16 @@ const MemberHealth* FindMemberWithoutSettings(const ClusterHealth& health) {
   const auto found = std::ranges::find_if(health.members, [all_have_reported](const MemberHealth& member) {
     if (member.report || member.last_profile) return member.profile().quota_bytes == 0;
     return (member.versions && member.versions->kvorum.empty()) || (HasRun(member) && !all_have_reported);
+  });
+  return found == health.members.end() ? nullptr : &*found;
+}
+
+const MemberHealth* FindMemberWithoutPrefixQuotas(const ClusterHealth& health) {
+  const auto found = std::ranges::find_if(health.members, [](const MemberHealth& member) {
+    // A member that waits for its repair reports only its flags.
+    if (member.is_waiting) return false;
+    if (member.report || member.last_profile) return !member.profile().enforces_prefix_quotas;
+    return member.versions && member.versions->kvorum.empty();
   });
   return found == health.members.end() ? nullptr : &*found;
 }

@@ -39,6 +39,9 @@ std::optional<int64_t> SettingInForce(const ClusterHealth& health, std::string_v
 /// A member that runs etcd or a release up to 0.3, or may do so. Null if all members follow the settings.
 const MemberHealth* FindMemberWithoutSettings(const ClusterHealth& health);
 
+/// A member that is known to run etcd or a release up to 1.0.0, or null.
+const MemberHealth* FindMemberWithoutPrefixQuotas(const ClusterHealth& health);
+
 /// Whether `member` is defragmented automatically: by the setting, or in a mixed cluster by its own flag.
 bool MaintainsSpace(const ClusterHealth& health, const MemberHealth& member);
 

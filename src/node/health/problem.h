@@ -48,6 +48,7 @@ enum class Code : uint8_t {
   kArchiveCutShort,
   kArchiveStopped,
   kV2Open,
+  kPrefixFull,
   // Only `kvorumctl doctor` can find these.
   kEmptyPassword,
   kClockSkew,
@@ -69,8 +70,8 @@ inline constexpr auto kCodeNames =
                                      "disk-slow",           "open-files",          "overloaded",
                                      "certificate-expires", "archive-failing",     "archive-behind",
                                      "archive-cut-short",   "archive-stopped",     "v2-open",
-                                     "empty-password",      "clock-skew",          "member-error",
-                                     "not-checked",         "archive-range"});
+                                     "prefix-full",         "empty-password",      "clock-skew",
+                                     "member-error",        "not-checked",         "archive-range"});
 static_assert(kCodeNames.size() == static_cast<size_t>(Code::kArchiveRange) + 1);
 constexpr std::string_view NameOf(Code code) { return kCodeNames[static_cast<size_t>(code)]; }
 

@@ -11,6 +11,7 @@
 #include "node/health/setting_advice.h"
 #include "node/health/summary.h"
 #include "store/settings/descriptors.h"
+#include "store/settings/quota_rules.h"
 
 namespace kvorum::health {
 namespace {
@@ -39,6 +40,7 @@ class ClusterProblems {
     Encryption(in_force.Find(settings::kPeerEncryption));
     Compression();
     Archive();
+    PrefixQuotas();
     Releases();
   }
 
@@ -202,6 +204,32 @@ class ClusterProblems {
         fmt::format("To continue the archive, restart the members with {}.\n"
                     "If the archive is no longer wanted, run `kvorumctl settings reset archive`.",
                     SettingFor(health_, "archive")));
+  }
+
+  /// Names no prefix, because every user may see the problems.
+  void PrefixQuotas() {
+    bool has_rules = false;
+    double percent = 0;
+    for (const MemberHealth& member : health_.members) {
+      // A member that is catching up has old rules and old data.
+      if (!member.report || !member.report->vitals || member.report->is_starting) continue;
+      has_rules = has_rules || member.report->vitals->prefix_quota_rules > 0;
+      percent = std::max(percent, member.report->vitals->fullest_prefix_percent);
+    }
+    if (percent >= settings::kNearlyFullPercent) {
+      Add(Code::kPrefixFull, Severity::kWarning,
+          fmt::format("a prefix uses {:.0f}% of its quota{}", percent,
+                      percent >= 100 ? ", so new keys are refused there" : ""),
+          "`kvorumctl quota list` names the prefix. Delete keys there, or raise the limit with `kvorumctl "
+          "quota set`.");
+    }
+    if (const MemberHealth* const old = FindMemberWithoutPrefixQuotas(health_); has_rules && old != nullptr) {
+      Add(Code::kFlagDiffers, Severity::kWarning,
+          fmt::format("the cluster has prefix quotas, but {} runs etcd or an earlier release, and lets its "
+                      "clients exceed them",
+                      LabelIn(health_, *old)),
+          "Upgrade that member, or remove the quotas with `kvorumctl quota delete`.", old->id);
+    }
   }
 
   void Releases() {

@@ -104,6 +104,7 @@ struct Profile {
   bool is_after_0_2 = false;
   std::vector<std::string> absent_flags{};  ///< the settings whose value here is only the default
   std::string config_file{};                ///< if set, the member ignores flags
+  bool enforces_prefix_quotas = false;      ///< false from releases up to 1.0.0
 
   /// Whether --voters was set. Release 0.2 does not report that, so any non-default value counts as set.
   bool has_explicit_voters() const { return are_voters_given || voters != kDefaultVoters; }

@@ -6,6 +6,7 @@
 #include "base/utf8.h"
 #include "node/health/problems.h"
 #include "node/health/summary.h"
+#include "store/settings/quota_rules.h"
 
 namespace kvorum::health {
 namespace {
@@ -75,6 +76,8 @@ void Encode(const Vitals& vitals, kvorumpb::Vitals& encoded) {
   encoded.set_is_archive_cut_short(vitals.is_archive_cut_short);
   encoded.set_lacks_archive(vitals.lacks_archive);
   encoded.set_is_peer_issuer_valid(vitals.is_peer_issuer_valid);
+  encoded.set_prefix_quota_rules(vitals.prefix_quota_rules);
+  encoded.set_fullest_prefix_percent(vitals.fullest_prefix_percent);
   encoded.set_archive_lag(vitals.archive_lag);
   for (const auto& [kind, certificate] : vitals.certificates) {
     kvorumpb::Vitals::Certificate& added = *encoded.add_certificates();
@@ -101,7 +104,9 @@ Vitals Decode(const kvorumpb::Vitals& encoded) {
                 .is_archive_cut_short = encoded.is_archive_cut_short(),
                 .lacks_archive = encoded.lacks_archive(),
                 .archive_lag = encoded.archive_lag(),
-                .is_peer_issuer_valid = encoded.is_peer_issuer_valid()};
+                .is_peer_issuer_valid = encoded.is_peer_issuer_valid(),
+                .prefix_quota_rules = encoded.prefix_quota_rules(),
+                .fullest_prefix_percent = encoded.fullest_prefix_percent()};
   for (const auto& certificate : encoded.certificates())
     vitals.certificates[certificate.kind()] = {certificate.seconds_left(), certificate.lifetime_seconds()};
   return vitals;
@@ -171,6 +176,7 @@ kvorumpb::Profile EncodeProfile(const Profile& profile) {
   encoded.set_is_after_0_2(profile.is_after_0_2);
   for (const std::string& name : profile.absent_flags) encoded.add_absent_flags(name);
   encoded.set_config_file(ToUtf8(profile.config_file));
+  encoded.set_enforces_prefix_quotas(profile.enforces_prefix_quotas);
   return encoded;
 }
 
@@ -187,7 +193,8 @@ Profile DecodeProfile(const kvorumpb::Profile& encoded) {
           .quota_bytes = encoded.quota_bytes(),
           .is_after_0_2 = encoded.is_after_0_2(),
           .absent_flags = {encoded.absent_flags().begin(), encoded.absent_flags().end()},
-          .config_file = encoded.config_file()};
+          .config_file = encoded.config_file(),
+          .enforces_prefix_quotas = encoded.enforces_prefix_quotas()};
 }
 
 kvorumpb::MemberReport EncodeReport(const MemberHealth& member) {
@@ -323,7 +330,8 @@ kvorumpb::MembersResponse EncodeView(const ClusterHealth& health) {
   view.set_quorum(static_cast<int32_t>(health.quorum()));
   view.set_failure_tolerance(health.FailureTolerance());
   view.set_is_paused(health.is_paused());
-  view.set_settings(settings::Encode(health.settings));
+  // Every user may ask for the view.
+  view.set_settings(settings::Encode(settings::WithoutQuotaRules(health.settings)));
   view.set_runs_itself(health.runs_itself());
   view.set_service(std::string(NameOf(health.service())));
   view.set_summary(ToUtf8(Summary(health)));
@@ -342,6 +350,8 @@ kvorumpb::MembersResponse EncodeView(const ClusterHealth& health) {
   for (const MemberHealth& member : health.members) {
     kvorumpb::MemberReport& report = *view.add_members() = EncodeReport(member);
     report.clear_followers();
+    if (!report.settings().empty())
+      report.set_settings(settings::Encode(settings::WithoutQuotaRules(member.report->settings)));
     report.set_may_stop(health.MayStop(member));
     report.set_state(std::string(NameOf(StateOf(health, member))));
     if (member.progress) *report.mutable_progress() = Encode(member.id, *member.progress);

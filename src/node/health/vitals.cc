@@ -23,10 +23,12 @@ constexpr std::string_view kArchiveLag = "kvorum_archive_lag_seconds";
 constexpr std::string_view kExpiry = "kvorum_certificate_expiry_timestamp_seconds";
 constexpr std::string_view kLifetime = "kvorum_certificate_lifetime_seconds";
 constexpr std::string_view kRefusedConnections = "kvorum_connections_refused_total";
-constexpr std::string_view kAll[] = {kLifetime, kRefusedConnections, kSyncs,          kCommits,
-                                     kRefused,  kOpenFiles,          kMaxFiles,       kAwaitsRepair,
-                                     kV2Open,   kCompresses,         kArchiveFailing, kArchiveLag,
-                                     kExpiry,   kKeepsFiles,         kImportedBytes,  kArchiveCutShort};
+constexpr std::string_view kPrefixQuotaRules = "kvorum_prefix_quota_rules";
+constexpr std::string_view kFullestPrefix = "kvorum_prefix_quota_max_used_percent";
+constexpr std::string_view kAll[] = {
+    kLifetime, kRefusedConnections, kSyncs,         kCommits,         kRefused,          kOpenFiles,
+    kMaxFiles, kAwaitsRepair,       kV2Open,        kCompresses,      kArchiveFailing,   kArchiveLag,
+    kExpiry,   kKeepsFiles,         kImportedBytes, kArchiveCutShort, kPrefixQuotaRules, kFullestPrefix};
 
 // With fewer observations, a single slow one would decide.
 constexpr double kEnoughForMean = 5;
@@ -59,7 +61,9 @@ Vitals ReadVitals(const Samples& now, const Samples* before, WallTime time) {
                 .is_archive_failing = now.Sum(kArchiveFailing) > 0,
                 .is_archive_cut_short = now.Sum(kArchiveCutShort) > 0,
                 .lacks_archive = !now.Has(kArchiveLag),
-                .archive_lag = now.Sum(kArchiveLag)};
+                .archive_lag = now.Sum(kArchiveLag),
+                .prefix_quota_rules = now.Sum(kPrefixQuotaRules),
+                .fullest_prefix_percent = now.Sum(kFullestPrefix)};
   // The buckets double in size, so this is the lower bound of the bucket.
   if (recent(kSyncs, "_count") >= kEnoughForP99)
     vitals.p99_sync = now.Quantile(std::string(kSyncs), 0.99, before).value_or(0) / 2;

@@ -42,6 +42,8 @@ struct Vitals {
   double archive_lag = 0;      ///< in seconds
   /// An unexpired CA has signed the member's own peer certificate. False from releases up to 1.0.0.
   bool is_peer_issuer_valid = false;
+  double prefix_quota_rules = 0;
+  double fullest_prefix_percent = 0;  ///< of that prefix's quota
   struct Certificate {
     int64_t seconds_left = 0;
     int64_t lifetime_seconds = 0;  ///< 0 if unknown

@@ -20,6 +20,7 @@ kvorum_library(member
     pending_requests.cc
     proposer.cc
     publisher.cc
+    quota_monitor.cc
     renewal_forwarder.cc
     snapshot_installer.cc
     stall_monitor.cc
@@ -28,7 +29,7 @@ kvorum_library(member
     v2_gate.cc
     value_compressor.cc
     writes.cc
-  USES base compression raft replication wal snap backend mvcc v2store lease auth cluster health recovery apply reads
+  USES base compression raft replication wal snap backend mvcc v2store lease auth cluster health recovery apply quotas reads
   LIBS kvorum_proto
   TESTS
     byte_limits_test.cc

@@ -23,6 +23,10 @@
 #include "store/auth/simple_tokens.h"
 #include "store/cluster/cluster.h"
 
+namespace kvorum::quotas {
+class Enforcer;
+}  // namespace kvorum::quotas
+
 namespace kvorum::member {
 
 /// What a member goes on from: a log, read from disk or made by bootstrap, and whose member it is.
@@ -137,6 +141,7 @@ class Member {
   int64_t current_revision() { return reads().current_revision(); }
   virtual const cluster::Cluster& cluster() const = 0;
   virtual std::vector<apply::Alarm> alarms() const = 0;  ///< by member, then type
+  virtual const quotas::Enforcer& prefix_quotas() const = 0;
   virtual const lease::Lessor& lessor() const = 0;
   virtual const auth::Store& auth() const = 0;
   virtual auth::SimpleTokens& tokens() = 0;

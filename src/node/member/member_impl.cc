@@ -75,7 +75,12 @@ StateObserver::Hooks MemberImpl::HooksOfState() {
   return {
       .on_removed =
           [this] { ports_.apply_executor->PostAfter(kRemovedDelay, [this] { peer_gate_->OnRemoved(); }); },
-      .on_cluster_change = [this] { OnClusterChange(); },
+      .on_cluster_change =
+          [this] {
+            OnClusterChange();
+            // Open has to load the store first.
+            if (quotas_ != nullptr) FollowQuotas();
+          },
       .on_compaction = [this] { compactor_->Run(); },
       .on_digest_request =
           [this](uint64_t index) {
@@ -127,6 +132,9 @@ absl::Status MemberImpl::Open(StartState start) {
   KVORUM_RETURN_IF_ERROR(state_.Open(*start.log));
   state_.store().watch_hub().SetBehindCallback(
       [this] { ports_.background_executor->Post([this] { CatchUpWatchers(); }); });
+  quotas_ = std::make_unique<quotas::Enforcer>(&state_.store(), metrics_.registry());
+  quota_monitor_ = std::make_unique<QuotaMonitor>(quotas_.get(), ports_.background_executor,
+                                                  metrics_.registry(), ports_.logger);
   return OpenLoop(std::move(start));
 }
 
@@ -235,6 +243,7 @@ void MemberImpl::Start(absl::AnyInvocable<void()> ready) {
   KVORUM_LOG(*ports_.logger, kInfo, "starting etcd server", LogField::Id("local-member-id", id().value()),
              {"local-server-version", kApiVersion}, LogField::Id("cluster-id", cluster_id().value()),
              {"cluster-version", version.empty() ? "to_be_decided" : version.substr(0, version.rfind('.'))});
+  FollowQuotas();
   apply_loop_->Start();
   health_.Start();
   stalls_.Start();
@@ -272,6 +281,10 @@ void MemberImpl::OnClusterChange() {
   health_.OnChange();
 }
 
+void MemberImpl::FollowQuotas() {
+  if (quotas_->Follow(state_.cluster().settings())) quota_monitor_->Restart();
+}
+
 identity::HistoryId MemberImpl::history_id() const {
   const absl::MutexLock lock(&mutex_);
   return history_id_;
@@ -281,6 +294,7 @@ void MemberImpl::Stop(absl::AnyInvocable<void()> done) {
   stopped_.store(true);
   health_.Stop();
   stalls_.Stop();
+  quota_monitor_->Stop();
   peer_gate_->Stop();
   database_->Stop();
   lease_requests_->Stop();

@@ -20,6 +20,7 @@
 #include "node/member/pending_requests.h"
 #include "node/member/proposer.h"
 #include "node/member/publisher.h"
+#include "node/member/quota_monitor.h"
 #include "node/member/shared_state.h"
 #include "node/member/snapshot_installer.h"
 #include "node/member/stall_monitor.h"
@@ -72,6 +73,7 @@ class MemberImpl final : public Member {
 
   v2store::Store& v2_store() override { return state_.v2().store(); }
   const History* history() const override { return ports_.history; }
+  const quotas::Enforcer& prefix_quotas() const override { return *quotas_; }
   const lease::Lessor& lessor() const override { return state_.lessor(); }
   const cluster::Cluster& cluster() const override { return state_.cluster(); }
   const auth::Store& auth() const override { return state_.auth(); }
@@ -90,6 +92,7 @@ class MemberImpl final : public Member {
   void StopParts(absl::AnyInvocable<void()> done);
   void OnLeading();
   void OnClusterChange();
+  void FollowQuotas();
   void CatchUpWatchers();
   void RaiseNoSpace();
 
@@ -118,6 +121,8 @@ class MemberImpl final : public Member {
   StallMonitor stalls_{options_, PortsOfStalls()};
   Digests digests_{&state_, ports_};
   health::Repair repair_;  // constant after Open
+  std::unique_ptr<quotas::Enforcer> quotas_;
+  std::unique_ptr<QuotaMonitor> quota_monitor_;
   std::unique_ptr<Compactor> compactor_;
   std::unique_ptr<SnapshotInstaller> installer_;
   std::unique_ptr<ApplyLoop> apply_loop_;

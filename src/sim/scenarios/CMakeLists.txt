@@ -13,6 +13,7 @@ kvorum_library(sim_scenarios SLOW
     fork_scenario_test.cc
     lease_scenario_test.cc
     membership_scenario_test.cc
+    quota_scenario_test.cc
     read_scenario_test.cc
     repair_scenario_test.cc
     start_scenario_test.cc

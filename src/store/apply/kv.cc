@@ -283,14 +283,16 @@ class TxnRun {
   TxnRun(Read read, mvcc::WriteTxn* txn, int64_t revision) : read_(read), txn_(txn), revision_(revision) {}
 
   /// Chooses the branch of `request` and of each nested transaction, depth first.
-  absl::Status Choose(const TxnRequestView& request) {
+  /// Appends the chosen puts to `puts`, unless that is null.
+  absl::Status Choose(const TxnRequestView& request, std::vector<const PutRequestView*>* puts = nullptr) {
     bool holds = true;
     for (size_t i = 0; holds && i < request.compare.size(); ++i) {
       KVORUM_ASSIGN_OR_RETURN(holds, Holds(read_, request.compare[i]));
     }
     path_.push_back(holds);
     for (const RequestOpView& op : holds ? request.success : request.failure) {
-      if (op.kind == RequestOpView::Kind::kTxn) KVORUM_RETURN_IF_ERROR(Choose(*op.txn));
+      if (op.kind == RequestOpView::Kind::kTxn) KVORUM_RETURN_IF_ERROR(Choose(*op.txn, puts));
+      if (puts != nullptr && op.kind == RequestOpView::Kind::kPut) puts->push_back(&op.put);
     }
     return absl::OkStatus();
   }
@@ -451,6 +453,17 @@ absl::StatusOr<KvReply> ReadTxn(mvcc::Store& store, const TxnRequestView& reques
     const bool overtaken = mvcc::IsCompacted(reply.status()) && store.compact_revision() > revision;
     if (!overtaken || attempt == kAttempts) return reply;
   }
+}
+
+absl::StatusOr<std::vector<const PutRequestView*>> ChosenPuts(mvcc::Store& store,
+                                                              const TxnRequestView& request) {
+  auto read = [&store](mvcc::RangeOptions options) {
+    options.is_uncounted = true;
+    return store.Range(options);
+  };
+  std::vector<const PutRequestView*> puts;
+  KVORUM_RETURN_IF_ERROR(TxnRun(read, nullptr, store.current_revision()).Choose(request, &puts));
+  return puts;
 }
 
 absl::StatusOr<KvReply> ReadRange(mvcc::Store& store, const RangeRequestView& request) {

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -45,6 +46,11 @@ absl::StatusOr<KvReply> ApplyTxn(mvcc::Store& store, const mvcc::LeaseBinder& le
 /// Ends with Cancelled soon after `cancelled` is set.
 absl::StatusOr<KvReply> ReadTxn(mvcc::Store& store, const TxnRequestView& request,
                                 const std::atomic<bool>* cancelled = nullptr);
+
+/// The puts that `request` would execute on the store as it is now. Reads only what the comparisons need.
+/// Thread-safe. The results point into `request`.
+absl::StatusOr<std::vector<const PutRequestView*>> ChosenPuts(mvcc::Store& store,
+                                                              const TxnRequestView& request);
 
 /// Answers a range without the log. Thread-safe. The caller confirms the read first.
 absl::StatusOr<KvReply> ReadRange(mvcc::Store& store, const RangeRequestView& request);

@@ -29,16 +29,6 @@ std::optional<mvcc::RangeOptions> ReadOf(const RequestOpView& op) {
   return std::nullopt;
 }
 
-/// Calls `visit` with the operations of both branches, and of the transactions inside them.
-void ForEachOp(const TxnRequestView& txn, absl::FunctionRef<void(const RequestOpView&)> visit) {
-  for (const auto* ops : {&txn.success, &txn.failure}) {
-    for (const RequestOpView& op : *ops) {
-      visit(op);
-      if (op.kind == RequestOpView::Kind::kTxn) ForEachOp(*op.txn, visit);
-    }
-  }
-}
-
 /// The puts of a transaction. Later ranges in the same transaction can read them.
 class OwnPuts {
  public:

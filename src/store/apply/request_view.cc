@@ -219,6 +219,15 @@ std::optional<TxnRequestView> ParseTxnRequest(std::string_view encoded) {
   return ParseAs<TxnRequestView>(encoded);
 }
 
+void ForEachOp(const TxnRequestView& txn, absl::FunctionRef<void(const RequestOpView&)> visit) {
+  for (const auto* ops : {&txn.success, &txn.failure}) {
+    for (const RequestOpView& op : *ops) {
+      visit(op);
+      if (op.kind == RequestOpView::Kind::kTxn) ForEachOp(*op.txn, visit);
+    }
+  }
+}
+
 bool IsReadOnly(const TxnRequestView& txn) { return OnlyRanges(txn.success) && OnlyRanges(txn.failure); }
 
 bool IsSerializable(const TxnRequestView& txn) {

@@ -6,6 +6,7 @@
 #include <string_view>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "base/ids.h"
 #include "store/apply/request.h"
 
@@ -87,6 +88,9 @@ std::optional<DeleteRangeRequestView> ParseDeleteRangeRequest(std::string_view e
 std::optional<TxnRequestView> ParseTxnRequest(std::string_view encoded);
 /// Transactions inside one another beyond this are malformed: they are walked over by recursion.
 inline constexpr int kMaxTxnDepth = 1000;
+
+/// Calls `visit` with the operations of both branches, and of the transactions inside them.
+void ForEachOp(const TxnRequestView& txn, absl::FunctionRef<void(const RequestOpView&)> visit);
 
 /// Only ranges at the top level: nothing that has to go through the log (an empty transaction included).
 bool IsReadOnly(const TxnRequestView& txn);

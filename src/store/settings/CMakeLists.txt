@@ -1,4 +1,4 @@
 kvorum_library(settings COLD
-  SRCS descriptors.cc settings.cc syntax.cc
+  SRCS descriptors.cc quota_rules.cc settings.cc syntax.cc
   USES base config
-  TESTS descriptors_test.cc settings_test.cc)
+  TESTS descriptors_test.cc quota_rules_test.cc settings_test.cc)

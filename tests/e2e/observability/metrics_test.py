@@ -240,6 +240,14 @@ def a_member_with_a_slow_disk(new_cluster, scraper):
     scraper.wait(members.members, repeat=fall_behind)
 
 
+@moves("kvorum_prefix_quota_max_used_percent kvorum_prefix_quota_refused_total kvorum_prefix_quota_rules")
+def a_prefix_quota(new_cluster, scraper):
+    (member,) = new_cluster(["kvorum"]).start().members
+    scraper.scrape(member)
+    call(member, "console/quotas", {"pattern": "a/", "max_keys": "1"})
+    scraper.wait([member], repeat=lambda: member.client().put(f"a/{noise(20)}", "v"))
+
+
 @moves("""kvorum_archive_cut_short kvorum_archive_failing kvorum_archive_failures_total kvorum_archive_lag_seconds kvorum_archive_position
     kvorum_archive_restorable_from_timestamp_seconds kvorum_archive_restorable_to_timestamp_seconds""")
 def an_archive(new_cluster, scraper):

@@ -172,6 +172,18 @@ def full_database(site, kinds, variant=""):
     site.do("del", "--prefix", "data/")
 
 
+@row("prefix-full", "del", "/tenants/a/0")
+@row("prefix-full", "quota", "set", "/tenants/*/", "--keys=6", name="with a higher limit")
+def a_nearly_full_prefix(site, *remedy):
+    site.start("k")
+    site.do("quota", "set", "/tenants/*/", "--keys=5")
+    for number in range(4):
+        site.do("put", f"/tenants/a/{number}", "v")
+    yield
+    assert "/tenants/a/" in site.run("quota", "list").stdout
+    site.do(*remedy)
+
+
 @row("database-fragmented")
 def deleted_data(site):
     site.start("k")

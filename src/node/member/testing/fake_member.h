@@ -15,6 +15,7 @@
 #include "store/backend/memory_backend.h"
 #include "store/lease/lessor.h"
 #include "store/mvcc/store.h"
+#include "store/quotas/enforcer.h"
 
 namespace kvorum::member::testing {
 
@@ -39,6 +40,7 @@ class FakeMember final : public Member, Writes, Leases, Membership, Database {
       });
     });
     reads_ = std::make_unique<FakeReads>(this);
+    quotas_ = std::make_unique<quotas::Enforcer>(store_.get(), &quota_metrics_);
     state_ = {.leader = id_,
               .term = 2,
               .committed_index = 9,
@@ -174,6 +176,8 @@ class FakeMember final : public Member, Writes, Leases, Membership, Database {
   void WaitCompacted(int64_t, absl::AnyInvocable<void(absl::Status)> done) override {
     executor_.Post([done = std::move(done), status = compacted_status]() mutable { done(status); });
   }
+  const quotas::Enforcer& prefix_quotas() const override { return *quotas_; }
+  quotas::Enforcer& mutable_prefix_quotas() { return *quotas_; }
   v2store::Store& v2_store() override { return v2_store_; }
   void Defragment(absl::AnyInvocable<void(absl::Status)> done) override {
     executor_.Post([done = std::move(done), status = defragment_status]() mutable { done(status); });
@@ -303,6 +307,8 @@ class FakeMember final : public Member, Writes, Leases, Membership, Database {
   std::unique_ptr<lease::Lessor> lessor_;
   std::unique_ptr<mvcc::Store> store_;
   std::unique_ptr<FakeReads> reads_;
+  metrics::Registry quota_metrics_;
+  std::unique_ptr<quotas::Enforcer> quotas_;
   v2store::Store v2_store_{&SystemClock()};
   absl::Mutex writer_mutex_;  // the store has one writer
   mutable absl::Mutex mutex_;
