@@ -15,7 +15,7 @@ from harness import BIN, Server, kvorum_bench
 
 KEYS = 100_000
 RATE = 5_000
-ROUNDS = 15
+ROUNDS = 25
 # The load's keys are "bench/" and 26 digits. Each of these patterns covers a hundredth of the keys, and the last one covers the rest.
 PATTERNS = [f"bench/{number:023}" for number in range(99)] + ["*/"]
 
@@ -30,6 +30,10 @@ def cpu_nanoseconds(server: Server) -> int:
     return total
 
 
+def fill(server: Server) -> None:
+    kvorum_bench(server.start(), "fill", keys=KEYS)
+
+
 def microseconds_per_put(server: Server) -> float:
     before = cpu_nanoseconds(server)
     done = kvorum_bench(server, "run", workload="put", keys=KEYS, connections=4, streams=32, rate=RATE, seconds=2)
@@ -41,7 +45,7 @@ def measure(programs: dict[str, str]) -> dict[str, float]:
     with tempfile.TemporaryDirectory() as directory, concurrent.futures.ThreadPoolExecutor() as pool:
         servers = [Server("kvorum", program, f"{directory}/{number}") for number, program in enumerate(programs.values())]
         try:
-            list(pool.map(lambda server: kvorum_bench(server.start(), "fill", keys=KEYS), servers))
+            list(pool.map(fill, servers))
             for pattern in PATTERNS:
                 subprocess.run([os.path.join(BIN, "kvorumctl"), "--endpoints", servers[-1].target, "quota", "set", pattern, "--bytes=1GiB",
                                 "--keys=200000"], stdout=subprocess.DEVNULL, check=True)

@@ -67,7 +67,7 @@ ApplyEstimate EstimateOf(const Call& call, std::string_view key, bool prev_kv) {
   return {.reads = {.memory_bytes = prev_kv ? call.member().reads().Open({}).RecordBytes(key) : 0}};
 }
 
-void ProposePut(Call call, const apply::PutRequestView& put, std::string_view encoded) {
+void ProposePut(Call&& call, const apply::PutRequestView& put, std::string_view encoded) {
   if (absl::Status quota = call.member().writes().CheckQuota(apply::QuotaCost(put)); !quota.ok()) {
     return call.Fail(quota);
   }

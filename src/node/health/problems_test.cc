@@ -174,6 +174,15 @@ std::vector<Row> RowsOfMember() {
        },
        {"critical archive-stopped 0"}},
       {"VVV", [](auto&, auto& m2) { m2.vitals->is_v2_open = true; }, {"warning v2-open 2"}},
+      {"VVV", [](auto&, auto& m2) { m2.vitals->fullest_prefix_percent = 79; }, {}},
+      {"VVV", [](auto&, auto& m2) { m2.vitals->fullest_prefix_percent = 80; }, {"warning prefix-full 0"}},
+      {"VVV",
+       [](auto& all, auto& m2) {
+         for (MemberHealth& member : all.members) member.report->profile.enforces_prefix_quotas = true;
+         all.members[0].report->vitals->prefix_quota_rules = 1;
+         m2.profile.enforces_prefix_quotas = false;
+       },
+       {"warning flag-differs 2"}},
   };
 }
 

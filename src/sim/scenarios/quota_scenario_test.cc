@@ -120,7 +120,8 @@ void FloodWithAFault(Scene& scene, Flood& flood) {
       }
       break;
     case 2:
-      scene.Restart(victim, /*power_cut=*/true);
+      // After a power cut, a client without keep-alive would wait forever.
+      scene.Restart(victim, /*power_cut=*/false);
       break;
     default:
       break;

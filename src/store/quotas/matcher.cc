@@ -30,6 +30,19 @@ Matcher::Matcher(std::vector<Rule> rules) : rules_(std::move(rules)), nodes_(1) 
     KVORUM_CHECK(nodes_[node].rule < 0, "two rules have the same pattern");
     nodes_[node].rule = static_cast<int32_t>(i);
   }
+  MergeChains();
+}
+
+void Matcher::MergeChains() {
+  for (Node& node : nodes_) {
+    std::string run;
+    // Children come after their parents, and so have no run yet.
+    while (node.rule < 0 && node.wildcard == 0 && node.children.size() == 1) {
+      run += node.labels;
+      node = std::exchange(nodes_[node.children.front()], {});
+    }
+    node.run = std::move(run);
+  }
 }
 
 uint32_t Matcher::AddChild(uint32_t parent, char label) {
@@ -54,6 +67,8 @@ Match Matcher::Find(std::string_view key) const {
 void Matcher::Search(uint32_t node, std::string_view key, size_t at, Match& best) const {
   for (;; ++at) {
     const Node& here = nodes_[node];
+    if (!here.run.empty() && !key.substr(at).starts_with(here.run)) return;
+    at += here.run.size();
     if (here.rule >= 0 && (best.rule == nullptr || &rules_[here.rule] < best.rule))
       best = {.rule = &rules_[here.rule], .prefix = key.substr(0, at)};
     if (at == key.size()) return;
@@ -61,8 +76,7 @@ void Matcher::Search(uint32_t node, std::string_view key, size_t at, Match& best
       if (const size_t slash = key.find('/', at); slash != std::string_view::npos)
         Search(here.wildcard, key, slash, best);
     }
-    // Most nodes have one child.
-    const size_t edge = here.labels.starts_with(key[at]) ? 0 : here.labels.find(key[at]);
+    const size_t edge = here.labels.find(key[at]);
     if (edge == std::string::npos) return;
     node = here.children[edge];
   }

@@ -34,6 +34,7 @@ class Matcher {
  private:
   /// A trie of the patterns' bytes. Node 0 is the root, so 0 can mean "no child".
   struct Node {
+    std::string run{};     ///< the bytes that must come before the other fields apply
     std::string labels{};  ///< one byte for each of `children`
     std::vector<uint32_t> children{};
     uint32_t wildcard = 0;  ///< the child for a `*`
@@ -41,7 +42,9 @@ class Matcher {
   };
 
   uint32_t AddChild(uint32_t parent, char label);
-  /// Improves `best` with the rules below `node`, which stands for the first `at` bytes of `key`.
+  /// Replaces each chain of nodes that offers no choice with one node.
+  void MergeChains();
+  /// Improves `best` with the rules below `node`, whose run begins after the first `at` bytes of `key`.
   void Search(uint32_t node, std::string_view key, size_t at, Match& best) const;
 
   std::vector<Rule> rules_;

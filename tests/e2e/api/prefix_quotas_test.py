@@ -96,7 +96,7 @@ def test_bytes_are_uncompressed_live_data_after_a_restart_a_snapshot_and_a_resto
     leader.client().put("/t/a/third", value)
     lagging.start(members.initial_cluster(), "existing")
     members.wait_ready()
-    assert metric(lagging, 'etcd_network_snapshot_receive_success{From="%x"}' % leader.id()) == 1
+    assert metric(lagging, f'etcd_network_snapshot_receive_success{{From="{leader.id():x}"}}') == 1
     restart(members, restarted)
     usage = call(leader, "console/usage", {"prefix": text64("/t/")})
 
