@@ -1,4 +1,4 @@
-"""Under a real kube-apiserver, an object that is rewritten without end does not stop the cluster."""
+"""Under a real kube-apiserver, neither an object that is rewritten without end nor a flooded resource stops the cluster."""
 
 import concurrent.futures
 import contextlib
@@ -20,7 +20,9 @@ pytestmark = [pytest.mark.part("containers-kubeadm"), pytest.mark.alone, pytest.
               pytest.mark.no_tsan]
 
 QUOTA = 16 << 20
+PREFIX_QUOTA = QUOTA // 4
 OBJECT_BYTES = 400_000
+WIDGET_BYTES = 50_000
 TIMEOUT_SECONDS = 5 * cluster.PATIENCE
 MAPS = "/api/v1/namespaces/default/configmaps"
 LEASES = "/apis/coordination.k8s.io/v1/namespaces/default/leases"
@@ -63,6 +65,18 @@ def renew_lease(api, stop):
     return renewals
 
 
+def flood(api):
+    """Tries to create twice as much as the database can hold. Returns the number of objects that were created."""
+    created = 0
+    for number in range(2 * QUOTA // WIDGET_BYTES):
+        widget = {"apiVersion": "example.com/v1", "kind": "Widget", "metadata": {"name": f"w{number}"}, "spec": cluster.noise(WIDGET_BYTES)}
+        with api.request("POST", WIDGETS, widget) as response:
+            body = response.read()
+            assert response.status == 201 or (response.status == 500 and b"prefix quota exceeded" in body), body[:500]
+            created += response.status == 201
+    return created
+
+
 def follow_counter(api, stop):
     """As an informer does, until the object is deleted: lists, watches, and lists again once the watch has expired."""
     while not stop.is_set():
@@ -84,10 +98,11 @@ def follow_counter(api, stop):
                     assert int(event["object"]["data"]["count"]) == count, "the watch has missed a change"
 
 
-def test_one_object_is_rewritten_for_ten_times_the_quota(new_cluster):
+def test_one_object_is_rewritten_for_ten_times_the_quota_beside_a_flood(new_cluster):
     members = new_cluster(["kvorum"] * 3, [f"--quota-backend-bytes={QUOTA}", "--unsafe-no-fsync", *cluster.STABLE_LEADER]).start()
     tool, api, stop = Tool(members.members, members.folder), Api(cluster.free_port()), threading.Event()
     tool.run("settings", "set", "auto-maintenance", "on")
+    tool.run("quota", "set", "/registry/*/", f"--bytes={PREFIX_QUOTA}")
     command = [program("kube-apiserver"), *api_server_flags(Path(members.folder), [member.endpoint for member in members.members]),
                "--bind-address=127.0.0.1", "--advertise-address=127.0.0.1", "--endpoint-reconciler-type=none", f"--secure-port={api.port}",
                "--etcd-compaction-interval=20s"]
@@ -96,13 +111,11 @@ def test_one_object_is_rewritten_for_ten_times_the_quota(new_cluster):
         wait_until(lambda: api.serves("/readyz") and api.serves("/api/v1/namespaces/default"), "the API server is ready", TIMEOUT_SECONDS)
         api.call("POST", "/apis/apiextensions.k8s.io/v1/customresourcedefinitions", WIDGET_DEFINITION)
         wait_until(lambda: api.serves(WIDGETS), "the custom resource is served", TIMEOUT_SECONDS)
-        for number in range(QUOTA // 4 // 50_000):
-            api.call("POST", WIDGETS, {"apiVersion": "example.com/v1", "kind": "Widget", "metadata": {"name": f"w{number}"},
-                                       "spec": cluster.noise(50_000)})
         count = 0
         api.call("POST", MAPS, {"metadata": {"name": "hot"}, "data": {"count": "0"}})
         wait_until(lambda: tool.run("get", "compact_rev_key"), "the API server compacts", TIMEOUT_SECONDS)
         renewals, watch = threads.submit(renew_lease, api, stop), threads.submit(follow_counter, api, stop)
+        widgets = threads.submit(flood, api)
 
         def rewrite(total_bytes):
             nonlocal count
@@ -113,11 +126,12 @@ def test_one_object_is_rewritten_for_ten_times_the_quota(new_cluster):
         def is_explained():
             rewrite(QUOTA // 10)  # Kubernetes' own compaction may just have removed the history
             report = tool.run("doctor", status=None)
-            return ("compacted ahead of Kubernetes" in tool.run("status") and
+            return ("compacted ahead of Kubernetes" in tool.run("status") and "prefix-full" in tool.run("doctor", "-w", "json", status=None) and
                     re.search(r"history takes most .* the key /registry/configmaps/default/hot ", report) and
                     re.search(r"live data takes .* the prefix /registry/example.com/widgets/", report))
 
         rewrite(10 * QUOTA)
+        assert PREFIX_QUOTA // 2 < widgets.result(TIMEOUT_SECONDS) * WIDGET_BYTES <= PREFIX_QUOTA
         wait_until(is_explained, "status and doctor name the causes", TIMEOUT_SECONDS)
         api.call("DELETE", f"{MAPS}/hot")
         watch.result(TIMEOUT_SECONDS)
@@ -125,5 +139,6 @@ def test_one_object_is_rewritten_for_ten_times_the_quota(new_cluster):
                    "the API server compacts again", TIMEOUT_SECONDS)
         stop.set()
         assert renewals.result() > 0
-        assert len(api.call("GET", WIDGETS)["items"]) == QUOTA // 4 // 50_000
+        assert len(api.call("GET", WIDGETS)["items"]) == widgets.result()
+        api.call("DELETE", f"{WIDGETS}/w0")
     assert not tool.run("alarm", "list")
