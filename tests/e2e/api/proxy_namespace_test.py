@@ -14,7 +14,7 @@ import cluster
 
 PROTO = Path(__file__).parents[3] / "proto"
 REFUSED = {"/etcdserverpb.Maintenance/Snapshot", "/later.Service/Method",
-           *(f"/kvorumpb.Console/{name}" for name in ("Level", "Search", "Usage", "Recent", "Watchers", "Clients"))}
+           *(f"/kvorumpb.Console/{name}" for name in ("Level", "Search", "Usage", "Recent", "Watchers", "Clients", "Quotas"))}
 
 
 @contextlib.contextmanager
