@@ -101,7 +101,7 @@ struct HashResult {
 };
 
 /// The size of one revision of a key.
-struct RecordSize {
+struct RevisionSize {
   std::string_view key;
   bool is_live = false;  ///< otherwise history: an old value, or a deletion
   int64_t plain_bytes = 0;
@@ -148,7 +148,7 @@ class Store {
   /// Neither verifies nor decompresses values. Thread-safe. Errors: DataLoss. REQUIRES: `end` is not empty
   virtual absl::StatusOr<std::optional<SizeCursor>> VisitSizes(
       const SizeCursor& from, std::string_view end, bool with_history,
-      absl::FunctionRef<void(const RecordSize& record)> visit) = 0;
+      absl::FunctionRef<void(const RevisionSize& record)> visit) = 0;
   /// How many keys there are. Thread-safe; takes no longer for many.
   virtual int64_t CountKeys(const KeyRange& range) = 0;
   /// How many keys a read at an old revision has to look at, deleted ones included. Thread-safe.

@@ -45,7 +45,7 @@ class StoreImpl final : public Store, public WatchHistory {
       absl::FunctionRef<void(std::string_view key, Revision revision)> visit) override;
   absl::StatusOr<std::optional<SizeCursor>> VisitSizes(
       const SizeCursor& from, std::string_view end, bool with_history,
-      absl::FunctionRef<void(const RecordSize& record)> visit) override;
+      absl::FunctionRef<void(const RevisionSize& record)> visit) override;
   std::shared_ptr<const HeldRange> Hold(const KeyRange& range, int64_t revision) override;
   int64_t CountKeys(const KeyRange& range) override;
   int64_t CountKeysToWalk(const KeyRange& range, int64_t revision) override;

@@ -149,7 +149,7 @@ struct Run {
     RC_ASSERT(found == expected);
     size_t measured = 0;
     Model::State live = model.At(model.revision);
-    const auto next = store->VisitSizes({}, std::string(1, '\0'), true, [&](const RecordSize& record) {
+    const auto next = store->VisitSizes({}, std::string(1, '\0'), true, [&](const RevisionSize& record) {
       ++measured;
       RC_ASSERT(record.plain_bytes > 0);
       if (record.is_live) RC_ASSERT(live.erase(std::string(record.key)) == 1U);

@@ -59,7 +59,7 @@ class SizeBatch {
     return absl::OkStatus();
   }
 
-  void Visit(absl::FunctionRef<void(const RecordSize& record)> visit) const {
+  void Visit(absl::FunctionRef<void(const RevisionSize& record)> visit) const {
     const std::string_view keys = keys_;
     for (const Entry& record : records_) {
       visit({.key = keys.substr(record.key_offset, record.key_bytes),
@@ -91,7 +91,7 @@ class SizeBatch {
 
 absl::StatusOr<std::optional<SizeCursor>> StoreImpl::VisitSizes(
     const SizeCursor& from, std::string_view end, bool with_history,
-    absl::FunctionRef<void(const RecordSize& record)> visit) {
+    absl::FunctionRef<void(const RevisionSize& record)> visit) {
   KVORUM_CHECK(!end.empty());
   const KeyRange range{.key = from.key, .end = end};
   for (;;) {

@@ -67,7 +67,7 @@ absl::StatusOr<Usage> KeyTree::Measure(const UsageQuery& query) const {
   Usage usage;
   int64_t records = 0;
   size_t name_bytes = 0;
-  const auto add = [&](const mvcc::RecordSize& record) {
+  const auto add = [&](const mvcc::RevisionSize& record) {
     ++records;
     name_bytes += record.key.size();
     usage.Add(query, record);

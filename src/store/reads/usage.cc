@@ -24,7 +24,7 @@ size_t EndOfChild(const UsageQuery& query, std::string_view key) {
   return slash;
 }
 
-void AddTo(Size& size, const mvcc::RecordSize& record) {
+void AddTo(Size& size, const mvcc::RevisionSize& record) {
   size.keys += record.is_live ? 1 : 0;
   (record.is_live ? size.bytes : size.history_bytes) += record.plain_bytes;
   (record.is_live ? size.stored_bytes : size.stored_history_bytes) += RoomFor(record.stored_bytes);
@@ -32,7 +32,7 @@ void AddTo(Size& size, const mvcc::RecordSize& record) {
 
 }  // namespace
 
-void Usage::Add(const UsageQuery& query, const mvcc::RecordSize& record) {
+void Usage::Add(const UsageQuery& query, const mvcc::RevisionSize& record) {
   KVORUM_CHECK(query.depth >= 0 && record.key.starts_with(query.prefix));
   AddTo(all, record);
   const size_t slash = EndOfChild(query, record.key);

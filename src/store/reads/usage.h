@@ -38,7 +38,7 @@ struct Usage {
   mvcc::SizeCursor next;  ///< the `from` of the next page; the key is empty on the last page
 
   /// REQUIRES: records are added in the order of their keys, which begin with the query's prefix
-  void Add(const UsageQuery& query, const mvcc::RecordSize& record);
+  void Add(const UsageQuery& query, const mvcc::RevisionSize& record);
   /// Keeps the 100 largest children, between the first and the last child, which other pages may continue.
   void KeepLargest(UsageQuery::Order order);
 };
