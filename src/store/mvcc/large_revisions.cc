@@ -31,10 +31,6 @@ struct LargeRevisions::Events {
     std::weak_ptr<const Bytes> content;
     std::shared_ptr<const Bytes> rescued;
   };
-  struct Position {
-    size_t cursors = 0;
-    bool is_recent = true;  // a cursor has arrived since the last call of ReleasePaused
-  };
 
   void EndMeasuring(Streams* measured) {
     is_measured.store(true, std::memory_order_release);
@@ -56,7 +52,7 @@ struct LargeRevisions::Events {
   Cursor::Size size{};
   std::vector<Piece> pieces{};
 
-  std::map<size_t, Position> cursors_at{};  // by the piece that the cursors read next
+  std::map<size_t, size_t> cursors_at{};  // how many cursors each piece is the next for
   size_t released_end = 0;  // the pieces before are gone, and a cursor that needs one has failed
   size_t rescued_end = 0;
   std::optional<Holders::iterator> holder{};  // from the first rescue until the last piece is released
@@ -84,7 +80,7 @@ std::unique_ptr<LargeRevisions::Cursor> LargeRevisions::Opener::Open(const Watch
   }
   const std::shared_ptr<Events>& events = opened_[position->second];
   events->waiting.push_back(watcher.stream->weak_from_this());
-  ++events->cursors_at[0].cursors;
+  ++events->cursors_at[0];
   ++cursors_;
   return std::make_unique<Cursor>(&owner_, events);
 }
@@ -144,8 +140,8 @@ absl::StatusOr<Bytes> LargeRevisions::Cursor::Next() {
   KVORUM_ASSIGN_OR_RETURN(const std::shared_ptr<const Bytes> content, owner_.Load(*events_, position_));
   const absl::MutexLock lock(&owner_.mutex_);
   if (position_ < events_->released_end) return CompactedError();
-  Events::Position& next = events_->cursors_at[position_ + 1];
-  next = {.cursors = next.cursors + 1};
+  owner_.has_advanced_ = true;
+  ++events_->cursors_at[position_ + 1];
   owner_.LeavePosition(*events_, position_++);
   return *content;
 }
@@ -251,6 +247,7 @@ size_t LargeRevisions::Rescue(Events& events, Streams* measured) {
   if (position >= events.released_end) {
     events.pieces[position].rescued = *content;
     rescued_bytes_ += MemoryOf(**content);
+    has_advanced_ = true;
     if (!events.holder) events.holder = holders_.emplace(events.size.bytes, &events);
   }
   return MemoryOf(**content);
@@ -266,16 +263,10 @@ void LargeRevisions::ReleaseIfShort() {
 
 bool LargeRevisions::ReleasePaused() {
   const absl::MutexLock lock(&mutex_);
-  const auto is_over_budget = [this] { return rescued_bytes_ > budget_.bytes(); };
-  std::vector<Events*> largest_first;
-  for (auto holder = holders_.rbegin(); holder != holders_.rend(); ++holder)
-    largest_first.push_back(holder->second);
-  for (Events* const events : largest_first) {
-    while (is_over_budget() && events->holder && !events->cursors_at.begin()->second.is_recent)
-      DropSlowest(*events);
-    for (auto& [piece, position] : events->cursors_at) position.is_recent = false;
-  }
-  return is_over_budget();
+  // A cursor that stands still may only be waiting behind another one of the same client.
+  const bool are_all_paused = !std::exchange(has_advanced_, false);
+  while (are_all_paused && rescued_bytes_ > budget_.bytes()) DropSlowest(*holders_.rbegin()->second);
+  return rescued_bytes_ > budget_.bytes();
 }
 
 absl::StatusOr<std::shared_ptr<const Bytes>> LargeRevisions::Load(Events& events, size_t position) {
@@ -312,7 +303,7 @@ void LargeRevisions::LeavePosition(Events& events, size_t position) {
   if (position < events.released_end) return;
   const auto left = events.cursors_at.find(position);
   KVORUM_CHECK(left != events.cursors_at.end(), "no cursor is at piece {}", position);
-  if (--left->second.cursors > 0) return;
+  if (--left->second > 0) return;
   left == events.cursors_at.begin() ? DropSlowest(events) : void(events.cursors_at.erase(left));
 }
 

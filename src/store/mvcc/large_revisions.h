@@ -129,7 +129,8 @@ class LargeRevisions {
   std::deque<std::shared_ptr<const Bytes>> cache_ ABSL_GUARDED_BY(mutex_);  // the oldest first
   size_t cached_bytes_ ABSL_GUARDED_BY(mutex_) = 0;
   Holders holders_ ABSL_GUARDED_BY(mutex_);
-  std::atomic<size_t> rescued_bytes_{0};  // written under the mutex
+  bool has_advanced_ ABSL_GUARDED_BY(mutex_) = false;  // a cursor or a rescue, since the last ReleasePaused
+  std::atomic<size_t> rescued_bytes_{0};               // written under the mutex
 
   // The writer's.
   int64_t rescue_revision_ = 0;

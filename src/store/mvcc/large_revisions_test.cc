@@ -179,15 +179,23 @@ TEST_F(LargeRevisionTest, APausedWatcherKeepsNoMoreThanTheBudgetAndGivesWayToASm
 TEST_F(LargeRevisionTest, AWatcherThatReadsOutlastsAPausedOneBeyondTheBudget) {
   Fill(1000, 50'000);
   const auto paused = Watch({with_previous});
-  const auto reading = Watch({with_previous});
+  const auto reading = Watch({with_previous, {.key = Key(1), .end = Key(999), .prev_kv = true}});
   DeleteAll();
   Compact();
-  WatchBatch batch = reading->Take(1).at(0);
-  while (batch.events.size() < batch.event_count) {
-    ASSERT_TRUE(testing::ReadPiece(batch).ok());
-    store->watch_hub().ReleasePaused();
+  size_t events = 0;
+  while (events < 1000 + 998) {
+    std::vector<WatchBatch> batches = reading->Take(1);
+    ASSERT_FALSE(batches.empty());
+    for (WatchBatch& batch : batches) {
+      ASSERT_EQ(batch.compact_revision, 0);
+      while (batch.events.size() < batch.event_count) {
+        ASSERT_TRUE(testing::ReadPiece(batch).ok());
+        store->watch_hub().ReleasePaused();
+      }
+      events += batch.event_count;
+    }
   }
-  EXPECT_EQ(batch.event_count, 1000U);
+  EXPECT_FALSE(store->watch_hub().ReleasePaused());
   EXPECT_EQ(paused->Take(1).at(0).compact_revision, 3);
 }
 

@@ -112,9 +112,9 @@ class WatchHub {
   /// needed. It must return at once, without calling into the hub.
   virtual void SetBehindCallback(absl::AnyInvocable<void()> on_behind) = 0;
 
-  /// While the events that compactions have kept for watchers exceed the memory budget, cancels the watchers
-  /// that have read none of theirs since the previous call. Returns whether the budget is still exceeded.
-  /// Thread-safe.
+  /// If no watcher has read from a large revision since the previous call, cancels the slowest watchers until
+  /// the events that compactions have kept fit into the memory budget. Returns whether the budget is still
+  /// exceeded. Thread-safe.
   virtual bool ReleasePaused() = 0;
 };
 
