@@ -31,6 +31,10 @@ class Database {
   virtual int64_t compact_revision() const = 0;
   /// Estimates the size of the live data. Visits every key, in small batches.
   virtual void MeasureLiveData(absl::AnyInvocable<void(absl::StatusOr<int64_t> bytes)> done) = 0;
+  /// Finds the revision, from `first` to `last`, at which the records since `first` reach `bytes` in the
+  /// database. The result is `last` if they take less, or after an error.
+  virtual void FindRevisionAfter(int64_t bytes, int64_t first, int64_t last,
+                                 absl::AnyInvocable<void(int64_t revision)> done) = 0;
   /// Whether kube-apiserver compacts this cluster.
   virtual bool IsCompactedByKubernetes() const = 0;
   /// The quota that this member enforces, in bytes; negative: none. Initially MemberOptions::quota_bytes.

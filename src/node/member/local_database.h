@@ -38,6 +38,8 @@ class LocalDatabase final : public Database {
   bool is_defragmenting() const { return defragmentations_.load() > 0; }
   int64_t compact_revision() const override { return store_.compact_revision(); }
   void MeasureLiveData(Measured done) override { MeasureFrom(std::string(1, '\0'), 0, std::move(done)); }
+  void FindRevisionAfter(int64_t bytes, int64_t first, int64_t last,
+                         absl::AnyInvocable<void(int64_t)> done) override;
   bool IsCompactedByKubernetes() const override {
     return store_.CountKeys({.key = "compact_rev_key", .end = ""}) > 0;
   }

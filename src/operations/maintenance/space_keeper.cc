@@ -83,7 +83,7 @@ void SpaceKeeper::Lead(const health::ClusterHealth& health) {
   if (!health.is_paused()) {
     if (const std::optional<int64_t> revision = DecideCompaction(space_);
         revision && IsFree(Lane::kCompacting))
-      Compact(*revision);
+      CompactJustEnough(*revision);
     const health::MemberHealth* const bloated =
         DecideDefragmentation(health, space_, defragmented_, ports_.executor->clock().Now());
     if (bloated != nullptr && IsFree(Lane::kDefragmenting)) Defragment(*bloated);
@@ -138,9 +138,13 @@ std::string SpaceKeeper::Warning(const health::ClusterHealth& health) const {
   return fmt::format("{}% of the quota is in use, and {}", percent, cause);
 }
 
-Actions::Done SpaceKeeper::Begin(Lane lane, std::string activity, int pause_factor, Actions::Done then) {
+void SpaceKeeper::Announce(Lane lane, std::string activity) {
   if (!activity.empty()) KVORUM_LOG(*ports_.logger, kInfo, "autopilot step", {"step", activity});
   activities_[lane] = std::move(activity);
+}
+
+Actions::Done SpaceKeeper::Begin(Lane lane, std::string activity, int pause_factor, Actions::Done then) {
+  Announce(lane, std::move(activity));
   auto end = [this, lane, pause_factor, began = ports_.executor->clock().Now(), then = std::move(then),
               done = ports_.scheduler->Begin(lane)]() mutable {
     activities_.erase(lane);
@@ -165,17 +169,31 @@ void SpaceKeeper::Measure() {
   });
 }
 
-void SpaceKeeper::Compact(int64_t revision) {
-  auto end = Begin(Lane::kCompacting,
-                   fmt::format("compacting {}to revision {}: {}% of the quota is in use",
-                               space_.is_kubernetes ? "ahead of Kubernetes, " : "", revision,
-                               PercentOf(space_.in_use, space_.quota)),
-                   0, [this, revision, before = space_] {
-                     space_.in_use_after = LeftByCompaction(before, member_.database().sizes().in_use_bytes,
-                                                            member_.current_revision());
-                     space_.took_all = revision == before.revision;
-                     space_.compacted_by_leader = revision;
-                   });
+void SpaceKeeper::CompactJustEnough(int64_t estimate) {
+  const auto target = std::make_shared<int64_t>(estimate);  // shared by the steps of the task
+  auto end = Begin(Lane::kCompacting, "", 0, [this, target, before = space_] {
+    space_.in_use_after =
+        LeftByCompaction(before, member_.database().sizes().in_use_bytes, member_.current_revision());
+    space_.took_all = *target == before.revision;
+    space_.compacted_by_leader = *target;
+  });
+  // The oldest records may be live and free nothing, and a second attempt needs room.
+  if (!space_.is_kubernetes || space_.has_alarm || space_.in_use >= space_.quota || space_.IsLiveDataLarge())
+    return Compact(estimate, std::move(end));
+  member_.database().FindRevisionAfter(
+      ExcessHistory(space_), std::max<int64_t>(space_.compacted, 1) + 1, estimate,
+      [this, target, end = std::move(end)](int64_t found) mutable {
+        ports_.executor->Post([this, target, found, end = std::move(end)]() mutable {
+          *target = found;
+          space_.may_compact ? Compact(found, std::move(end)) : end();
+        });
+      });
+}
+
+void SpaceKeeper::Compact(int64_t revision, Actions::Done end) {
+  Announce(Lane::kCompacting, fmt::format("compacting {}to revision {}: {}% of the quota is in use",
+                                          space_.is_kubernetes ? "ahead of Kubernetes, " : "", revision,
+                                          PercentOf(space_.in_use, space_.quota)));
   if (ports_.on_compact) ports_.on_compact(revision);
   ports_.actions->Compact(revision,
                           [this, revision, end = std::move(end)](const absl::Status& status) mutable {

@@ -40,10 +40,13 @@ class SpaceKeeper {
   /// end the task: the lane then pauses for `pause_factor` times the task's duration, and `then` runs on the
   /// executor.
   Actions::Done Begin(Lane lane, std::string activity, int pause_factor, Actions::Done then);
+  void Announce(Lane lane, std::string activity);
 
   void Lead(const health::ClusterHealth& health);
   void Measure();
-  void Compact(int64_t revision);
+  /// Compacts to `estimate`, or less far if the oldest revisions are large enough.
+  void CompactJustEnough(int64_t estimate);
+  void Compact(int64_t revision, Actions::Done end);
   void Defragment(const health::MemberHealth& member);
   /// Does nothing unless a defragmentation is running.
   void EndDefragmentation(const absl::Status& outcome);

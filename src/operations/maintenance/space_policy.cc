@@ -36,6 +36,14 @@ const health::Report* ReportOf(const health::ClusterHealth& health, const health
 
 }  // namespace
 
+int64_t ExcessHistory(const Space& space) {
+  const CompactionLimits& limits = space.is_kubernetes ? kKubernetesLimits : kUsualLimits;
+  const int64_t live = space.live.value_or(0);
+  return space.in_use - live -
+         std::max({Percent(space.quota, limits.goal) - live, (space.quota - live) / limits.rest_divisor,
+                   int64_t{0}});
+}
+
 std::optional<int64_t> DecideCompaction(const Space& space) {
   const int64_t revisions = space.revision - std::max<int64_t>(space.compacted, 1);
   const CompactionLimits& limits = space.is_kubernetes ? kKubernetesLimits : kUsualLimits;
@@ -46,8 +54,7 @@ std::optional<int64_t> DecideCompaction(const Space& space) {
   if (*space.live > space.quota) return std::nullopt;
   if (IsPlanted(PlantedBug::kHistoryKept)) return std::nullopt;
   const int64_t history = space.in_use - *space.live;
-  const int64_t kept = std::max({Percent(space.quota, limits.goal) - *space.live,
-                                 (space.quota - *space.live) / limits.rest_divisor, int64_t{0}});
+  const int64_t kept = history - ExcessHistory(space);
   const bool is_over = space.in_use >= space.quota;
   const bool has_grown = space.in_use >= space.in_use_after + Percent(space.quota, 5);
   const bool fell_short =

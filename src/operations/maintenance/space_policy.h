@@ -34,7 +34,9 @@ struct Space {
   }
 };
 
-/// The revision to compact to.
+/// The bytes of history that a compaction should remove. REQUIRES: space.live
+int64_t ExcessHistory(const Space& space);
+/// The revision to compact to, if all revisions have the same size.
 std::optional<int64_t> DecideCompaction(const Space& space);
 /// Estimates the bytes in use after a compaction that was decided in the state `before`. Writes that arrived
 /// during the compaction are excluded, because only the next compaction can remove them.

@@ -42,6 +42,19 @@ def test_the_leader_compacts_before_history_fills_the_quota(new_cluster):
     wait_until(lambda: "Kubernetes" not in tool.run("status"), "Kubernetes is in charge again")
 
 
+def test_large_old_revisions_are_compacted_only_as_far_as_needed():
+    with alone("kvorum", FLAG, "--unsafe-no-fsync") as tool:
+        (member,) = tool.members
+        client = member.client()
+        client.put("compact_rev_key", "0")
+        large = [client.put(HOT, cluster.noise(100_000)) for _ in range(QUOTA * 86 // 100 // 102_400)]
+        for number in range(1000):
+            client.put("/registry/leases/node", str(number))
+        tool.run("settings", "set", "auto-maintenance", "on")
+        wait_until(lambda: AHEAD in tool.run("status") and in_use(member) < 0.85 * QUOTA, "the leader has compacted")
+        tool.run("get", HOT, f"--rev={large[len(large) // 2]}")
+
+
 @pytest.mark.parametrize("flags", [[], ["--leave-for-etcd"]], ids=["a_full_cluster_recovers", "a_full_cluster_of_kubeadm_recovers"])
 def test_turning_the_setting_on(flags):
     with alone("kvorum", FLAG, *flags) as tool:

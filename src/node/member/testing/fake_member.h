@@ -164,6 +164,9 @@ class FakeMember final : public Member, Writes, Leases, Membership, Database {
   backend::Sizes sizes() const override { return backend_->sizes(); }
   int64_t compact_revision() const override { return store_->compact_revision(); }
   void MeasureLiveData(absl::AnyInvocable<void(absl::StatusOr<int64_t>)> done) override { done(0); }
+  void FindRevisionAfter(int64_t, int64_t, int64_t last, absl::AnyInvocable<void(int64_t)> done) override {
+    done(last);
+  }
   bool IsCompactedByKubernetes() const override { return false; }
   int64_t quota_bytes() const override { return apply::Quota::Effective(options_value.quota_bytes); }
   void SetQuota(int64_t, bool) override {}
