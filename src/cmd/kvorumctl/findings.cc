@@ -180,7 +180,9 @@ Problem ProblemOf(const History& history) {
           MemberId(0),
           fmt::format("history fills the quota: about {} are old versions of keys",
                       cli::HumanBytes(static_cast<uint64_t>(history.bytes))),
-          "You need not delete keys. To compact regularly, set or shorten the auto-compaction-retention.",
+          "You need not delete keys. To compact in time, run `kvorumctl settings set auto-maintenance on` "
+          "and remove "
+          "any retention, or, except under Kubernetes, set or shorten the auto-compaction-retention.",
           {health::kCompactCommand}};
 }
 

@@ -155,6 +155,20 @@ void ExamineSpace(cli::Connection& connection, const health::ClusterHealth& heal
     if (const std::optional<History> history = MeasureHistory(connection, *full, usage))
       problems.push_back(ProblemOf(*history));
   }
+  // The keys of such a caller may be innocent.
+  const auto has_share = [&](const health::MemberHealth& member) {
+    return IsHalfFull(member) &&
+           kNotableShareDivisor * (usage->total.stored_bytes() + usage->total.stored_history_bytes()) >=
+               member.report->database_bytes_in_use;
+  };
+  if (usage.ok() && !sees_all_keys && std::ranges::none_of(health.members, has_share)) {
+    return problems.push_back(
+        {.code = Code::kNotChecked,
+         .severity = Severity::kNote,
+         .member = MemberId(0),
+         .what = "the keys that you may read take little of the database",
+         .remedy = "Run the command as a user with the root role, to see what fills the database."});
+  }
   const absl::Status status = usage.ok() && usage->has_history
                                   ? NameCauses(connection, *usage, sees_all_keys, problems)
                                   : usage.status();

@@ -174,10 +174,11 @@ def test_doctor_names_what_fills_the_database():
         assert re.match(r"live data takes most .*; largest: the prefix ann/ .* the prefix secret/", live), live
 
 
-def test_doctor_names_only_what_the_caller_may_read():
+@pytest.mark.parametrize("every", [4, 40], ids=["doctor_names_only_what_the_caller_may_read", "doctor_blames_no_small_share"])
+def test_doctor_for_a_restricted_caller(every):
     with alone("kvorum", QUOTA) as tool:
-        fill(tool.members[0].client(), lambda number: f"{'secret' if number % 20 else 'ann'}/{number}", 135)
+        fill(tool.members[0].client(), lambda number: f"{'secret' if number % every else 'ann'}/{number}", 135)
         calls.secure(tool.members[0])
         report = wait_until(lambda: "of its quota" in (text := tool.run("doctor", ANN, status=None)) and text, "the database is nearly full")
-        assert "the keys that you may read" in report and "ann/" in report, report
+        assert "the keys that you may read" in report and ("ann/" in report) == (every == 4), report
         assert "secret" not in report and "history fills" not in report, report
