@@ -49,6 +49,7 @@ def test_a_forced_member_and_its_old_cluster_both_report_the_conflict(new_cluste
     assert forced.wait() == 1 and "would cause split brain" in forced.log()
     for member in others:
         member.terminate()
+    Path(forced.directory, "member/refused-force").unlink()
     forced.start(extra=["--force-new-cluster"])
     members.wait_ready([forced])
     forced.terminate()
