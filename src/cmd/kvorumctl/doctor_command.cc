@@ -1,5 +1,4 @@
 #include <algorithm>
-#include <set>
 
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
@@ -93,16 +92,14 @@ absl::StatusOr<KeyCount> CountKeys(cli::Connection& connection) {
   return KeyCount{all.count(), keys.Highest(5)};
 }
 
-/// Findings with the same advice form one paragraph, at the place of the most severe.
+/// Findings with one cause form one paragraph, at the place of the most severe.
 void PrintFindings(Session& session, const std::vector<Problem>& findings) {
-  std::set<std::string> printed;
-  for (const Problem& first : findings) {
-    const std::string advice = first.Advice();
-    if (!printed.insert(advice).second) continue;
+  for (const std::vector<size_t>& group : health::GroupByCause(findings)) {
+    const std::string advice = findings[group.front()].Advice();
     std::string codes;
     session.out << '\n';
-    for (const Problem& finding : findings) {
-      if (finding.Advice() != advice) continue;
+    for (const size_t i : group) {
+      const Problem& finding = findings[i];
       static constexpr std::pair<const char*, int> kNames[] = {
           {"note", 36}, {"WARNING", 33}, {"CRITICAL", 31}};
       const auto& [name, color] = kNames[static_cast<size_t>(finding.severity) - 1];

@@ -280,6 +280,17 @@ void SortBySeverity(std::vector<Problem>& problems) {
   std::ranges::stable_sort(problems, std::greater<>(), &Problem::severity);
 }
 
+std::vector<std::vector<size_t>> GroupByCause(const std::vector<Problem>& problems) {
+  std::vector<std::vector<size_t>> groups;
+  std::map<std::string, size_t> group_of_advice;
+  for (size_t i = 0; i < problems.size(); ++i) {
+    const auto [found, is_new] = group_of_advice.try_emplace(problems[i].Advice(), groups.size());
+    if (is_new) groups.emplace_back();
+    groups[found->second].push_back(i);
+  }
+  return groups;
+}
+
 bool Contains(const std::vector<Problem>& problems, Code code) {
   return std::ranges::count(problems, code, &Problem::code) > 0;
 }

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string_view>
@@ -22,6 +23,9 @@ std::optional<Problem> FindCertificateProblem(std::string_view kind, const Vital
                                               std::string_view owner_name);
 
 void SortBySeverity(std::vector<Problem>& problems);
+/// Groups the problems that have one cause, which is to say the same advice. Returns indexes into `problems`.
+/// The groups are in the order of their first problems.
+std::vector<std::vector<size_t>> GroupByCause(const std::vector<Problem>& problems);
 bool Contains(const std::vector<Problem>& problems, Code code);
 
 }  // namespace kvorum::health

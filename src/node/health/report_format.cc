@@ -339,13 +339,19 @@ kvorumpb::MembersResponse EncodeView(const ClusterHealth& health) {
     view.add_alarms(alarm.name);
     view.add_alarm_members(alarm.member.value());
   }
-  for (const Problem& problem : FindProblems(health)) {
+  const std::vector<Problem> problems = FindProblems(health);
+  for (const Problem& problem : problems) {
     kvorumpb::Problem& added = *view.add_problems();
     added.set_code(std::string(NameOf(problem.code)));
     added.set_severity(std::string(NameOf(problem.severity)));
     added.set_member(problem.member.value());
     added.set_what(ToUtf8(problem.what));
     added.set_remedy(ToUtf8(problem.Advice()));
+  }
+  int32_t number = 0;
+  for (const std::vector<size_t>& group : GroupByCause(problems)) {
+    ++number;
+    for (const size_t i : group) view.mutable_problems(static_cast<int>(i))->set_group(number);
   }
   for (const MemberHealth& member : health.members) {
     kvorumpb::MemberReport& report = *view.add_members() = EncodeReport(member);
