@@ -11,7 +11,9 @@ namespace kvorum::api_methods {
 /// "Authentication").
 enum class Audience : uint8_t {
   kAnybody,
-  kUsers,           ///< any authenticated user
+  kUsers,  ///< any authenticated user
+  /// Like kUsers, but with --older-clients any caller.
+  kUsersAndOlderClients,
   kAdministrators,  ///< users with the role root
   /// Depends on the request's keys. Reads need an auth::ReadPermit, and writes are checked when applied
   /// (apply/auth_requests.h).

@@ -19,11 +19,15 @@ using api_methods::AccessRule;
 using api_methods::Audience;
 using api_methods::Confirmation;
 
+class OlderClients;
+
 /// The accepted kinds of credentials.
 struct Credentials {
   bool simple_tokens = true;
   auth::JwtTokens* jwt = nullptr;  ///< borrowed; if set, replaces simple tokens
   bool certificates = false;       ///< without a token, the client certificate names the user
+  /// Borrowed. If set, Audience::kUsersAndOlderClients needs no credentials, and such callers are recorded.
+  OlderClients* older_clients = nullptr;
 };
 
 /// Authenticates callers and enforces access rules. The gate is closed while authentication is enabled.

@@ -109,6 +109,7 @@ struct Config {
   bool pre_vote;
   bool strict_reconfig_check;
   std::string cluster_version_limit;
+  bool older_clients = false;
   bool leave_for_etcd = false;
   bool leave_for_etcd_given = false;
   std::vector<std::string> disable_abilities;

@@ -213,6 +213,9 @@ FlagSection ClusteringSection() {
           Choice("cluster-version-limit", "", &Config::cluster_version_limit, "|3.4|3.5|3.6",
                  "Keep the cluster version at or below this release, so that etcd members of that release "
                  "can join or come back."),
+          {"older-clients", Kind::kBool, "false", "older-clients", &Config::older_clients,
+           "For clients of older etcd releases: give the member list to callers without a login, and add "
+           "the field 'error' to JSON errors."},
           {"leave-for-etcd", Kind::kBool, "false", "leave-for-etcd", &Config::leave_for_etcd,
            "At each stop, convert the data directory so that etcd can start from it, and never raise the "
            "cluster version. This is the default if the program is named etcd, but then only a database of "

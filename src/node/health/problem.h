@@ -51,6 +51,7 @@ enum class Code : uint8_t {
   kPrefixFull,
   // Only `kvorumctl doctor` can find these.
   kEmptyPassword,
+  kOlderClients,
   kClockSkew,
   kMemberError,
   kNotChecked,
@@ -70,8 +71,9 @@ inline constexpr auto kCodeNames =
                                      "disk-slow",           "open-files",          "overloaded",
                                      "certificate-expires", "archive-failing",     "archive-behind",
                                      "archive-cut-short",   "archive-stopped",     "v2-open",
-                                     "prefix-full",         "empty-password",      "clock-skew",
-                                     "member-error",        "not-checked",         "archive-range"});
+                                     "prefix-full",         "empty-password",      "older-clients",
+                                     "clock-skew",          "member-error",        "not-checked",
+                                     "archive-range"});
 static_assert(kCodeNames.size() == static_cast<size_t>(Code::kArchiveRange) + 1);
 constexpr std::string_view NameOf(Code code) { return kCodeNames[static_cast<size_t>(code)]; }
 

@@ -35,6 +35,9 @@ struct Vitals {
   bool keeps_mismatched_files = false;
   bool keeps_imported_database = false;
   bool is_v2_open = false;
+  bool serves_older_clients = false;  ///< --older-clients
+  double older_client_calls = 0;      ///< since the member started
+  double older_clients_idle = 0;      ///< seconds since the last of these calls, or else since the start
   bool compresses = false;
   bool is_archive_failing = false;
   bool is_archive_cut_short = false;
