@@ -16,6 +16,7 @@ struct Flag;
 struct CommandLine {
   bool help = false;
   bool version = false;
+  bool check_config = false;
   std::string config_file;
   /// In the order given; values as text, checked for their form.
   std::vector<std::pair<const Flag*, std::string>> flags;

@@ -23,7 +23,8 @@ using Duration = std::chrono::nanoseconds;
 /// Everything that flags, environment or file set. The names are the flags'; defaults stand in the flag table
 /// (flag_table.cc) alone, so a Config is made by `Defaults()` or `Load()`.
 struct Config {
-  std::string config_file;  ///< empty if the settings come from flags and the environment
+  std::string config_file;                    ///< empty if the settings come from flags and the environment
+  std::vector<std::string> ignored_settings;  ///< see Note::mistake
 
   // Member.
   std::string name;
@@ -216,6 +217,8 @@ struct Note {
   LogLevel level;
   std::string message;
   std::vector<std::pair<std::string_view, std::string>> fields;  ///< keys of static lifetime
+  /// Set if the note is about a setting that is ignored by mistake: what to correct, without any value.
+  std::string mistake{};
 };
 
 struct Loaded {
@@ -223,6 +226,8 @@ struct Loaded {
   std::vector<Note> notes;  ///< also where `status` is an error
   /// An operator's mistake, in etcd's words where etcd has them; the exit status is 1.
   absl::Status status;
+  std::vector<absl::Status> errors;  ///< `status`, and all errors that were found after it
+  bool is_read = false;              ///< `config` has every setting that is valid by itself
 };
 
 /// The outside, for tests.
@@ -267,5 +272,7 @@ LogFormat LogFormatOf(const Config& config);
 
 /// The checks of docs/internals/etcd/flags.md, "Checks at the start", the first failing one's text.
 absl::Status Validate(const Config& config);
+/// The same checks, with the first error in each group of settings.
+std::vector<absl::Status> FindErrors(const Config& config);
 
 }  // namespace kvorum::config

@@ -49,12 +49,15 @@ enum class Code : uint8_t {
   kArchiveStopped,
   kV2Open,
   kPrefixFull,
+  kSettingIgnored,
+  kTlsFilesRejected,
   // Only `kvorumctl doctor` can find these.
   kEmptyPassword,
   kOlderClients,
   kClockSkew,
   kMemberError,
   kNotChecked,
+  kNoBackup,
   kArchiveRange,
 };
 /// In the order of Code. Scripts and alert rules compare these names, so they must not change.
@@ -71,8 +74,9 @@ inline constexpr auto kCodeNames =
                                      "disk-slow",           "open-files",          "overloaded",
                                      "certificate-expires", "archive-failing",     "archive-behind",
                                      "archive-cut-short",   "archive-stopped",     "v2-open",
-                                     "prefix-full",         "empty-password",      "older-clients",
-                                     "clock-skew",          "member-error",        "not-checked",
+                                     "prefix-full",         "setting-ignored",     "tls-files-rejected",
+                                     "empty-password",      "older-clients",       "clock-skew",
+                                     "member-error",        "not-checked",         "no-backup",
                                      "archive-range"});
 static_assert(kCodeNames.size() == static_cast<size_t>(Code::kArchiveRange) + 1);
 constexpr std::string_view NameOf(Code code) { return kCodeNames[static_cast<size_t>(code)]; }

@@ -105,6 +105,8 @@ struct Profile {
   std::vector<std::string> absent_flags{};  ///< the settings whose value here is only the default
   std::string config_file{};                ///< if set, the member ignores flags
   bool enforces_prefix_quotas = false;      ///< false from releases up to 1.0.0
+  /// For people: the settings that the member was given but ignores, such as unknown keys.
+  std::vector<std::string> ignored_settings{};
 
   /// Whether --voters was set. Release 0.2 does not report that, so any non-default value counts as set.
   bool has_explicit_voters() const { return are_voters_given || voters != kDefaultVoters; }

@@ -7,6 +7,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include <deque>
 #include "base/clock.h"
@@ -40,6 +41,7 @@ struct Vitals {
   double older_clients_idle = 0;      ///< seconds since the last of these calls, or else since the start
   bool compresses = false;
   bool is_archive_failing = false;
+  bool awaits_base_backup = false;  ///< the archive is new; `is_archive_failing` is set too
   bool is_archive_cut_short = false;
   bool lacks_archive = false;  ///< false from earlier releases, which do not report this
   double archive_lag = 0;      ///< in seconds
@@ -53,6 +55,8 @@ struct Vitals {
   };
   /// By kind: "server", "server-ca", "peer" and "peer-ca".
   std::map<std::string, Certificate> certificates{};
+  /// The ports, "server" or "peer", whose TLS files have changed and cannot be used.
+  std::vector<std::string> rejected_tls_files{};
 };
 
 /// The metric families that ReadVitals needs.

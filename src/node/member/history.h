@@ -31,6 +31,7 @@ struct ArchiveStatus {
   std::optional<Range> restorable;
   std::string error;                ///< why the archive is unusable; empty exactly if `restorable` is set
   std::chrono::nanoseconds lag{0};  ///< how long the archive has been missing entries
+  bool awaits_base_backup = false;  ///< the archive is new, so `error` is no failure
 };
 
 /// Records what the state does not keep: the users that created revisions, the times of compacted revisions,
