@@ -11,6 +11,7 @@
 #include "absl/functional/function_ref.h"
 #include "base/clock.h"
 #include "base/ids.h"
+#include "node/health/etcd_facts.h"
 #include "node/health/report.h"
 #include "store/cluster/cluster.h"
 #include "store/identity/history_id.h"
@@ -39,6 +40,8 @@ struct MemberHealth : cluster::Member {
   std::optional<Profile> last_profile;
   /// Replication progress as the leader reports it. Leaders that run etcd or an earlier release report none.
   std::optional<Progress> progress;
+  /// Only for a member that runs etcd, once the observer has tried to read its metrics.
+  std::optional<EtcdFacts> etcd;
 
   /// Whether the member acknowledges the leader's entries (without `progress`: responds to polls), and has
   /// not reported a stall or a resync. See also ClusterHealth::IsHealthy.
@@ -54,6 +57,10 @@ struct MemberHealth : cluster::Member {
   std::string label() const;
   /// Whether the member has published its name and client URLs at least once.
   bool has_started() const { return !name.empty(); }
+  /// Before the member's first response, the Raft log decides.
+  bool runs_etcd() const {
+    return versions ? versions->kvorum.empty() : has_started() && !is_kvorum && !report;
+  }
 };
 
 struct Alarm {

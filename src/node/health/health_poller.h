@@ -32,6 +32,10 @@ class HealthPoller {
     /// Polls another member. The callback runs once, on any thread.
     std::function<void(const cluster::Member&, MonotonicTime deadline, absl::AnyInvocable<void(Answer)>)> ask;
     std::chrono::nanoseconds heartbeat_interval = std::chrono::milliseconds(100);
+    /// Fetches the metrics of an etcd member. The callback runs once, on any thread. May be null.
+    std::function<void(const cluster::Member&, MonotonicTime deadline,
+                       absl::AnyInvocable<void(absl::StatusOr<std::string>)>)>
+        fetch_etcd_metrics = nullptr;
   };
   explicit HealthPoller(Ports ports) : ports_(std::move(ports)) {}
 
@@ -75,6 +79,9 @@ class HealthPoller {
     bool was_kvorum = false;  ///< according to the Raft log, when `versions` arrived
     absl::StatusOr<Report> report;
     std::optional<Profile> profile;
+    std::optional<EtcdFacts> etcd;
+    MonotonicTime etcd_due_at{};  ///< when to read the facts again
+    int etcd_failures = 0;        ///< consecutive
   };
 
   /// `done` runs on any thread.
@@ -88,6 +95,8 @@ class HealthPoller {
   // On the executor.
   void PollPeriodically();
   void PollMemberPeriodically(const cluster::Member& member, uint64_t applied_index);
+  void ReadEtcdFactsIfDue(MemberId id);
+  void RecordEtcdFacts(MemberId id, const absl::StatusOr<std::string>& metrics);
   void NotifyListener();
 
   const Ports ports_;

@@ -41,6 +41,8 @@ class Database {
   virtual int64_t quota_bytes() const = 0;
   /// For `stretches`, see apply::Quota::Stretch.
   virtual void SetQuota(int64_t bytes, bool stretches) = 0;
+  /// See apply::Quota::LeaveToEtcd.
+  virtual void LeaveQuotaToEtcd(bool leaves) = 0;
   /// See apply::Quota::Room.
   virtual int64_t Room(bool may_stretch) const = 0;
   /// See apply::HistoryHolds.

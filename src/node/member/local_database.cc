@@ -36,7 +36,7 @@ absl::StatusOr<uint32_t> HashBackend(backend::Backend& backend) {
 
 void LocalDatabase::SetQuota(int64_t bytes, bool stretches) {
   quota_.SetLimit(bytes);
-  backend_.SetQuota(StoredBytes(bytes));
+  backend_.SetQuota(StoredBytes(quota_.enforced_bytes()));
   quota_.Stretch(stretches);
   metrics_.quota_bytes.Set(bytes);
 }

@@ -45,6 +45,7 @@ class LocalDatabase final : public Database {
   }
   int64_t quota_bytes() const override { return quota_.limit_bytes(); }
   void SetQuota(int64_t bytes, bool stretches) override;
+  void LeaveQuotaToEtcd(bool leaves) override { quota_.LeaveToEtcd(leaves); }
   int64_t Room(bool may_stretch) const override { return quota_.Room(may_stretch); }
   std::optional<int64_t> held_revision() const override {
     const std::optional<int64_t> read = holds_.Oldest();

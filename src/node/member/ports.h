@@ -131,6 +131,11 @@ class PeerCalls {
   virtual void Versions(Urls urls, MonotonicTime deadline, Done<PeerVersions> done) = 0;
   /// Errors besides: NoReportError; FailedPrecondition from a member of another cluster.
   virtual void Report(Urls urls, MonotonicTime deadline, Done<health::Report> done) = 0;
+  /// The metrics page of the etcd member `id`, from its client URLs.
+  virtual void EtcdMetrics(Urls /*client_urls*/, MemberId /*id*/, MonotonicTime /*deadline*/,
+                           Done<std::string> done) {
+    done(absl::UnimplementedError("this process cannot contact client URLs"));
+  }
   /// Somebody else has answered there: the next call is not to use the same connection.
   virtual void Disconnect(const Urls& /*urls*/) {}
   virtual void DowngradeEnabled(Urls urls, MonotonicTime deadline, Done<bool> done) = 0;

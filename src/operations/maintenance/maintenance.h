@@ -38,6 +38,7 @@ class Maintenance {
     std::function<uint64_t()> entropy = nullptr;          ///< for a history ID; null: the cluster gets none
     health::RevisionAges revision_ages{};                 ///< as the previous process has saved them
     ConflictReporter::Record forced_starts{};
+    std::function<void(absl::Status)> on_fatal = nullptr;  ///< stops the member; may be null
   };
   Maintenance(const Options& options, Ports ports);
 

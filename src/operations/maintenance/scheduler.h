@@ -24,6 +24,7 @@ enum class Lane : uint8_t {
   kDisarming,
   // On every member.
   kScrub,
+  kEtcdQuota,
   kHashes,
   kFileNames,
   kRepair,

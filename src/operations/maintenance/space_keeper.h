@@ -24,8 +24,9 @@ class SpaceKeeper {
     member::PeerCalls* calls = nullptr;
     Executor* executor = nullptr;
     Logger* logger = nullptr;
-    metrics::Registry* metrics = nullptr;              ///< may be null
-    std::function<void(int64_t revision)> on_compact;  ///< before each compaction; may be null
+    metrics::Registry* metrics = nullptr;                  ///< may be null
+    std::function<void(int64_t revision)> on_compact;      ///< before each compaction; may be null
+    std::function<void(absl::Status)> on_fatal = nullptr;  ///< stops the member; may be null
   };
   explicit SpaceKeeper(const Ports& ports);
 
@@ -42,6 +43,8 @@ class SpaceKeeper {
   Actions::Done Begin(Lane lane, std::string activity, int pause_factor, Actions::Done then);
   void Announce(Lane lane, std::string activity);
 
+  /// Records a quota that was taken from etcd, or stops a member whose quota is too small.
+  void FollowEtcd(const health::ClusterHealth& health);
   void Lead(const health::ClusterHealth& health);
   void Measure();
   /// Compacts to `estimate`, or less far if the oldest revisions are large enough.

@@ -7,6 +7,7 @@
 
 #include "store/apply/alarm_store.h"
 #include "store/backend/backend.h"
+#include "store/settings/settings.h"
 
 namespace kvorum::apply {
 
@@ -33,9 +34,13 @@ class Quota {
     return limit_bytes + std::max(limit_bytes / 2, int64_t{256} << 20);
   }
 
+  /// Lets writes fit far beyond the limit, as far as the memory map allows, because etcd members enforce the
+  /// cluster's quota.
+  void LeaveToEtcd(bool leaves) { is_left_to_etcd_.store(leaves, std::memory_order_relaxed); }
+
   /// The bytes that certainly still fit, at least 1; 0 without a limit. `may_stretch`: all members stretch.
   int64_t Room(bool may_stretch) const {
-    const int64_t limit = may_stretch ? CurrentLimit() : limit_bytes();
+    const int64_t limit = may_stretch ? CurrentLimit() : enforced_bytes();
     if (limit < 0) return 0;
     return std::max<int64_t>(limit - limit / 10 - backend_->sizes().most_in_use(), 1);
   }
@@ -47,12 +52,19 @@ class Quota {
   }
 
   int64_t limit_bytes() const { return limit_bytes_.load(std::memory_order_relaxed); }
+  /// The limit without Stretch. Negative: none.
+  int64_t enforced_bytes() const {
+    const int64_t limit = limit_bytes();
+    return limit >= 0 && is_left_to_etcd_.load(std::memory_order_relaxed)
+               ? Stretched(std::max(limit, settings::kAlwaysMappedQuota))
+               : limit;
+  }
   /// Replaces 0 with the default limit.
   static int64_t Effective(int64_t limit_bytes) { return limit_bytes == 0 ? int64_t{2} << 30 : limit_bytes; }
 
  private:
   int64_t CurrentLimit() const {
-    const int64_t limit = limit_bytes();
+    const int64_t limit = enforced_bytes();
     return limit >= 0 && stretches_.load(std::memory_order_relaxed) && !is_strict_() ? Stretched(limit)
                                                                                      : limit;
   }
@@ -65,6 +77,7 @@ class Quota {
   const std::function<bool()> is_strict_;
   std::atomic<bool> raising_{false};
   std::atomic<bool> stretches_{false};
+  std::atomic<bool> is_left_to_etcd_{false};
 };
 
 }  // namespace kvorum::apply

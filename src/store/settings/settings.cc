@@ -13,6 +13,7 @@ constexpr uint32_t kNameField = 1;
 constexpr uint32_t kNumberField = 2;
 constexpr uint32_t kCommandField = 3;
 constexpr uint32_t kFlagField = 4;
+constexpr uint32_t kFromEtcdField = 5;
 
 bool DecodeValue(std::string_view encoded, Settings& settings) {
   std::string_view name;
@@ -24,6 +25,7 @@ bool DecodeValue(std::string_view encoded, Settings& settings) {
     if (field.number == kNumberField) value.number = static_cast<int64_t>(field.varint);
     if (field.number == kCommandField) value.is_by_command = field.varint != 0;
     if (field.number == kFlagField) value.flag = static_cast<int64_t>(field.varint);
+    if (field.number == kFromEtcdField) value.is_from_etcd = field.varint != 0;
   }
   settings.Set(name, value);
   return reader.ok() && !name.empty();
@@ -70,6 +72,7 @@ std::string Encode(const Settings& settings) {
     wire::AppendUint(encoded_value, kNumberField, static_cast<uint64_t>(value.number));
     if (value.is_by_command) wire::AppendUint(encoded_value, kCommandField, 1);
     if (value.flag) wire::AppendUint(encoded_value, kFlagField, static_cast<uint64_t>(*value.flag));
+    if (value.is_from_etcd) wire::AppendUint(encoded_value, kFromEtcdField, 1);
     wire::AppendBytes(encoded, kValueField, encoded_value);
   }
   return encoded;

@@ -39,6 +39,8 @@ struct Value {
   /// What the members' flags last agreed on. The flags overrule a command only when they agree on another
   /// value.
   std::optional<int64_t> flag{};
+  /// The number was taken from the etcd members, and then counts as set by command.
+  bool is_from_etcd = false;
   bool operator==(const Value&) const = default;
 };
 

@@ -170,6 +170,7 @@ class FakeMember final : public Member, Writes, Leases, Membership, Database {
   bool IsCompactedByKubernetes() const override { return false; }
   int64_t quota_bytes() const override { return apply::Quota::Effective(options_value.quota_bytes); }
   void SetQuota(int64_t, bool) override {}
+  void LeaveQuotaToEtcd(bool) override {}
   int64_t Room(bool) const override { return 0; }
   std::optional<int64_t> held_revision() const override { return std::nullopt; }
   void ChangeAsLeader(raft::ConfChangeType, cluster::Member, uint64_t, MembersDone done) override {
