@@ -98,6 +98,7 @@
   X(kHistoryKept, "history-kept", "history is kept although it fills the quota")                             \
   X(kCloneTrusted, "clone-trusted", "a copy of a data directory runs beside its original")                   \
   X(kReplicaWitnesses, "replica-witnesses", "a replica's word confirms a read")                              \
+  X(kShadowProposes, "shadow-proposes", "a shadow proposes the entries that other members propose")          \
   X(kScannedValueBorrowed, "scanned-value-borrowed", "old events point into a buffer that is used again")    \
   X(kAppliesOutOfTurn, "applies-out-of-turn", "an entry that is quick to apply overtakes those before it")
 // clang-format on

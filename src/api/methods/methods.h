@@ -64,6 +64,8 @@ struct Traits {
   bool is_exempt_from_overload = false;
   /// Admitted on a learner. The handler may still refuse a request.
   bool runs_on_learner = false;
+  /// Admitted on a shadow in spite of the effect, because only that member's files change.
+  bool runs_on_shadow = false;
   /// A call may wait or work for any length of time before its first response.
   bool may_take_long = false;
   /// A call may change keys that the gRPC proxy does not see, so that proxy must empty its cache.

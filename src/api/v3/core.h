@@ -59,5 +59,6 @@ void RegisterHistory(Core* core, grpc::Server* server);
 void RegisterConsole(Core* core, grpc::Server* server);
 void RegisterSettings(Core* core, grpc::Server* server);
 void RegisterQuotas(Core* core, grpc::Server* server);
+void RegisterShadow(Core* core, grpc::Server* server);
 
 }  // namespace kvorum::api_v3

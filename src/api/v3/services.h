@@ -39,6 +39,8 @@ struct ServicesOptions {
   /// header, on any thread. Null: Unimplemented.
   std::function<void(int64_t since_unix_seconds, absl::AnyInvocable<void(std::string body)> done)>
       report_members = {};
+  /// Returns the encoded kvorumpb.ShadowRecord. Any thread; null unless the member is a shadow.
+  std::function<std::string()> shadow_record = {};
   /// Whether the v2 API needs no login, although this one does. Any thread; may be null.
   std::function<bool()> v2_open = {};
   /// Told when a defragmentation that a client asked for begins, and when it ended. Any thread; may be null.

@@ -207,6 +207,7 @@ struct Config {
   std::string WalDirectory() const { return wal_dir.empty() ? data_dir + "/member/wal" : wal_dir; }
   /// The gate's value. REQUIRES: it exists
   bool Gate(std::string_view name) const;
+  bool is_shadow() const { return role == "shadow"; }
 };
 
 /// What the flag table says.

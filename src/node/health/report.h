@@ -59,11 +59,12 @@ struct Digest {
 };
 
 /// How far a member's data can be trusted.
-struct alignas(4) Integrity {
-  bool is_copy = false;            ///< the data came from one other member; the rest have not confirmed it
-  bool has_hash_mismatch = false;  ///< hash mismatch with a voter, and no quorum agrees on one hash
-  bool claims_repair = false;      ///< the member is about to stop for a repair
-  bool is_doomed = false;          ///< a restart would fail, and no other member could repair this one
+struct alignas(8) Integrity {
+  bool is_copy = false;             ///< the data came from one other member; the rest have not confirmed it
+  bool has_hash_mismatch = false;   ///< hash mismatch with a voter, and no quorum agrees on one hash
+  bool claims_repair = false;       ///< the member is about to stop for a repair
+  bool is_doomed = false;           ///< a restart would fail, and no other member could repair this one
+  bool differs_from_voter = false;  ///< see repair::LearnerComparison
 };
 
 inline constexpr std::string_view kUnrepairableMessage =
@@ -107,6 +108,7 @@ struct Profile {
   bool enforces_prefix_quotas = false;      ///< false from releases up to 1.0.0
   /// For people: the settings that the member was given but ignores, such as unknown keys.
   std::vector<std::string> ignored_settings{};
+  bool is_shadow = false;  ///< implies `is_replica`, so that no release promotes the member
 
   /// Whether --voters was set. Release 0.2 does not report that, so any non-default value counts as set.
   bool has_explicit_voters() const { return are_voters_given || voters != kDefaultVoters; }

@@ -50,13 +50,15 @@ void Encode(const Integrity& integrity, kvorumpb::Integrity& encoded) {
   encoded.set_is_disputed(integrity.has_hash_mismatch);
   encoded.set_claims_repair(integrity.claims_repair);
   encoded.set_is_doomed(integrity.is_doomed);
+  encoded.set_differs_from_voter(integrity.differs_from_voter);
 }
 
 Integrity Decode(const kvorumpb::Integrity& encoded) {
   return {.is_copy = encoded.is_copy(),
           .has_hash_mismatch = encoded.is_disputed(),
           .claims_repair = encoded.claims_repair(),
-          .is_doomed = encoded.is_doomed()};
+          .is_doomed = encoded.is_doomed(),
+          .differs_from_voter = encoded.differs_from_voter()};
 }
 
 void Encode(const Vitals& vitals, kvorumpb::Vitals& encoded) {
@@ -167,6 +169,7 @@ kvorumpb::Profile EncodeProfile(const Profile& profile) {
   encoded.set_zone(profile.zone);
   encoded.set_leader_priority(profile.leader_priority);
   encoded.set_is_replica(profile.is_replica);
+  encoded.set_is_shadow(profile.is_shadow);
   encoded.set_voters(profile.voters);
   encoded.set_maintains_space(profile.maintains_space);
   encoded.set_are_voters_given(profile.are_voters_given);
@@ -194,7 +197,8 @@ Profile DecodeProfile(const kvorumpb::Profile& encoded) {
           .is_after_0_2 = encoded.is_after_0_2(),
           .absent_flags = {encoded.absent_flags().begin(), encoded.absent_flags().end()},
           .config_file = encoded.config_file(),
-          .enforces_prefix_quotas = encoded.enforces_prefix_quotas()};
+          .enforces_prefix_quotas = encoded.enforces_prefix_quotas(),
+          .is_shadow = encoded.is_shadow()};
 }
 
 kvorumpb::MemberReport EncodeReport(const MemberHealth& member) {

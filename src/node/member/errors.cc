@@ -30,6 +30,10 @@ absl::Status LearnerNotReadyError() {
       "etcdserver: can only promote a learner member which is in sync with leader");
 }
 absl::Status MemberNotFoundError() { return absl::NotFoundError("membership: ID not found"); }
+absl::Status ShadowError() {
+  return absl::FailedPreconditionError(
+      "kvorum: this member is a shadow and changes nothing; send the request to a voter");
+}
 absl::Status NoReportError() {
   return absl::UnimplementedError(
       "kvorum: a member that runs etcd or an earlier Kvorum release does not report its state");

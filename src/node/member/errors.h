@@ -23,6 +23,7 @@ absl::Status UnhealthyError();              ///< "etcdserver: unhealthy cluster"
 absl::Status TooFewStartedError();          ///< "etcdserver: re-configuration failed due to not enough …"
 absl::Status LearnerNotReadyError();  ///< "etcdserver: can only promote a learner … in sync with leader"
 absl::Status MemberNotFoundError();   ///< "membership: ID not found"
+absl::Status ShadowError();           ///< "kvorum: this member is a shadow …"
 absl::Status NoReportError();         ///< "kvorum: a member that runs etcd or an earlier Kvorum …"
 
 }  // namespace kvorum::member

@@ -128,6 +128,8 @@ class Member {
   bool serves() const {
     return cluster().local_role() == cluster::Role::kVoter || options().serves_as_learner;
   }
+  /// A shadow applies the Raft log, and proposes nothing but its own attributes.
+  bool is_shadow() const { return options().profile.is_shadow; }
   virtual MemberStatus status() const = 0;
   virtual Condition condition() const = 0;
   /// See replication::RaftLoop::GetStatus.
