@@ -12,7 +12,7 @@
 #include "base/arguments.h"
 #include "base/clock.h"
 #include "base/status.h"
-#include "cmd/chart/ca.h"
+#include "cmd/cli/ca.h"
 #include "fmt/format.h"
 #include "fmt/ranges.h"
 
@@ -113,7 +113,7 @@ class CertificatePass {
   }
 
   void NoteBundle(const std::string& kind, const CaNumbers& numbers, const KubernetesSecret& secret) {
-    const std::vector<std::string> certificates = SplitPemBundle(secret.Data("ca.crt"));
+    const std::vector<std::string> certificates = cli::SplitPemBundle(secret.Data("ca.crt"));
     if (certificates.size() != numbers.size()) return;
     for (size_t i = 0; i < numbers.size(); ++i) {
       trusted_[{kind, numbers[i]}] = certificates[i];
@@ -192,7 +192,8 @@ class CertificatePass {
   absl::Status CheckMembers(const KubernetesSecret& next) const {
     const bool is_peer = leaves_.back().kind == "peer";
     if (!is_peer && !wanted_.has_client_tls) return absl::OkStatus();
-    const PemPair own = is_peer ? PemPair{next.Data("tls.crt"), next.Data("tls.key")} : PemPair();
+    const http::PemPair own =
+        is_peer ? http::PemPair{next.Data("tls.crt"), next.Data("tls.key")} : http::PemPair();
     KVORUM_ASSIGN_OR_RETURN(const std::vector<std::string> running, kubernetes_.RunningMembers(wanted_.name));
     for (const std::string& pod : running) {
       const absl::Status checked = kubernetes_.CheckPodTls(pod, is_peer ? kPodPeerPort : kPodClientPort,
@@ -206,10 +207,10 @@ class CertificatePass {
   }
 
   /// Creates a CA that is not trusted yet. Without its secret, a trusted CA is returned without its key.
-  absl::StatusOr<PemPair> FindCa(const std::string& kind, const std::string& number, bool needs_key) {
+  absl::StatusOr<http::PemPair> FindCa(const std::string& kind, const std::string& number, bool needs_key) {
     const auto known = trusted_.find({kind, number});
     if (known != trusted_.end() && (!needs_key || number == kCaOfRelease02))
-      return PemPair{.certificate = known->second};
+      return http::PemPair{.certificate = known->second};
     absl::StatusOr<KubernetesSecret> read = kubernetes_.ReadSecret(CaSecretName(number));
     if (absl::IsPermissionDenied(read.status()) && !present_.empty() && wanted_.ca_numbers.empty())
       return absl::FailedPreconditionError(
@@ -218,17 +219,18 @@ class CertificatePass {
     KVORUM_ASSIGN_OR_RETURN(KubernetesSecret secret, std::move(read));
     if (!secret.exists() && known == trusted_.end() && !HasNumber(present_, number)) {
       for (const char* each : {"server", "peer"}) {
-        KVORUM_ASSIGN_OR_RETURN(PemPair ca,
-                                CreateCa(fmt::format("Kvorum {} authority {}", each, number), kCaDays));
+        KVORUM_ASSIGN_OR_RETURN(http::PemPair ca,
+                                cli::CreateCa(fmt::format("Kvorum {} authority {}", each, number), kCaDays));
         secret.data[fmt::format("{}.crt", each)] = std::move(ca.certificate);
         secret.data[fmt::format("{}.key", each)] = std::move(ca.key);
       }
       KVORUM_RETURN_IF_ERROR(Write({}, secret));
     }
-    const std::vector<std::string> stored = SplitPemBundle(secret.Data(kind + ".crt"));
+    const std::vector<std::string> stored = cli::SplitPemBundle(secret.Data(kind + ".crt"));
     if (known != trusted_.end() && stored != std::vector{known->second})
-      return PemPair{.certificate = known->second};
-    if (stored.size() == 1) return PemPair{.certificate = stored.front(), .key = secret.Data(kind + ".key")};
+      return http::PemPair{.certificate = known->second};
+    if (stored.size() == 1)
+      return http::PemPair{.certificate = stored.front(), .key = secret.Data(kind + ".key")};
     return absl::FailedPreconditionError(
         fmt::format("the {} CA in the secret {} is lost. {}", kind, CaSecretName(number), StepsWithOutage()));
   }
@@ -240,7 +242,7 @@ class CertificatePass {
       KubernetesSecret& secret = secrets.emplace_back(leaf.secret);
       std::string bundle;
       for (const std::string& number : numbers) {
-        KVORUM_ASSIGN_OR_RETURN(const PemPair ca, FindCa(leaf.kind, number, /*needs_key=*/false));
+        KVORUM_ASSIGN_OR_RETURN(const http::PemPair ca, FindCa(leaf.kind, number, /*needs_key=*/false));
         bundle += ca.certificate;
       }
       secret.data["ca.crt"] = bundle;
@@ -264,10 +266,10 @@ class CertificatePass {
     const bool is_fresh =
         absl::SimpleAtoi(secret.Annotation(kDayAnnotation), &day) && day > Today() - (wanted_.days + 1) / 2;
     if (is_usable && is_fresh && old_purpose == purpose) return purpose;
-    KVORUM_ASSIGN_OR_RETURN(const PemPair ca, FindCa(leaf.kind, signer, /*needs_key=*/true));
-    absl::StatusOr<PemPair> pair = IssueLeaf(ca, "Kvorum " + leaf.kind, leaf.hosts, wanted_.days);
+    KVORUM_ASSIGN_OR_RETURN(const http::PemPair ca, FindCa(leaf.kind, signer, /*needs_key=*/true));
+    absl::StatusOr<http::PemPair> pair = cli::IssueLeaf(ca, "Kvorum " + leaf.kind, leaf.hosts, wanted_.days);
     if (!is_usable && signer == kCaOfRelease02 && !clients_.Data("tls.key").empty())
-      pair = PemPair{.certificate = clients_.Data("tls.crt"), .key = clients_.Data("tls.key")};
+      pair = http::PemPair{.certificate = clients_.Data("tls.crt"), .key = clients_.Data("tls.key")};
     if (pair.ok()) {
       secret.data["tls.crt"] = pair->certificate;
       secret.data["tls.key"] = pair->key;

@@ -2,7 +2,6 @@
 
 #include <utility>
 
-#include "cmd/chart/ca.h"
 #include "gtest/gtest.h"
 
 namespace kvorum::chart {
@@ -25,7 +24,7 @@ class ChartSecretsTest : public ::testing::Test, public Kubernetes {
   }
   absl::Status DeleteSecret(const KubernetesSecret&) override { return absl::InternalError("unexpected"); }
   absl::StatusOr<std::vector<std::string>> RunningMembers(const std::string&) override { return running_; }
-  absl::Status CheckPodTls(const std::string&, std::string_view, const std::string&, const PemPair&,
+  absl::Status CheckPodTls(const std::string&, std::string_view, const std::string&, const http::PemPair&,
                            const std::string&) override {
     return handshake_;
   }

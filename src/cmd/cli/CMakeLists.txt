@@ -1,6 +1,6 @@
 kvorum_library(cmd_cli COLD
   SRCS
-    command_name.cc completion.cc connection.cc contexts.cc exit.cc http_call.cc input_file.cc json_object.cc output.cc
+    ca.cc command_name.cc completion.cc connection.cc contexts.cc exit.cc http_call.cc input_file.cc json_object.cc output.cc
     pair_builder.cc pair_reader.cc pair_text.cc progress.cc readable.cc settings.cc shell_line.cc snapshot.cc terminal.cc
     text_reader.cc
   USES base config http grpc dns discovery client

@@ -85,8 +85,7 @@ absl::StatusOr<Contexts::Flags> Contexts::Read(const std::string& name) const {
   return flags;
 }
 
-absl::Status Contexts::Write(const std::string& name, const Flags& flags) const {
-  KVORUM_ASSIGN_OR_RETURN(const std::string path, PathOf(name));
+absl::StatusOr<std::string> Contexts::FileText(const Flags& flags) {
   std::string content;
   for (const auto& [flag, value] : flags) {
     if (!IsUtf8(value)) return ExitWith(kExitBadArguments, fmt::format("--{} is not UTF-8", flag));
@@ -94,6 +93,12 @@ absl::Status Contexts::Write(const std::string& name, const Flags& flags) const 
     AppendJsonString(content, value);
     content += '\n';
   }
+  return content;
+}
+
+absl::Status Contexts::Write(const std::string& name, const Flags& flags) const {
+  KVORUM_ASSIGN_OR_RETURN(const std::string path, PathOf(name));
+  KVORUM_ASSIGN_OR_RETURN(const std::string content, FileText(flags));
   return Replace(path, content);
 }
 

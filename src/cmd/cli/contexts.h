@@ -26,6 +26,8 @@ class Contexts {
   absl::StatusOr<std::string> Current() const;
   absl::Status SetCurrent(const std::string& name) const;
 
+  /// The content of a context's file.
+  static absl::StatusOr<std::string> FileText(const Flags& flags);
   /// Whether a context can have this flag.
   static bool Saves(std::string_view flag);
 

@@ -9,7 +9,6 @@
 #include "base/free_with.h"
 #include "fmt/format.h"
 #include "net/http/tls/certificate.h"
-#include "net/http/tls/files.h"
 
 namespace kvorum::http {
 namespace {
@@ -27,6 +26,12 @@ std::string ContentOf(BIO* buffer) {
   const char* content = nullptr;
   const auto size = static_cast<size_t>(BIO_get_mem_data(buffer, &content));
   return {content, size};
+}
+
+KeyPtr GenerateKey(CertificateTemplate::KeyType type) {
+  return KeyPtr(type == CertificateTemplate::KeyType::kRsa2048
+                    ? EVP_PKEY_Q_keygen(nullptr, nullptr, "RSA", kRsaBits)
+                    : EVP_PKEY_Q_keygen(nullptr, nullptr, "EC", "P-256"));
 }
 
 /// Sets everything except the extensions and the signature.
@@ -63,18 +68,25 @@ bool AddExtensions(X509* certificate, X509* issuer, const CertificateTemplate& w
 
 }  // namespace
 
+X509Ptr CertificateFromPem(const std::string& pem) {
+  return X509Ptr(PEM_read_bio_X509(PemReader(pem).get(), nullptr, nullptr, nullptr));
+}
+
+KeyPtr KeyFromPem(const std::string& pem) {
+  char no_passphrase[] = "";  // so that OpenSSL does not ask at the terminal
+  return KeyPtr(PEM_read_bio_PrivateKey(PemReader(pem).get(), nullptr, nullptr, no_passphrase));
+}
+
 absl::StatusOr<PemPair> IssueCertificate(const CertificateTemplate& wanted, const PemPair* ca) {
   X509Ptr ca_certificate;
   KeyPtr ca_key;
   if (ca != nullptr) {
-    ca_certificate.reset(PEM_read_bio_X509(PemReader(ca->certificate).get(), nullptr, nullptr, nullptr));
-    ca_key.reset(PEM_read_bio_PrivateKey(PemReader(ca->key).get(), nullptr, nullptr, nullptr));
+    ca_certificate = CertificateFromPem(ca->certificate);
+    ca_key = KeyFromPem(ca->key);
     if (!ca_certificate || !ca_key || X509_check_private_key(ca_certificate.get(), ca_key.get()) != 1)
       return absl::InvalidArgumentError("the CA's key is missing, or does not match the CA's certificate");
   }
-  const KeyPtr key(wanted.key_type == CertificateTemplate::KeyType::kRsa2048
-                       ? EVP_PKEY_Q_keygen(nullptr, nullptr, "RSA", kRsaBits)
-                       : EVP_PKEY_Q_keygen(nullptr, nullptr, "EC", "P-256"));
+  const KeyPtr key = wanted.key.empty() ? GenerateKey(wanted.key_type) : KeyFromPem(wanted.key);
   const X509Ptr certificate(X509_new());
   const BioPointer certificate_pem(BIO_new(BIO_s_mem()));
   const BioPointer key_pem(BIO_new(BIO_s_mem()));

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "net/http/tls/files.h"
 
 namespace kvorum::http {
 
@@ -27,10 +28,15 @@ struct CertificateTemplate {
   /// OpenSSL's ID of each extension, and the value in the syntax of openssl.cnf.
   std::vector<std::pair<int, std::string>> extensions{};
   std::vector<std::string> hosts{};  ///< the subject alternative names: DNS names and IP addresses
+  std::string key{};                 ///< the private key in PEM; empty: a new key of `key_type`
 };
 
-/// Creates a key and a certificate that is signed by `ca`, or self-signed if `ca` is null. Errors:
+/// Creates a certificate that is signed by `ca`, or self-signed if `ca` is null. Errors:
 /// InvalidArgument if `ca` is unreadable, or if the CA's key does not match; otherwise Internal.
 absl::StatusOr<PemPair> IssueCertificate(const CertificateTemplate& wanted, const PemPair* ca = nullptr);
+
+/// The first certificate or unencrypted private key of a PEM text, or null.
+X509Ptr CertificateFromPem(const std::string& pem);
+KeyPtr KeyFromPem(const std::string& pem);
 
 }  // namespace kvorum::http

@@ -1,10 +1,10 @@
-#include "cmd/chart/ca.h"
+#include "cmd/cli/ca.h"
 
 #include <openssl/obj_mac.h>
 
 #include "fmt/format.h"
 
-namespace kvorum::chart {
+namespace kvorum::cli {
 namespace {
 
 /// Every TLS client supports RSA.
@@ -14,7 +14,7 @@ constexpr std::chrono::hours kBackdate(1);
 
 }  // namespace
 
-absl::StatusOr<PemPair> CreateCa(const std::string& common_name, int days) {
+absl::StatusOr<PemPair> CreateCa(const std::string& common_name, int days, const std::string& key) {
   return http::IssueCertificate(
       {.key_type = kKeyType,
        .subject = common_name,
@@ -22,21 +22,25 @@ absl::StatusOr<PemPair> CreateCa(const std::string& common_name, int days) {
        .days = days,
        .extensions = {{NID_basic_constraints, "critical,CA:TRUE"},
                       {NID_key_usage, "critical,digitalSignature,keyCertSign,cRLSign"},
-                      {NID_subject_key_identifier, "hash"}}});
+                      {NID_subject_key_identifier, "hash"}},
+       .key = key});
 }
 
 absl::StatusOr<PemPair> IssueLeaf(const PemPair& ca, const std::string& common_name,
-                                  const std::vector<std::string>& hosts, int days) {
+                                  const std::vector<std::string>& hosts, int days, const std::string& key) {
+  // Without alternative names, some clients would take the common name for a server's host name.
+  const char* const purposes = hosts.empty() ? "clientAuth" : "serverAuth,clientAuth";
   return http::IssueCertificate({.key_type = kKeyType,
                                  .subject = common_name,
                                  .backdate = kBackdate,
                                  .days = days,
                                  .extensions = {{NID_basic_constraints, "critical,CA:FALSE"},
                                                 {NID_key_usage, "critical,digitalSignature,keyEncipherment"},
-                                                {NID_ext_key_usage, "serverAuth,clientAuth"},
+                                                {NID_ext_key_usage, purposes},
                                                 {NID_subject_key_identifier, "hash"},
                                                 {NID_authority_key_identifier, "keyid,issuer"}},
-                                 .hosts = hosts},
+                                 .hosts = hosts,
+                                 .key = key},
                                 &ca);
 }
 
@@ -53,4 +57,4 @@ std::vector<std::string> SplitPemBundle(std::string_view bundle) {
   return certificates;
 }
 
-}  // namespace kvorum::chart
+}  // namespace kvorum::cli
