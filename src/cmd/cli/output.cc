@@ -17,13 +17,13 @@ std::optional<Format> FormatFrom(std::string_view name) {
   return std::nullopt;
 }
 
-namespace {
-
-/// The width in terminal cells, measured through fmt's padding. A Chinese character takes two cells.
+// Measured through fmt's padding. A Chinese character takes two cells.
 size_t Width(std::string_view text) {
   const size_t padded = 2 * text.size() + 1;
   return padded - (fmt::formatted_size("{:<{}}", text, padded) - text.size());
 }
+
+namespace {
 
 std::string Blocks(const std::vector<std::string>& names, const std::vector<std::vector<std::string>>& rows) {
   const size_t width = std::ranges::max(names, {}, &std::string::size).size();

@@ -27,4 +27,10 @@ enum class Border : uint8_t {
 std::string TableText(const std::vector<std::string>& names,
                       const std::vector<std::vector<std::string>>& rows, Border border, size_t max_width = 0);
 
+/// The width of one line in terminal cells.
+size_t Width(std::string_view text);
+/// Breaks one line at spaces to fit a nonzero `width`, and indents the further lines by two spaces. A command
+/// in backticks stays in one piece, so that it can be copied.
+std::string Wrapped(std::string_view line, size_t width);
+
 }  // namespace kvorum::cli

@@ -25,6 +25,7 @@ struct Command {
   std::string_view usage;  ///< the arguments
   std::string_view summary;
   std::string_view example;  ///< without the program's name
+  std::string details{};     ///< a further section of the help
   Group group = Group::kUtility;
   std::vector<CommandFlag> flags{};  ///< besides cli::GlobalFlags
   bool is_long = false;              ///< the output may need a pager

@@ -31,6 +31,8 @@ std::string_view Describe(MemberState state);
 std::string DetailOf(const ClusterHealth& health, const MemberHealth& member);
 /// MemberHealth::label, with the ID added if another member has the same name.
 std::string LabelIn(const ClusterHealth& health, const MemberHealth& member);
+/// The members in the order in which people expect them: m1, m2, m10.
+std::vector<const MemberHealth*> ByName(const ClusterHealth& health);
 /// "leader", "voter", "arbiter", "standby", "replica" or "learner".
 std::string_view RoleOf(const ClusterHealth& health, const MemberHealth& member);
 /// "Kvorum 0.2.0" or "etcd 3.7.1"; empty if the release is unknown.

@@ -61,6 +61,7 @@ enum class WithOldMembers : uint8_t {
 struct Descriptor {
   std::string_view name;
   std::string_view alias = {};  ///< a shorter name for commands
+  std::string_view help = {};   ///< one short line
   const Syntax* syntax = &kSwitchSyntax;
   Origin origin = Origin::kDefault;
   /// Null unless the origin is a kind of flags.
