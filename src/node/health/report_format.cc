@@ -364,6 +364,7 @@ kvorumpb::MembersResponse EncodeView(const ClusterHealth& health) {
       report.set_settings(settings::Encode(settings::WithoutQuotaRules(member.report->settings)));
     report.set_may_stop(health.MayStop(member));
     report.set_state(std::string(NameOf(StateOf(health, member))));
+    report.set_role(std::string(RoleOf(health, member)));
     if (member.progress) *report.mutable_progress() = Encode(member.id, *member.progress);
     report.set_is_waiting(member.is_waiting);
     if (!member.versions) continue;
