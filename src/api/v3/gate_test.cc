@@ -99,7 +99,7 @@ TEST_F(ApiV3Gate, ReadsWithinThePermissionsAlone) {
   EXPECT_EQ(Get("a", "d", kAlice), denied);
   EXPECT_EQ(Get("a", std::string(1, '\0'), kAlice), denied);
   EXPECT_EQ(Get("w", "", kAlice), denied);
-  EXPECT_EQ(Get("a", "", {{"token", "alice.2"}}),
+  EXPECT_EQ(Get("a", "", {{"token", "alice.3"}}),
             absl::UnauthenticatedError("etcdserver: invalid auth token"));
   EXPECT_TRUE(Get("a", "", {{"authorization", "Bearer alice.1"}}).ok());
   EXPECT_TRUE(Get("a", "", {{"authorization", "bearer alice.1"}}).ok());

@@ -82,7 +82,7 @@ absl::StatusOr<std::string> Authenticate(const auth::Store& store, auth::SimpleT
   if (!user || user->no_password.value_or(false)) return auth::AuthenticationFailedError();
   // A token without the random prefix could be guessed. The proposing member issues another kind of token.
   if (prefix.empty()) return std::string();
-  // etcd counts the entries before this one.
+  // Since 3.5.3, etcd counts the entries before this one.
   const std::string token = fmt::format("{}.{}", prefix, index - 1);
   tokens.Assign(token, name);
   std::string body;

@@ -1,8 +1,27 @@
 #include "store/auth/simple_tokens.h"
 
+#include <charconv>
+#include <cstdint>
 #include <utility>
 
+#include "fmt/format.h"
+
 namespace kvorum::auth {
+namespace {
+
+/// The token with its index reduced by one. Null if the token does not end with an index above 0.
+std::optional<std::string> WithPreviousIndex(std::string_view token) {
+  const size_t dot = token.rfind('.');
+  if (dot == std::string_view::npos) return std::nullopt;
+  const std::string_view digits = token.substr(dot + 1);
+  uint64_t index = 0;
+  const auto [end, error] = std::from_chars(digits.data(), digits.data() + digits.size(), index);
+  if (error != std::errc() || end != digits.data() + digits.size() || digits.starts_with('0'))
+    return std::nullopt;
+  return fmt::format("{}.{}", token.substr(0, dot), index - 1);
+}
+
+}  // namespace
 
 void SimpleTokens::Assign(std::string_view token, std::string_view user) {
   const MonotonicTime now = clock_.Now();
@@ -17,7 +36,10 @@ void SimpleTokens::Assign(std::string_view token, std::string_view user) {
 std::optional<std::string> SimpleTokens::Find(std::string_view token) {
   const MonotonicTime now = clock_.Now();
   absl::ReaderMutexLock lock(&mutex_);
-  const auto found = tokens_.find(absl::string_view(token.data(), token.size()));
+  auto found = tokens_.find(absl::string_view(token.data(), token.size()));
+  if (found == tokens_.end()) {
+    if (const std::optional<std::string> assigned = WithPreviousIndex(token)) found = tokens_.find(*assigned);
+  }
   if (found == tokens_.end() || found->second.end.load(std::memory_order_relaxed) <= now) return std::nullopt;
   found->second.end.store(now + ttl_, std::memory_order_relaxed);
   return found->second.user;

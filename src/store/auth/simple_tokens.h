@@ -25,7 +25,8 @@ class SimpleTokens {
   SimpleTokens(const Clock* clock, std::chrono::nanoseconds ttl) : clock_(*clock), ttl_(ttl) {}
 
   void Assign(std::string_view token, std::string_view user);
-  /// Returns the token's user and restarts the TTL. Returns nullopt for an unknown or expired token.
+  /// Returns the token's user and restarts the TTL. Returns nullopt for an unknown or expired token. A token
+  /// that was assigned as PREFIX.INDEX is also found with the next index, as etcd up to 3.5.2 issues it.
   std::optional<std::string> Find(std::string_view token);
   void ForgetUser(std::string_view user);
   void ForgetIf(absl::FunctionRef<bool(std::string_view user)> ended);

@@ -39,6 +39,18 @@ TEST(AuthSimpleTokens, AreForgottenWhenTheirTimeIsOver) {
   EXPECT_LE(tokens.size(), 12u);
 }
 
+TEST(AuthSimpleTokens, AreAlsoFoundInTheFormOfOldReleases) {
+  HandClock clock;
+  SimpleTokens tokens(&clock, seconds(10));
+  tokens.Assign("x.9", "joe");
+  EXPECT_EQ(tokens.Find("x.10"), "joe");
+  for (const char* other :
+       {"x.8", "x.11", "x.010", "x.+10", "x.10x", "x.0", "x.", "x", "y.10", ".10", "10", ""})
+    EXPECT_EQ(tokens.Find(other), std::nullopt) << other;
+  tokens.ForgetUser("joe");
+  EXPECT_EQ(tokens.Find("x.10"), std::nullopt);
+}
+
 TEST(AuthSimpleTokens, EndWithTheirUser) {
   HandClock clock;
   SimpleTokens tokens(&clock, seconds(10));
