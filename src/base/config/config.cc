@@ -360,7 +360,7 @@ absl::Status Gather(const CommandLine& command_line, const Sources& sources, con
                       "variables will be ignored if provided",
                       {{"path", file}}});
     KVORUM_RETURN_IF_ERROR(AddRestoreFlags(command_line, sources.environment, settings, notes));
-    KVORUM_RETURN_IF_ERROR(ReadDefaults({"enable-v2"}, sources.environment, settings));
+    KVORUM_RETURN_IF_ERROR(ReadDefaults({"enable-v2", "older-clients"}, sources.environment, settings));
     return ReadVersionLimit(sources.environment, settings);
   }
   for (const auto& [flag, text] : command_line.flags) {
@@ -373,8 +373,9 @@ absl::Status Gather(const CommandLine& command_line, const Sources& sources, con
     settings->insert_or_assign(flag, std::move(value));
   }
   KVORUM_RETURN_IF_ERROR(ReadEnvironment(sources.environment, settings, notes));
-  return ReadDefaults({"data-dir", "listen-client-urls", "advertise-client-urls", "enable-v2"},
-                      sources.environment, settings);
+  return ReadDefaults(
+      {"data-dir", "listen-client-urls", "advertise-client-urls", "enable-v2", "older-clients"},
+      sources.environment, settings);
 }
 
 absl::Status Build(const CommandLine& command_line, const Sources& sources, Loaded* out) {

@@ -144,6 +144,16 @@ TEST_F(ConfigLoad, TheV2DefaultOfAnAdoptedServiceCountsBesideAFile) {
   EXPECT_TRUE(Good({"--config-file=/on.yaml"}).enable_v2);
 }
 
+TEST_F(ConfigLoad, OlderClientsAreOffUnlessAnAdoptedServiceHasThatDefault) {
+  EXPECT_FALSE(Good({}).older_clients);
+  sources_.environment = {"KVORUM_DEFAULT_OLDER_CLIENTS=true"};
+  files_ = {{"/silent.yaml", "name: a"}, {"/off.yaml", "older-clients: false"}};
+  EXPECT_TRUE(Good({}).older_clients);
+  EXPECT_TRUE(Good({"--config-file=/silent.yaml"}).older_clients);
+  EXPECT_FALSE(Good({"--older-clients=false"}).older_clients);
+  EXPECT_FALSE(Good({"--config-file=/off.yaml"}).older_clients);
+}
+
 TEST_F(ConfigLoad, ShowsNoPasswordOfTheEnvironment) {
   sources_.environment = {"ETCD_DISCOVERY_USER=u:secret", "ETCD_DISCOVERY_PASSWORD=secret"};
   for (const std::string& message : Messages(Load({}))) EXPECT_THAT(message, Not(HasSubstr("secret")));
