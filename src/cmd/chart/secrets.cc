@@ -1,13 +1,10 @@
 #include "cmd/chart/secrets.h"
 
-#include <openssl/rand.h>
-
 #include <algorithm>
 #include <chrono>
 #include <map>
 #include <utility>
 
-#include "absl/strings/escaping.h"
 #include "absl/strings/numbers.h"
 #include "base/arguments.h"
 #include "base/clock.h"
@@ -327,10 +324,7 @@ class CertificatePass {
 absl::Status EnsureRootPassword(const ChartSecrets& wanted, Kubernetes& kubernetes) {
   KVORUM_ASSIGN_OR_RETURN(KubernetesSecret secret, kubernetes.ReadSecret(wanted.name + "-root"));
   if (secret.exists()) return absl::OkStatus();
-  std::string bytes(kPasswordBytes, '\0');
-  if (RAND_bytes(reinterpret_cast<unsigned char*>(bytes.data()), kPasswordBytes) != 1)
-    return absl::InternalError("cannot generate a password");
-  secret.data["password"] = absl::BytesToHexString(bytes);
+  KVORUM_ASSIGN_OR_RETURN(secret.data["password"], cli::GenerateSecret(kPasswordBytes));
   KVORUM_RETURN_IF_ERROR(kubernetes.WriteSecret(secret, wanted.metadata));
   wanted.on_written(secret.name);
   return absl::OkStatus();

@@ -1,7 +1,9 @@
 #include "cmd/cli/ca.h"
 
 #include <openssl/obj_mac.h>
+#include <openssl/rand.h>
 
+#include "absl/strings/escaping.h"
 #include "fmt/format.h"
 
 namespace kvorum::cli {
@@ -42,6 +44,13 @@ absl::StatusOr<PemPair> IssueLeaf(const PemPair& ca, const std::string& common_n
                                  .hosts = hosts,
                                  .key = key},
                                 &ca);
+}
+
+absl::StatusOr<std::string> GenerateSecret(size_t bytes) {
+  std::string secret(bytes, '\0');
+  if (RAND_bytes(reinterpret_cast<unsigned char*>(secret.data()), static_cast<int>(bytes)) != 1)
+    return absl::InternalError("cannot generate a secret");
+  return absl::BytesToHexString(secret);
 }
 
 std::vector<std::string> SplitPemBundle(std::string_view bundle) {

@@ -21,6 +21,9 @@ absl::StatusOr<PemPair> IssueLeaf(const PemPair& ca, const std::string& common_n
                                   const std::vector<std::string>& hosts, int days,
                                   const std::string& key = "");
 
+/// A password or secret: this many random bytes, in hexadecimal.
+absl::StatusOr<std::string> GenerateSecret(size_t bytes);
+
 /// The certificates of a PEM bundle, in order. Each ends with one newline.
 std::vector<std::string> SplitPemBundle(std::string_view bundle);
 
