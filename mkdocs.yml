@@ -39,7 +39,7 @@ nav:
       - Fix a problem: [guide/troubleshooting.md, guide/disaster-recovery.md]
   - Reference:
       - Settings: [reference/flags.md, reference/configuration.md, reference/discovery.md]
-      - Diagnosis: [reference/messages.md, reference/metrics.md]
+      - Diagnosis: [reference/messages.md, reference/metrics.md, reference/recovery.md]
       - Tools and APIs: [reference/kvorumctl.md, reference/proxy.md, reference/v2.md]
       - Compatibility: [reference/etcd-differences.md, reference/limits.md, reference/earlier-releases.md, repository/CHANGELOG.md]
   - Internals:

@@ -200,7 +200,8 @@ FlagSection ClusteringSection() {
            "Token of the new cluster. It keeps the cluster's IDs different from those of other clusters."},
           {"advertise-client-urls", Kind::kUrls, "http://localhost:2379", "advertise-client-urls",
            &Config::advertise_client_urls,
-           "URLs that clients use to reach this member. Required if --listen-client-urls is set."},
+           "URLs that clients use to reach this member. Without --join, required if --listen-client-urls is "
+           "set."},
           {"pre-vote", Kind::kBool, "true", "pre-vote", &Config::pre_vote,
            "Before starting an election, check that this member could win it."},
           {"auto-compaction-retention", Kind::kString, "0", "auto-compaction-retention",
