@@ -51,6 +51,7 @@ Server::Server(const config::Config& config, ProcessTls tls, peer::JoinSecrets s
       platform_({.config = &config,
                  .peer_loop = &peer_loops_.at(0),
                  .peer_tls = tls_.peers.client,
+                 .client_tls = tls_.clients.client,
                  .logger = host_.logger,
                  .metrics = &metrics_,
                  .join_secrets = secrets_}) {}
@@ -233,7 +234,7 @@ void Server::Close() {
   platform_.StopThreads();
   apis_->StopPasswordChecks();
   listeners_.ShutdownInner(kShutdownGrace);
-  platform_.client().Stop();
+  platform_.StopClients();
   loops_.Stop();
   peer_loops_.Stop();
   apis_->StopReads();

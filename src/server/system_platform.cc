@@ -6,6 +6,7 @@
 #include "base/await_status.h"
 #include "base/status.h"
 #include "node/peer/calls.h"
+#include "server/member_tls.h"
 #include "server/settings.h"
 #include "store/backend/lmdb_backend.h"
 #include "store/cluster/stored_settings.h"
@@ -14,6 +15,7 @@ namespace kvorum::server {
 namespace {
 
 constexpr uint64_t kMaxMegabytes = uint64_t{1} << 40;
+constexpr size_t kMaxMetricsBytes = size_t{16} << 20;
 
 std::chrono::nanoseconds DialTimeout(const config::Config& config) {
   return std::chrono::seconds(1) + std::chrono::milliseconds(config.election_timeout_ms);
@@ -28,7 +30,22 @@ SystemPlatform::SystemPlatform(Parts parts)
       client_(parts_.peer_loop, {.dial_timeout = DialTimeout(config_),
                                  .max_idle_connections = 8 * http::kMaxCallsPerLane,
                                  .tls = parts_.peer_tls,
-                                 .shares_handshakes = true}) {}
+                                 .shares_handshakes = true}) {
+  const auto add = [this](std::shared_ptr<const http::TlsContext> tls) {
+    metrics_clients_.emplace_back(parts_.peer_loop, http::ClientOptions{.dial_timeout = DialTimeout(config_),
+                                                                        .max_idle_connections = 0,
+                                                                        .max_response_bytes = kMaxMetricsBytes,
+                                                                        .tls = std::move(tls)});
+  };
+  if (parts_.client_tls != nullptr) add(parts_.client_tls);
+  // TLS by the join secret works only between Kvorum members.
+  add(EncryptsBySecret(config_) ? nullptr : parts_.peer_tls);
+}
+
+void SystemPlatform::StopClients() {
+  client_.Stop();
+  for (http::Client& client : metrics_clients_) client.Stop();
+}
 
 Platform::Threads SystemPlatform::threads() {
   return {.raft = parts_.peer_loop,
@@ -131,7 +148,9 @@ Platform::Network SystemPlatform::OpenNetwork(const bootstrap::Prepared& prepare
   options.logger = parts_.logger;
   options.metrics = parts_.metrics;
   transport_ = peer::Transport::Create(options);
-  calls_ = peer::NewCalls(&client_, parts_.logger, options.cluster, parts_.join_secrets);
+  std::vector<http::Client*> for_client_urls;
+  for (http::Client& client : metrics_clients_) for_client_urls.push_back(&client);
+  calls_ = peer::NewCalls(&client_, parts_.logger, options.cluster, parts_.join_secrets, for_client_urls);
   return {.transport = transport_.get(), .calls = calls_.get()};
 }
 

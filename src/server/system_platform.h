@@ -1,6 +1,7 @@
 #pragma once
 
 #include <functional>
+#include <deque>
 #include <memory>
 
 #include "base/config/config.h"
@@ -23,6 +24,7 @@ class SystemPlatform final : public Platform {
     /// Has the connections to other members. Raft runs there too, so no thread is woken for a message.
     http::Loop* peer_loop = nullptr;
     std::shared_ptr<const http::TlsContext> peer_tls;
+    std::shared_ptr<const http::TlsContext> client_tls;  ///< for other members' client URLs; may be null
     Logger* logger = nullptr;
     metrics::Registry* metrics = nullptr;
     peer::JoinSecrets join_secrets{};
@@ -42,6 +44,8 @@ class SystemPlatform final : public Platform {
 
   /// For requests to other members.
   http::Client& client() { return client_; }
+  /// Cancels all requests to other members.
+  void StopClients();
   /// REQUIRES: OpenNetwork
   peer::Transport& transport() { return *transport_; }
 
@@ -59,6 +63,8 @@ class SystemPlatform final : public Platform {
   std::unique_ptr<FileLock> lock_;
   Random random_;
   http::Client client_;
+  /// For the client URLs of etcd members, which may accept either of this member's certificates.
+  std::deque<http::Client> metrics_clients_;
   std::unique_ptr<member::PeerCalls> calls_;
   ThreadExecutor apply_{"apply"};
   ThreadExecutor background_{"background"};

@@ -8,6 +8,7 @@
 #include "base/utf8.h"
 #include "fmt/format.h"
 #include "node/health/cluster_settings.h"
+#include "node/health/etcd_quota.h"
 #include "node/health/setting_advice.h"
 #include "node/health/verdicts.h"
 #include "proto/console.pb.h"
@@ -88,6 +89,7 @@ absl::StatusOr<settings::Settings> ChangeFor(const ClusterHealth& health,
   const settings::Settings now = health::Reconcile(health);
   settings::Value value = now.Find(name) == nullptr ? settings::Value() : *now.Find(name);
   value.is_by_command = !request.reset();
+  value.is_from_etcd = false;
   if (!request.reset()) {
     KVORUM_ASSIGN_OR_RETURN(value.number, settings::ParseSetting(name, request.value()));
   } else if (value.flag || !setting.has_flag()) {
@@ -115,6 +117,23 @@ std::optional<int64_t> OverridingValue(const ClusterHealth& health, const Descri
                                                                     : std::nullopt;
 }
 
+/// Lists the members whose flag differs from `agreed`, or is unknown.
+void DescribeFlags(const ClusterHealth& health, const Descriptor& descriptor, std::optional<int64_t> agreed,
+                   kvorumpb::Setting& setting) {
+  const std::string_view name = descriptor.name;
+  if (agreed) setting.set_flag(settings::Format(name, *agreed));
+  for (const MemberHealth& peer : health.members) {
+    std::optional<int64_t> flag = health::FlagOf(health, peer, name);
+    if (!flag || flag == agreed || (descriptor.origin == Origin::kAutopilotFlags && flag == 0)) continue;
+    if (health::HasAssumedFlag(peer, name))
+      flag = name == settings::kQuota && peer.etcd ? peer.etcd->quota_bytes : std::nullopt;
+    kvorumpb::Setting::Deviation& deviation = *setting.add_deviations();
+    deviation.set_id(peer.id.value());
+    deviation.set_name(ToUtf8(peer.label()));
+    deviation.set_flag(flag ? settings::Format(name, *flag) : "unknown");
+  }
+}
+
 void Describe(const ClusterHealth& health, const Descriptor& descriptor, const settings::Value* value,
               kvorumpb::Setting& setting) {
   const std::string_view name = descriptor.name;
@@ -133,16 +152,12 @@ void Describe(const ClusterHealth& health, const Descriptor& descriptor, const s
                        : is_by_flags                                                     ? "flags"
                                                                                          : "default");
   }
-  const std::optional<int64_t> agreed = health::RemainingFlag(health, name, value);
-  if (agreed) setting.set_flag(settings::Format(name, *agreed));
-  for (const MemberHealth& peer : health.members) {
-    const std::optional<int64_t> flag = health::FlagOf(health, peer, name);
-    if (!flag || flag == agreed || (is_for_autopilot && flag == 0)) continue;
-    kvorumpb::Setting::Deviation& deviation = *setting.add_deviations();
-    deviation.set_id(peer.id.value());
-    deviation.set_name(ToUtf8(peer.label()));
-    deviation.set_flag(settings::Format(name, *flag));
+  if (value != nullptr && value->is_from_etcd) setting.set_source("etcd");
+  if (const auto beside = name == settings::kQuota ? health::DecideQuotaBesideEtcd(health) : std::nullopt) {
+    setting.set_value(settings::Format(name, beside->bytes));
+    if (beside->is_from_etcd) setting.set_source("etcd");
   }
+  DescribeFlags(health, descriptor, health::KnownCommonFlag(health, name, value), setting);
 }
 
 void ReplyWithSettings(Call call, const ClusterHealth& health) {

@@ -3,6 +3,8 @@ kvorum_library(health COLD
   SRCS
     cluster_health.cc
     cluster_settings.cc
+    etcd_facts.cc
+    etcd_quota.cc
     health_poller.cc
     member_problems.cc
     notice_board.cc
@@ -19,5 +21,6 @@ kvorum_library(health COLD
   TESTS
     cluster_health_test.cc
     cluster_settings_test.cc
+    etcd_quota_test.cc
     health_poller_test.cc
     problems_test.cc)

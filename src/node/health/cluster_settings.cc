@@ -94,7 +94,7 @@ std::optional<settings::Value> Reconcile(const ClusterHealth& health, std::strin
   };
   if (recorded != nullptr && recorded->is_by_command &&
       std::ranges::any_of(health.members, has_only_the_default))
-    return settings::Value{.number = recorded->number, .is_by_command = true, .flag = flag};
+    return settings::Value{.number = recorded->number, .is_by_command = true, .flag = flag, .is_from_etcd = recorded->is_from_etcd};
   if (!is_voters || flag.value_or(0) != 0)
     return flag ? std::optional(settings::Value{.number = *flag, .flag = flag}) : std::nullopt;
   // Without --voters, a cluster keeps the voters that it has.
@@ -115,6 +115,18 @@ std::optional<int64_t> OwnFlag(const ClusterHealth& health, std::string_view nam
 std::optional<int64_t> FlagOf(const ClusterHealth& health, const MemberHealth& member,
                               std::string_view name) {
   return IsFresh(member) ? DescriptorOf(name).FlagIn(ReportedFlags(health, member)) : std::nullopt;
+}
+
+bool HasAssumedFlag(const MemberHealth& member, std::string_view name) {
+  if (!member.runs_etcd()) return false;
+  // `kvorumctl` makes a report from the status of an etcd member.
+  return name == settings::kRetention ||
+         (name == settings::kQuota && (!member.report || member.report->quota_bytes == 0));
+}
+
+bool FollowsEtcdQuota(const ClusterHealth& health, const MemberHealth& member, std::string_view name) {
+  return name == settings::kQuota && std::ranges::count(member.profile().absent_flags, name) > 0 &&
+         std::ranges::any_of(health.members, &MemberHealth::runs_etcd);
 }
 
 std::optional<int64_t> AgreedFlag(const ClusterHealth& health, std::string_view name) {
@@ -146,6 +158,12 @@ std::optional<int64_t> RemainingFlag(const ClusterHealth& health, std::string_vi
   };
   return health.members.empty() || std::ranges::any_of(health.members, may_have_flag) ? value->flag
                                                                                       : std::nullopt;
+}
+
+std::optional<int64_t> KnownCommonFlag(const ClusterHealth& health, std::string_view name,
+                                       const settings::Value* value) {
+  const auto is_assumed = [name](const MemberHealth& member) { return HasAssumedFlag(member, name); };
+  return std::ranges::any_of(health.members, is_assumed) ? std::nullopt : RemainingFlag(health, name, value);
 }
 
 Settings Reconcile(const ClusterHealth& health) {

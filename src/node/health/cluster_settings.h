@@ -20,6 +20,12 @@ std::optional<int64_t> OwnFlag(const ClusterHealth& health, std::string_view nam
 /// the setting has no flag. A member that cannot report a flag is assumed to have the observer's.
 std::optional<int64_t> FlagOf(const ClusterHealth& health, const MemberHealth& member, std::string_view name);
 
+/// Whether FlagOf only assumes the observer's flag, because the member runs etcd. Such a value must not be shown.
+bool HasAssumedFlag(const MemberHealth& member, std::string_view name);
+
+/// Whether the setting is the quota, and `member` has no such flag in a cluster with etcd. See etcd_quota.h.
+bool FollowsEtcdQuota(const ClusterHealth& health, const MemberHealth& member, std::string_view name);
+
 /// The flag that a quorum of the voters has, and also a majority of the voters and standbys together, so that
 /// no promotion or demotion can change the result. Peer encryption is on only if every member can encrypt.
 std::optional<int64_t> AgreedFlag(const ClusterHealth& health, std::string_view name);
@@ -27,6 +33,10 @@ std::optional<int64_t> AgreedFlag(const ClusterHealth& health, std::string_view 
 /// The flag that the members last agreed on, unless no voter or standby has it any more. `value` may be null.
 std::optional<int64_t> RemainingFlag(const ClusterHealth& health, std::string_view name,
                                      const settings::Value* value);
+
+/// RemainingFlag, for people: null if the agreement may rest on an assumed flag.
+std::optional<int64_t> KnownCommonFlag(const ClusterHealth& health, std::string_view name,
+                                       const settings::Value* value);
 
 /// The newest recorded settings, updated where the flags now agree on something else than before. Absent
 /// flags never overrule a command, and a value from flags lapses with the last such flag.

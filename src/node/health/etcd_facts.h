@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 
 namespace kvorum::health {
 
@@ -15,5 +16,8 @@ struct EtcdFacts {
   std::optional<int64_t> resident_memory_bytes{};
   std::string error{};  ///< why the last attempt failed; empty if it succeeded
 };
+
+/// `metrics` is in Prometheus' text format.
+EtcdFacts ReadEtcdFacts(std::string_view metrics);
 
 }  // namespace kvorum::health

@@ -14,6 +14,9 @@ constexpr std::chrono::seconds kPeriodicTimeout(3);
 constexpr std::chrono::milliseconds kInteractiveTimeout(1500);
 /// Responses that arrive within this delay cause a single call of the listener.
 constexpr std::chrono::milliseconds kListenerDelay(20);
+constexpr std::chrono::minutes kEtcdFactsInterval(1);
+/// The delay doubles up to this many times, because etcd logs each connection that it rejects.
+constexpr int kMaxEtcdFactsDoublings = 7;
 
 std::chrono::nanoseconds IntervalOf(const ClusterHealth& health) {
   // etcd members serve no clients until the cluster version is decided.
@@ -67,6 +70,7 @@ void HealthPoller::AddAnswers(ClusterHealth& health) const {
     member.is_outdated = member.answers && peer.last.number <= changed_at_;
     member.is_waiting = absl::IsAborted(peer.error);
     if (peer.was_kvorum == member.is_kvorum) member.versions = peer.versions;
+    if (member.runs_etcd()) member.etcd = peer.etcd;
     if (peer.report.ok()) {
       member.report = *peer.report;
     } else {
@@ -123,7 +127,12 @@ void HealthPoller::Record(const cluster::Member& member, const PollInfo& poll, A
     peer.last_answered = poll.number;
     peer.versions = *std::move(answer.versions);
     peer.was_kvorum = member.is_kvorum;
-    if (peer.versions->kvorum.empty()) peer.profile.reset();
+    if (peer.versions->kvorum.empty()) {
+      peer.profile.reset();
+    } else {
+      peer.etcd.reset();
+      peer.etcd_due_at = {};
+    }
   }
   answer_count_.fetch_add(1, std::memory_order_release);
 }
@@ -198,6 +207,7 @@ void HealthPoller::PollMemberPeriodically(const cluster::Member& member, uint64_
       in_flight_.erase(id);
       if (!running_.load()) return;
       NotifyListener();
+      ReadEtcdFactsIfDue(id);
       absl::ReleasableMutexLock lock(&mutex_);
       const auto peer = peers_.find(id);
       if (peer == peers_.end() || peer->second.last.number > changed_at_) return;
@@ -207,6 +217,45 @@ void HealthPoller::PollMemberPeriodically(const cluster::Member& member, uint64_
         PollMemberPeriodically(*still, health.local.report.applied_index);
     });
   });
+}
+
+void HealthPoller::ReadEtcdFactsIfDue(MemberId id) {
+  const MonotonicTime now = ports_.executor->clock().Now();
+  const auto is_due = [&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+    const auto found = peers_.find(id);
+    if (found == peers_.end()) return false;
+    const PeerState& peer = found->second;
+    return peer.error.ok() && peer.versions && peer.versions->kvorum.empty() && now >= peer.etcd_due_at;
+  };
+  if (absl::MutexLock lock(&mutex_); !ports_.fetch_etcd_metrics || !is_due()) return;
+  const ClusterHealth health = ports_.observe();
+  const MemberHealth* const member = health.Find(id);
+  // A member that has just joined learns the others' client URLs from the Raft log.
+  if (member == nullptr || member->client_urls.empty()) return;
+  {
+    absl::MutexLock lock(&mutex_);
+    peers_[id].etcd_due_at = now + kEtcdFactsInterval;
+  }
+  ports_.fetch_etcd_metrics(*member, now + 2 * kPeriodicTimeout, [this, id](absl::StatusOr<std::string> metrics) {
+    ports_.executor->Post([this, id, metrics = std::move(metrics)] { RecordEtcdFacts(id, metrics); });
+  });
+}
+
+void HealthPoller::RecordEtcdFacts(MemberId id, const absl::StatusOr<std::string>& metrics) {
+  std::optional<EtcdFacts> facts = metrics.ok() ? std::optional(ReadEtcdFacts(*metrics)) : std::nullopt;
+  absl::MutexLock lock(&mutex_);
+  const auto found = peers_.find(id);
+  if (found == peers_.end()) return;
+  PeerState& peer = found->second;
+  if (facts) {
+    peer.etcd_failures = 0;
+  } else {
+    facts = peer.etcd.value_or(EtcdFacts());
+    facts->error = std::string(metrics.status().message());
+    peer.etcd_due_at = ports_.executor->clock().Now() + kDefaultInterval * (1 << peer.etcd_failures);
+    peer.etcd_failures = std::min(peer.etcd_failures + 1, kMaxEtcdFactsDoublings);
+  }
+  peer.etcd = std::move(facts);
 }
 
 void HealthPoller::NotifyListener() {

@@ -7,6 +7,7 @@
 #include "fmt/format.h"
 #include "fmt/ranges.h"
 #include "node/health/cluster_settings.h"
+#include "node/health/etcd_quota.h"
 #include "node/health/member_problems.h"
 #include "node/health/setting_advice.h"
 #include "node/health/summary.h"
@@ -37,6 +38,7 @@ class ClusterProblems {
           setting.origin == settings::Origin::kAutopilotFlags)
         Flags(setting, in_force.Find(setting.name));
     }
+    AddEtcdQuotaProblems(health_, problems_);
     Encryption(in_force.Find(settings::kPeerEncryption));
     Compression();
     Archive();
@@ -131,7 +133,7 @@ class ClusterProblems {
     const bool is_for_autopilot = setting.origin == settings::Origin::kAutopilotFlags;
     if (const MemberHealth* const old = FindMemberWithoutSettings(health_);
         old != nullptr && !is_for_autopilot && in_force != nullptr && in_force->is_by_command &&
-        in_force->number != in_force->flag) {
+        in_force->number != in_force->flag && !in_force->is_from_etcd) {
       Add(Code::kFlagDiffers, Severity::kWarning,
           fmt::format("{} is {} by command, but {} runs etcd or an earlier release, and follows its own flag",
                       name, settings::Format(name, in_force->number), LabelIn(health_, *old)),
@@ -139,10 +141,11 @@ class ClusterProblems {
                       SettingFor(health_, name)),
           old->id);
     }
-    std::optional<int64_t> usual = RemainingFlag(health_, name, in_force);
+    std::optional<int64_t> usual = KnownCommonFlag(health_, name, in_force);
     const bool is_agreed = usual.has_value();
     for (const MemberHealth& member : health_.members) {
       const std::optional<int64_t> flag = FlagOf(health_, member, name);
+      if (HasAssumedFlag(member, name) || FollowsEtcdQuota(health_, member, name)) continue;
       // Members without --voters accept any number.
       if (!flag || (is_for_autopilot && (flag == 0 || !health_.runs_itself()))) continue;
       if (!usual) usual = flag;

@@ -147,6 +147,25 @@ Progress Decode(const kvorumpb::Progress& encoded) {
           .confirms = encoded.confirms()};
 }
 
+kvorumpb::EtcdFacts Encode(const EtcdFacts& facts) {
+  kvorumpb::EtcdFacts encoded;
+  encoded.set_quota_bytes(facts.quota_bytes.value_or(0));
+  encoded.set_database_bytes(facts.database_bytes.value_or(0));
+  encoded.set_database_bytes_in_use(facts.database_bytes_in_use.value_or(0));
+  encoded.set_resident_memory_bytes(facts.resident_memory_bytes.value_or(0));
+  encoded.set_error(ToUtf8(facts.error));
+  return encoded;
+}
+
+EtcdFacts Decode(const kvorumpb::EtcdFacts& encoded) {
+  const auto known = [](int64_t bytes) { return bytes == 0 ? std::nullopt : std::optional(bytes); };
+  return {.quota_bytes = known(encoded.quota_bytes()),
+          .database_bytes = known(encoded.database_bytes()),
+          .database_bytes_in_use = known(encoded.database_bytes_in_use()),
+          .resident_memory_bytes = known(encoded.resident_memory_bytes()),
+          .error = encoded.error()};
+}
+
 void AddReport(const kvorumpb::MemberReport& encoded, MemberHealth& member) {
   // Release 0.1 does not set `answers`.
   member.answers = encoded.answers() || encoded.error().empty();
@@ -155,6 +174,7 @@ void AddReport(const kvorumpb::MemberReport& encoded, MemberHealth& member) {
   if (encoded.error().empty()) member.report = DecodeReport(encoded);
   if (encoded.has_profile()) member.last_profile = DecodeProfile(encoded.profile());
   if (encoded.has_progress()) member.progress = Decode(encoded.progress());
+  if (encoded.has_etcd()) member.etcd = Decode(encoded.etcd());
   if (!encoded.version().empty() || !encoded.api_version().empty())
     member.versions = Versions{.server = encoded.api_version(),
                                .kvorum = encoded.version(),
@@ -367,6 +387,7 @@ kvorumpb::MembersResponse EncodeView(const ClusterHealth& health) {
     report.set_role(std::string(RoleOf(health, member)));
     if (member.progress) *report.mutable_progress() = Encode(member.id, *member.progress);
     report.set_is_waiting(member.is_waiting);
+    if (member.etcd) *report.mutable_etcd() = Encode(*member.etcd);
     if (!member.versions) continue;
     report.set_api_version(ToUtf8(member.versions->server));
     for (const std::string& name : member.versions->abilities) report.add_abilities(ToUtf8(name));

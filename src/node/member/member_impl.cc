@@ -46,7 +46,11 @@ MemberImpl::MemberImpl(MemberOptions options, const Ports& ports, MemberId id, C
                      peer.peer_urls = addresses_.Of(peer);
                      AskPeer(ports_.calls, peer, history_id(), deadline, std::move(done));
                    },
-               .heartbeat_interval = options_.heartbeat_interval}),
+               .heartbeat_interval = options_.heartbeat_interval,
+               .fetch_etcd_metrics =
+                   [this](const cluster::Member& peer, MonotonicTime deadline, auto done) {
+                     if (ports_.calls != nullptr) ports_.calls->EtcdMetrics(peer.client_urls, peer.id, deadline, std::move(done));
+                   }}),
       proposer_(options_, ports_, &state_, shared_.get(), &requests_, &metrics_,
                 [this] { return v2_gate_.Check(); }) {
   observer_.Connect(&state_);

@@ -1,11 +1,13 @@
 #include "node/peer/calls.h"
 
 #include <algorithm>
+#include <atomic>
 #include <charconv>
 #include <memory>
 #include <utility>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "base/status.h"
 #include "fmt/format.h"
 #include "node/health/report_format.h"
@@ -87,8 +89,8 @@ void Ask(std::shared_ptr<Question<T>> question) {
 
 class Calls final : public member::PeerCalls {
  public:
-  Calls(http::Client* client, Logger* logger, ClusterId cluster, JoinSecrets secrets)
-      : client_(client), logger_(logger), cluster_(cluster), secrets_(std::move(secrets)) {}
+  Calls(http::Client* client, Logger* logger, ClusterId cluster, JoinSecrets secrets, std::vector<http::Client*> for_client_urls)
+      : client_(client), logger_(logger), cluster_(cluster), secrets_(std::move(secrets)), for_client_urls_(std::move(for_client_urls)) {}
 
   void RenewLease(Urls urls, LeaseId id, MonotonicTime deadline, Done<int64_t> done) override {
     Start<int64_t>(std::move(urls), Post("/leases", EncodeRenewal(id)), deadline, std::move(done),
@@ -186,6 +188,11 @@ class Calls final : public member::PeerCalls {
         });
   }
 
+  void EtcdMetrics(Urls client_urls, MemberId id, MonotonicTime deadline, Done<std::string> done) override {
+    if (for_client_urls_.empty()) return PeerCalls::EtcdMetrics({}, id, deadline, std::move(done));
+    FetchMetrics(for_client_urls_.size(), std::move(client_urls), id, deadline, std::move(done));
+  }
+
   void Disconnect(const Urls& urls) override {
     for (const std::string& url : urls) client_->CloseIdle(url);
   }
@@ -258,6 +265,31 @@ class Calls final : public member::PeerCalls {
     Ask(std::move(question));
   }
 
+  /// Tries up to `attempts` clients, beginning with the one that has worked last.
+  void FetchMetrics(size_t attempts, Urls urls, MemberId id, MonotonicTime deadline, Done<std::string> done) {
+    const size_t index = (working_client_.load() + for_client_urls_.size() - attempts) % for_client_urls_.size();
+    auto question = std::make_shared<Question<std::string>>();
+    question->client = for_client_urls_[index];
+    question->logger = logger_;
+    question->urls = urls;
+    question->request = {.below = "/metrics"};
+    question->deadline = deadline;
+    question->read = [id](ClientResponse& response) -> absl::StatusOr<std::string> {
+      if (response.status != 200) return NoAnswer(fmt::format("/metrics returned status {}", response.status));
+      // A client URL such as http://localhost:2379 leads to a different member from each machine.
+      if (!absl::StrContains(response.body, fmt::format("etcd_server_id{{server_id=\"{:x}\"}}", id.value())))
+        return NoAnswer("a different server responds at the member's client URL");
+      return std::move(response.body);
+    };
+    question->done = [this, index, attempts, urls = std::move(urls), id, deadline,
+                      done = std::move(done)](absl::StatusOr<std::string> metrics) mutable {
+      if (metrics.ok()) working_client_.store(index);
+      if (!absl::IsUnavailable(metrics.status()) || attempts == 1) return done(std::move(metrics));
+      FetchMetrics(attempts - 1, std::move(urls), id, deadline, std::move(done));
+    };
+    Ask(std::move(question));
+  }
+
   static absl::Status CheckLeaseStatus(const ClientResponse& response) {
     if (response.status == 200) return absl::OkStatus();
     if (response.status == 404) return lease::NotFoundError();
@@ -313,13 +345,15 @@ class Calls final : public member::PeerCalls {
   Logger* const logger_;
   const ClusterId cluster_;
   const JoinSecrets secrets_;
+  const std::vector<http::Client*> for_client_urls_;
+  std::atomic<size_t> working_client_{0};
 };
 
 }  // namespace
 
 std::unique_ptr<member::PeerCalls> NewCalls(http::Client* client, Logger* logger, ClusterId cluster,
-                                            JoinSecrets secrets) {
-  return std::make_unique<Calls>(client, logger, cluster, std::move(secrets));
+                                            JoinSecrets secrets, std::vector<http::Client*> for_client_urls) {
+  return std::make_unique<Calls>(client, logger, cluster, std::move(secrets), std::move(for_client_urls));
 }
 
 }  // namespace kvorum::peer

@@ -6,6 +6,7 @@
 
 #include "fmt/format.h"
 #include "node/health/cluster_settings.h"
+#include "node/health/etcd_quota.h"
 #include "node/health/setting_advice.h"
 
 namespace kvorum::maintenance {
@@ -13,6 +14,7 @@ namespace {
 
 constexpr std::chrono::minutes kWarningInterval(10);
 constexpr std::chrono::minutes kPauseAfterFailure(1);
+constexpr std::chrono::seconds kRecordInterval(5);
 constexpr std::chrono::hours kDefragmentationTimeout(1);
 /// A task that is not urgent runs for at most a tenth of the time.
 constexpr int kPauseFactor = 9;
@@ -37,15 +39,33 @@ void SpaceKeeper::FollowSettings(const health::ClusterHealth& health) {
   // While a setting is unknown, nothing is compacted, and nothing is refused for lack of a compaction.
   const bool is_ruled_out = maintains.value_or(member_.options().profile.maintains_space ? 1 : 0) == 0 ||
                             retention.value_or(0) != 0;
-  space_.quota = quota.value_or(database.quota_bytes());
+  const std::optional<health::QuotaBesideEtcd> beside = health::DecideQuotaBesideEtcd(health);
+  database.LeaveQuotaToEtcd(beside && !beside->is_enforced);
+  space_.quota = beside ? beside->bytes : quota.value_or(database.quota_bytes());
   space_.may_compact = !is_ruled_out && quota && maintains && retention;
   space_.is_paused = health.is_paused();
   // Writes may cross the quota while compacting can make room.
   database.SetQuota(space_.quota, !is_ruled_out && space_.live < space_.quota);
 }
 
+void SpaceKeeper::FollowEtcd(const health::ClusterHealth& health) {
+  const std::optional<health::QuotaBesideEtcd> quota = health::DecideQuotaBesideEtcd(health);
+  if (!quota || !IsFree(Lane::kEtcdQuota)) return;
+  if (!quota->reason_to_stop.empty() && ports_.on_fatal) {
+    ports_.scheduler->Pause(Lane::kEtcdQuota, kWarningInterval);
+    return ports_.on_fatal(absl::FailedPreconditionError(quota->reason_to_stop));
+  }
+  if (!quota->to_record || health.local.report.is_starting) return;
+  KVORUM_LOG(*ports_.logger, kInfo, "taking etcd's quota as a cluster setting", {"quota-bytes", quota->bytes});
+  // The pause bounds the attempts while proposals fail.
+  auto end = Begin(Lane::kEtcdQuota, "", 0, [this] { ports_.scheduler->Pause(Lane::kEtcdQuota, kRecordInterval); });
+  member_.writes().ProposeControl(settings::ChangeOf(settings::kQuota, *quota->to_record), member::Leader::kAny,
+                                  [end = std::move(end)](const apply::Result&) mutable { end(); });
+}
+
 void SpaceKeeper::Tick(const health::ClusterHealth& health) {
   FollowSettings(health);
+  FollowEtcd(health);
   const health::MemberHealth* const self = health.Find(health.local.id);
   if (health.local.leading_for && space_.quota > 0 &&
       (space_.may_compact || (self != nullptr && health::MaintainsSpace(health, *self)))) {

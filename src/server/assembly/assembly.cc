@@ -196,7 +196,8 @@ absl::Status Assembly::OpenParts(bootstrap::Prepared prepared) {
           .revision_ages = record_->Get().revision_ages,
           .forced_starts = {.on_forced_out = std::bind_front(&Assembly::OnForcedOut, this),
                             .on_served_beside = std::bind_front(&Assembly::OnServedBeside, this),
-                            .served_beside = record_->Get().served_beside}});
+                            .served_beside = record_->Get().served_beside},
+          .on_fatal = owner_.on_fatal});
   repair_->Watch({.member = member_.get(),
                   .backend = ports.backend,
                   .scheduler = &maintenance_->scheduler(),
