@@ -32,10 +32,11 @@ SystemPlatform::SystemPlatform(Parts parts)
                                  .tls = parts_.peer_tls,
                                  .shares_handshakes = true}) {
   const auto add = [this](std::shared_ptr<const http::TlsContext> tls) {
-    metrics_clients_.emplace_back(parts_.peer_loop, http::ClientOptions{.dial_timeout = DialTimeout(config_),
-                                                                        .max_idle_connections = 0,
-                                                                        .max_response_bytes = kMaxMetricsBytes,
-                                                                        .tls = std::move(tls)});
+    metrics_clients_.emplace_back(parts_.peer_loop,
+                                  http::ClientOptions{.dial_timeout = DialTimeout(config_),
+                                                      .max_idle_connections = 0,
+                                                      .max_response_bytes = kMaxMetricsBytes,
+                                                      .tls = std::move(tls)});
   };
   if (parts_.client_tls != nullptr) add(parts_.client_tls);
   // TLS by the join secret works only between Kvorum members.

@@ -1,7 +1,7 @@
 #pragma once
 
-#include <functional>
 #include <deque>
+#include <functional>
 #include <memory>
 
 #include "base/config/config.h"

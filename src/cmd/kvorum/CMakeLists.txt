@@ -11,6 +11,8 @@ kvorum_library(cmd_kvorum COLD
   SRCS
     adopt_command.cc
     adopt_service.cc
+    adopt_shell.cc
+    adopt_systemctl.cc
     bus_errors.cc
     command_errors.cc
     gateway_command.cc
@@ -23,6 +25,8 @@ kvorum_library(cmd_kvorum COLD
     restart.cc
     run_member.cc
     startup_log.cc
+    systemd_files.cc
+    systemd_syntax.cc
     watchdog.cc
   USES base config wal snap backend bbolt cluster health http grpc apply bootstrap dns discovery proxy_tcp proxy_grpc proxy_http server
        archive restore
@@ -36,3 +40,4 @@ add_dependencies(kvorum_cmd_kvorum git_revision)
 
 kvorum_program(kvorum SRCS main.cc LIBS kvorum_cmd_kvorum)
 kvorum_link_allocator(kvorum)
+kvorum_fuzzer(systemd_syntax_fuzzer SRCS systemd_syntax_fuzzer.cc LIBS kvorum_cmd_kvorum CORPUS corpus)

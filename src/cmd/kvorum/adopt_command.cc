@@ -10,8 +10,10 @@
 #include <filesystem>
 #include <iostream>
 
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
+#include "absl/strings/strip.h"
 #include "base/arguments.h"
 #include "base/config/command_line.h"
 #include "base/config/config.h"
@@ -19,6 +21,7 @@
 #include "base/json_logger.h"
 #include "base/status.h"
 #include "cmd/kvorum/adopt_service.h"
+#include "cmd/kvorum/adopt_systemctl.h"
 #include "cmd/kvorum/command_errors.h"
 #include "cmd/kvorum/process.h"
 #include "operations/bootstrap/bootstrap.h"
@@ -53,42 +56,15 @@ Flags:
 constexpr std::string_view kDropInName = "zz-kvorum.conf";
 constexpr bootstrap::Release kOldestEtcd{3, 4};
 constexpr bootstrap::Release kOwnRelease{3, 7};
+constexpr bootstrap::Release kFirstWithoutErrorField{3, 6};
+/// For etcd 3.4 to 3.6, the first patch release whose member list needs a login.
+constexpr std::pair<int, int> kFirstGuardedPatch[] = {{4, 42}, {5, 28}, {6, 9}};
 constexpr std::string_view kVersionLimit = "ETCD_CLUSTER_VERSION_LIMIT";
 
 /// The exit status of the `Migrate` child process if etcd was the last to use the directory.
 constexpr int kNothingToDo = 3;
 
 std::string Text(bootstrap::Release release) { return fmt::format("{}.{}", release.major, release.minor); }
-
-/// Runs a program, and returns the exit status. Appends the standard output to `out`, unless null.
-int RunProgram(const std::vector<std::string>& words, std::string* out = nullptr) {
-  int ends[2];
-  if (pipe(ends) != 0) return -1;
-  const pid_t child = fork();
-  if (child == 0) {
-    if (out != nullptr) dup2(ends[1], STDOUT_FILENO);
-    close(ends[0]);
-    close(ends[1]);
-    std::vector<char*> arguments;
-    for (const std::string& word : words) arguments.push_back(const_cast<char*>(word.c_str()));
-    arguments.push_back(nullptr);
-    sigset_t none;
-    sigemptyset(&none);
-    sigprocmask(SIG_SETMASK, &none, nullptr);
-    execvp(arguments[0], arguments.data());
-    _exit(127);
-  }
-  close(ends[1]);
-  char buffer[4096];
-  for (ssize_t size = read(ends[0], buffer, sizeof buffer); size > 0;
-       size = read(ends[0], buffer, sizeof buffer)) {
-    if (out != nullptr) out->append(buffer, static_cast<size_t>(size));
-  }
-  close(ends[0]);
-  int status = 0;
-  if (child < 0 || waitpid(child, &status, 0) < 0) return -1;
-  return WIFEXITED(status) ? WEXITSTATUS(status) : -1;
-}
 
 /// The path by which a service starts this program. In the tarball, that is a script that runs a dynamic
 /// loader.
@@ -102,6 +78,8 @@ struct Etcd {
   ServiceFiles files;
   std::string version;  ///< "3.4.23"
   bootstrap::Release release;
+  bool guards_member_list = false;  ///< with authentication, the member list needs a login
+  bool has_older_clients = false;   ///< clients can depend on what the setting older-clients provides
   config::Loaded settings;
   std::string drop_in_path;  ///< below the root
 };
@@ -117,11 +95,13 @@ class Adoption {
   absl::Status Find() {
     char host[256] = {};
     gethostname(host, sizeof host - 1);
-    KVORUM_ASSIGN_OR_RETURN(
-        etcd_.files,
-        ReadServiceFiles(
-            {.root = root_, .name = service_, .host_name = host, .ignored_drop_in = std::string(kDropInName)},
-            PosixEnv()));
+    KVORUM_ASSIGN_OR_RETURN(etcd_.files,
+                            ReadServiceFiles({.root = root_,
+                                              .name = service_,
+                                              .host_name = host,
+                                              .ignored_drop_in = std::string(kDropInName),
+                                              .loaded = HasSystemd() ? AskSystemd(service_) : std::nullopt},
+                                             PosixEnv()));
     etcd_.drop_in_path = fmt::format("/etc/systemd/system/{}.service.d/{}", service_, kDropInName);
     const std::string& program = etcd_.files.arguments.front();
     if (std::filesystem::path(program).filename() != "etcd") {
@@ -130,7 +110,21 @@ class Adoption {
           etcd_.files.unit_path, absl::StrJoin(etcd_.files.arguments, " ")));
     }
     KVORUM_RETURN_IF_ERROR(ReadVersion(program));
-    return ReadSettings();
+    KVORUM_RETURN_IF_ERROR(ReadSettings());
+    return HasSystemd() ? CompareWithProcess() : absl::OkStatus();
+  }
+
+  /// Lets systemd see the latest files, as the restart will. Call this before Find.
+  void Reload() const {
+    if (HasSystemd()) RunProgram({"systemctl", "daemon-reload"});
+  }
+
+  absl::Status CheckDropInWins() const {
+    const std::string& path = etcd_.files.command_path;
+    if (path == etcd_.files.unit_path || std::filesystem::path(path).filename() < kDropInName)
+      return absl::OkStatus();
+    return absl::FailedPreconditionError(fmt::format(
+        "{} would override the command of {}: give that file a name that sorts earlier", path, kDropInName));
   }
 
   void Show() const {
@@ -143,7 +137,7 @@ class Adoption {
     files.insert(files.end(), etcd_.files.drop_in_paths.begin(), etcd_.files.drop_in_paths.end());
     files.insert(files.end(), etcd_.files.environment_paths.begin(), etcd_.files.environment_paths.end());
     line("settings from", absl::StrJoin(files, ", "));
-    line("configuration", config_file_);
+    line("configuration", config.config_file);
     line("runs as", etcd_.files.user.empty() ? "root" : etcd_.files.user);
     line("name", config.name);
     line("data directory", config.data_dir);
@@ -168,6 +162,15 @@ class Adoption {
         etcd_.drop_in_path, DropIn());
   }
 
+  void ExplainOlderClients() const {
+    if (!etcd_.has_older_clients) return;
+    std::cout << fmt::format(
+        "\nAdoption turns on older-clients for the clients of etcd {}: JSON errors have the field \"error\", "
+        "and\n"
+        "the member list needs no login{}. `kvorumctl doctor` shows who depends on that.\n",
+        etcd_.version, etcd_.guards_member_list ? ", although this etcd asks for one" : "");
+  }
+
   absl::StatusOr<bool> IsAdopted() const { return PosixEnv().Exists(root_ + etcd_.drop_in_path); }
 
   absl::Status Adopt() {
@@ -176,7 +179,7 @@ class Adoption {
       std::cout << fmt::format("\nThe service {} will run Kvorum when it is next started.\n", service_);
       return absl::OkStatus();
     }
-    RunProgram({"systemctl", "daemon-reload"});
+    Reload();
     if (RunProgram({"systemctl", "try-restart", service_}) == 0) {
       std::cout << fmt::format("\nThe service {} runs Kvorum.\n", service_);
       return absl::OkStatus();
@@ -198,7 +201,7 @@ class Adoption {
       return migrated;
     }
     KVORUM_RETURN_IF_ERROR(PosixEnv().RemoveFile(root_ + etcd_.drop_in_path));
-    if (HasSystemd()) RunProgram({"systemctl", "daemon-reload"});
+    Reload();
     if ((active || failed) && RunProgram({"systemctl", "restart", service_}) != 0) {
       return absl::UnavailableError(fmt::format("etcd did not start: see journalctl -u {}", service_));
     }
@@ -226,27 +229,61 @@ class Adoption {
                       Text(kOldestEtcd), Text(kOwnRelease)));
     }
     etcd_.release = *release;
+    int patch = 0;
+    if (parts.size() < 3 || !absl::SimpleAtoi(parts[2], &patch)) patch = 0;  // such as "3.6.0-rc.1"
+    const auto guarded = std::ranges::find(kFirstGuardedPatch, release->minor, &std::pair<int, int>::first);
+    etcd_.guards_member_list = guarded == std::end(kFirstGuardedPatch) || patch >= guarded->second;
+    etcd_.has_older_clients = !etcd_.guards_member_list || *release < kFirstWithoutErrorField;
     return absl::OkStatus();
   }
 
-  absl::Status ReadSettings() {
-    const std::span<const std::string> flags = std::span(etcd_.files.arguments).subspan(1);
-    KVORUM_ASSIGN_OR_RETURN(const config::CommandLine command_line, config::ParseCommandLine(flags));
-    etcd_.settings = config::Load(command_line, {.environment = etcd_.files.environment,
-                                                 .read_file =
-                                                     [this](const std::string& path) {
-                                                       config_file_ = Absolute(path);
-                                                       return PosixEnv().ReadFile(root_ + config_file_);
-                                                     },
-                                                 .default_host = server::DefaultHost});
-    if (!etcd_.settings.status.ok()) {
-      return absl::FailedPreconditionError(fmt::format("Kvorum does not accept etcd's settings: {}",
-                                                       std::string(etcd_.settings.status.message())));
+  /// The settings of a process of this service, with absolute directories. `arguments` begin with the
+  /// program.
+  absl::StatusOr<config::Loaded> Load(std::span<const std::string> arguments,
+                                      const std::vector<std::string>& environment) const {
+    KVORUM_ASSIGN_OR_RETURN(const config::CommandLine command_line,
+                            config::ParseCommandLine(arguments.subspan(1)));
+    config::Loaded settings = config::Load(
+        command_line,
+        {.environment = environment,
+         .read_file =
+             [this](const std::string& path) { return SystemFiles(root_, &PosixEnv()).Read(Absolute(path)); },
+         .default_host = server::DefaultHost});
+    if (!settings.status.ok()) {
+      return absl::FailedPreconditionError(
+          fmt::format("Kvorum does not accept etcd's settings: {}", std::string(settings.status.message())));
     }
     // `adopt` has a different working directory than the service.
-    config::Config& config = etcd_.settings.config;
-    config.data_dir = Absolute(config.data_dir);
-    if (!config.wal_dir.empty()) config.wal_dir = Absolute(config.wal_dir);
+    for (std::string* path :
+         {&settings.config.data_dir, &settings.config.wal_dir, &settings.config.config_file}) {
+      if (!path->empty()) *path = Absolute(*path);
+    }
+    return settings;
+  }
+
+  /// The running process shows what systemd made of the files when the service last started.
+  absl::Status CompareWithProcess() const {
+    const std::optional<RunningProcess> process = InspectService(service_);
+    // The main process may also be a shell, or the dynamic loader of Kvorum's tarball.
+    const std::string program = process ? std::filesystem::path(process->arguments.front()).filename() : "";
+    if (!process || (program != "etcd" && program != "kvorum")) return absl::OkStatus();
+    const absl::StatusOr<config::Loaded> running = Load(process->arguments, process->environment);
+    if (!running.ok()) return absl::OkStatus();
+    const config::Config& wanted = etcd_.settings.config;
+    if (running->config.data_dir == wanted.data_dir && running->config.wal_dir == wanted.wal_dir)
+      return absl::OkStatus();
+    const auto describe = [](const config::Config& config) {
+      return config.wal_dir.empty() ? config.data_dir
+                                    : fmt::format("{} and {}", config.data_dir, config.wal_dir);
+    };
+    return absl::FailedPreconditionError(
+        fmt::format("the service {} is running on {}, but its files name {}: correct the files first",
+                    service_, describe(running->config), describe(wanted)));
+  }
+
+  absl::Status ReadSettings() {
+    KVORUM_ASSIGN_OR_RETURN(etcd_.settings, Load(etcd_.files.arguments, etcd_.files.environment));
+    const config::Config& config = etcd_.settings.config;
     if (!config.data_dir.starts_with('/')) {
       return absl::FailedPreconditionError(
           fmt::format("the data directory {} is relative to etcd's working directory: set --data-dir to an "
@@ -287,6 +324,8 @@ class Adoption {
         "file.\n[Service]\nExecStart=\nExecStart={}\n",
         etcd_.version, CommandWith(etcd_.files, root_.empty() ? own_path_ : "/usr/bin/kvorum"));
     text += "# The v2 API is off by default, as in etcd.\nEnvironment=KVORUM_DEFAULT_ENABLE_V2=false\n";
+    if (etcd_.has_older_clients)
+      text += "# For clients of older etcd releases.\nEnvironment=KVORUM_DEFAULT_OLDER_CLIENTS=true\n";
     if (etcd_.release < kOwnRelease) {
       text += fmt::format("# Lets members of etcd {0} join, so that you can go back.\nEnvironment={1}={0}\n",
                           Text(etcd_.release), kVersionLimit);
@@ -303,6 +342,16 @@ class Adoption {
     return PosixEnv().SyncDirectory(ParentDirectory(path));
   }
 
+  /// Without either database, the data may be elsewhere, in a format that etcd cannot read.
+  absl::Status CheckEtcdHasData(const std::string& data_dir) const {
+    KVORUM_ASSIGN_OR_RETURN(const bool has_data,
+                            PosixEnv().Exists(bootstrap::LayoutOf(data_dir, "").snap_dir + "/db"));
+    if (has_data) return absl::OkStatus();
+    return absl::FailedPreconditionError(fmt::format(
+        "there is no database in {}, so the service keeps Kvorum. If the service has no data yet, delete {}",
+        data_dir, etcd_.drop_in_path));
+  }
+
   /// Converts the directory for etcd. Runs as the directory's owner, because etcd cannot read files that root
   /// creates.
   absl::Status MigrateAsOwner() {
@@ -313,7 +362,7 @@ class Adoption {
     KVORUM_ASSIGN_OR_RETURN(
         const bool has_served,
         PosixEnv().Exists(bootstrap::LayoutOf(data_dir, wal_dir).backend_dir + "/data.mdb"));
-    if (!has_served) return absl::OkStatus();
+    if (!has_served) return CheckEtcdHasData(data_dir);
     if (stat(data_dir.c_str(), &owner) != 0) return absl::NotFoundError(fmt::format("no {}", data_dir));
     logger_.Flush();
     const pid_t child = fork();
@@ -342,12 +391,13 @@ class Adoption {
   const std::string root_;
   const std::string service_;
   JsonLogger& logger_;
-  std::string config_file_;  ///< empty: none
   Etcd etcd_;
 };
 
 int Run(const std::string& own_path, const Arguments& flags, JsonLogger& logger) {
-  Adoption adoption(own_path, flags.Text("root"), flags.Text("service"), logger);
+  Adoption adoption(own_path, flags.Text("root"),
+                    std::string(absl::StripSuffix(flags.Text("service"), ".service")), logger);
+  if (flags.IsOn("yes") || flags.IsOn("back")) adoption.Reload();
   absl::Status status = adoption.Find();
   if (!status.ok()) return Fail(status, logger);
   const absl::StatusOr<bool> is_adopted = adoption.IsAdopted();
@@ -362,6 +412,8 @@ int Run(const std::string& own_path, const Arguments& flags, JsonLogger& logger)
     std::cout << "\nKvorum has already replaced this etcd. To go back to etcd, run `kvorum adopt --back`.\n";
     return 0;
   }
+  if (status = adoption.CheckDropInWins(); !status.ok()) return Fail(status, logger);
+  adoption.ExplainOlderClients();
   if (!flags.IsOn("yes")) {
     adoption.ShowPlan();
     return 0;

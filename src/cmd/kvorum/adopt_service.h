@@ -1,11 +1,12 @@
 #pragma once
 
+#include <optional>
 #include <string>
-#include <string_view>
 #include <vector>
 
 #include "absl/status/statusor.h"
 #include "base/env.h"
+#include "cmd/kvorum/systemd_files.h"
 
 namespace kvorum::cmd {
 
@@ -17,6 +18,7 @@ struct ServiceFiles {
   std::string user;                            ///< empty: root
   std::string working_directory = "/";         ///< the base of relative paths
   std::string command;                         ///< the value of ExecStart=
+  std::string command_path;                    ///< the file that has `command`
   /// `command` with variables expanded, beginning with the program. For a shell with a single command (`sh -c
   /// "A=b etcd …"`), these are the words of that command.
   std::vector<std::string> arguments;
@@ -27,17 +29,16 @@ struct ServiceQuery {
   std::string root;  ///< the mount point of another system; empty for this system
   std::string name;  ///< without ".service"
   std::string host_name;
-  std::string ignored_drop_in;  ///< the name of a drop-in to ignore; may be empty
+  std::string ignored_drop_in;         ///< the name of a drop-in to ignore; may be empty
+  std::optional<LoadedUnit> loaded{};  ///< from a running systemd; otherwise the files are searched for
 };
 
 /// Errors: NotFound if there is no such service; FailedPrecondition if the service is masked or does not have
-/// exactly one command; InvalidArgument for an unknown specifier.
+/// exactly one command; InvalidArgument for anything whose meaning to systemd is uncertain; those of a file
+/// that exists but cannot be read.
 absl::StatusOr<ServiceFiles> ReadServiceFiles(const ServiceQuery& query, Env& env);
 
 /// The service's command, with the program replaced by `program`.
 std::string CommandWith(const ServiceFiles& files, const std::string& program);
-
-/// The words of a line by systemd's rules of quotes and backslashes.
-std::vector<std::string> SplitWords(std::string_view text);
 
 }  // namespace kvorum::cmd

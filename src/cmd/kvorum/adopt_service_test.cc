@@ -75,7 +75,8 @@ TEST_F(CmdAdoptService, SeesWhatAShellStarts) {
   write("/bin/sh -c 'exec /usr/bin/etcd'");
   EXPECT_THAT(Read()->arguments, ElementsAre("/usr/bin/etcd"));
   // Only a shell can evaluate further commands and substitutions.
-  for (const std::string script : {"sleep 1; /usr/bin/etcd", "/usr/bin/etcd --name $$(hostname)"}) {
+  for (const std::string script :
+       {"sleep 1; /usr/bin/etcd", "/usr/bin/etcd --name $$(hostname)", "ETCD_DATA_DIR=/data /usr/bin/etcd"}) {
     write("/bin/sh -c '" + script + "'");
     EXPECT_EQ(Read()->arguments.front(), "/bin/sh") << script;
   }
@@ -102,6 +103,26 @@ TEST_F(CmdAdoptService, FindsAnInstanceOfATemplate) {
   ASSERT_TRUE(files.ok()) << files.status();
   EXPECT_THAT(files->arguments, ElementsAre("/usr/bin/etcd", "--name", "m1", "--data-dir", "/srv/etcd@m1"));
   EXPECT_EQ(files->user, "m1");
+}
+
+TEST_F(CmdAdoptService, WildcardsAndLinksStayWithinTheRoot) {
+  Write("/etc/systemd/system/etcd.service",
+        "[Service]\nEnvironmentFile=/etc/e?cd/*.conf\nExecStart=/usr/bin/etcd\n");
+  Write("/srv/settings/b.conf", "A=b  c # d \nexport A=e\n");
+  Write("/srv/settings/a.conf", "A=a\nB='x\ny' \"\\z\"\n");
+  std::filesystem::create_symlink("/srv/settings", root_ + "/etc/etcd");
+  EXPECT_THAT(Read()->environment, ElementsAre("A=b  c # d", "B=x\ny\\z"));
+}
+
+TEST_F(CmdAdoptService, RefusesWhatItCannotInterpret) {
+  Write("/etc/comment", "# a\\\nETCD_DATA_DIR=/data\n");
+  for (const std::string service :
+       {"ExecStart=/usr/bin/etcd --data-dir ${STATE_DIRECTORY}", "ExecStart=/bin/true ; /usr/bin/etcd",
+        "ExecStart=/usr/bin/etcd\nRootDirectory=/jail", "ExecStart=/usr/bin/etcd\nEnvironment=A=\"b",
+        "ExecStart=/usr/bin/etcd\nEnvironmentFile=-/etc/comment"}) {
+    Write("/etc/systemd/system/etcd.service", "[Service]\n" + service);
+    EXPECT_THAT(std::string(Read().status().message()), HasSubstr("cannot be interpreted")) << service;
+  }
 }
 
 TEST_F(CmdAdoptService, SaysWhyThereIsNothingToRead) {

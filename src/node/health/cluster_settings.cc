@@ -94,7 +94,10 @@ std::optional<settings::Value> Reconcile(const ClusterHealth& health, std::strin
   };
   if (recorded != nullptr && recorded->is_by_command &&
       std::ranges::any_of(health.members, has_only_the_default))
-    return settings::Value{.number = recorded->number, .is_by_command = true, .flag = flag, .is_from_etcd = recorded->is_from_etcd};
+    return settings::Value{.number = recorded->number,
+                           .is_by_command = true,
+                           .flag = flag,
+                           .is_from_etcd = recorded->is_from_etcd};
   if (!is_voters || flag.value_or(0) != 0)
     return flag ? std::optional(settings::Value{.number = *flag, .flag = flag}) : std::nullopt;
   // Without --voters, a cluster keeps the voters that it has.

@@ -20,7 +20,8 @@ std::optional<int64_t> OwnFlag(const ClusterHealth& health, std::string_view nam
 /// the setting has no flag. A member that cannot report a flag is assumed to have the observer's.
 std::optional<int64_t> FlagOf(const ClusterHealth& health, const MemberHealth& member, std::string_view name);
 
-/// Whether FlagOf only assumes the observer's flag, because the member runs etcd. Such a value must not be shown.
+/// Whether FlagOf only assumes the observer's flag, because the member runs etcd. Such a value must not be
+/// shown.
 bool HasAssumedFlag(const MemberHealth& member, std::string_view name);
 
 /// Whether the setting is the quota, and `member` has no such flag in a cluster with etcd. See etcd_quota.h.

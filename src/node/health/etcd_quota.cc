@@ -49,8 +49,8 @@ std::string ReasonToStop(const ClusterHealth& health, bool votes, int64_t quota)
   // With an alarm, etcd's quota is used up as well, and the operator's cleanup will make room here too.
   const bool has_alarm = std::ranges::count(health.alarms, "NOSPACE", &Alarm::name) > 0;
   if (!IsSmallerQuota(quota, own.database_bytes_in_use) || is_needed || has_alarm) return "";
-  const std::string excess = fmt::format("the data has outgrown this member's quota of {}",
-                                         settings::Format(kQuota, quota));
+  const std::string excess =
+      fmt::format("the data has outgrown this member's quota of {}", settings::Format(kQuota, quota));
   const MemberHealth* const largest = FindLargestEtcdQuota(health);
   if (const std::optional<int64_t> theirs = QuotaOf(largest)) {
     if (!IsSmallerQuota(quota, *theirs)) return "";

@@ -236,9 +236,10 @@ void HealthPoller::ReadEtcdFactsIfDue(MemberId id) {
     absl::MutexLock lock(&mutex_);
     peers_[id].etcd_due_at = now + kEtcdFactsInterval;
   }
-  ports_.fetch_etcd_metrics(*member, now + 2 * kPeriodicTimeout, [this, id](absl::StatusOr<std::string> metrics) {
-    ports_.executor->Post([this, id, metrics = std::move(metrics)] { RecordEtcdFacts(id, metrics); });
-  });
+  ports_.fetch_etcd_metrics(
+      *member, now + 2 * kPeriodicTimeout, [this, id](absl::StatusOr<std::string> metrics) {
+        ports_.executor->Post([this, id, metrics = std::move(metrics)] { RecordEtcdFacts(id, metrics); });
+      });
 }
 
 void HealthPoller::RecordEtcdFacts(MemberId id, const absl::StatusOr<std::string>& metrics) {

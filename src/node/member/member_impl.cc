@@ -49,7 +49,8 @@ MemberImpl::MemberImpl(MemberOptions options, const Ports& ports, MemberId id, C
                .heartbeat_interval = options_.heartbeat_interval,
                .fetch_etcd_metrics =
                    [this](const cluster::Member& peer, MonotonicTime deadline, auto done) {
-                     if (ports_.calls != nullptr) ports_.calls->EtcdMetrics(peer.client_urls, peer.id, deadline, std::move(done));
+                     if (ports_.calls != nullptr)
+                       ports_.calls->EtcdMetrics(peer.client_urls, peer.id, deadline, std::move(done));
                    }}),
       proposer_(options_, ports_, &state_, shared_.get(), &requests_, &metrics_,
                 [this] { return v2_gate_.Check(); }) {

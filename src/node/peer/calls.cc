@@ -89,8 +89,13 @@ void Ask(std::shared_ptr<Question<T>> question) {
 
 class Calls final : public member::PeerCalls {
  public:
-  Calls(http::Client* client, Logger* logger, ClusterId cluster, JoinSecrets secrets, std::vector<http::Client*> for_client_urls)
-      : client_(client), logger_(logger), cluster_(cluster), secrets_(std::move(secrets)), for_client_urls_(std::move(for_client_urls)) {}
+  Calls(http::Client* client, Logger* logger, ClusterId cluster, JoinSecrets secrets,
+        std::vector<http::Client*> for_client_urls)
+      : client_(client),
+        logger_(logger),
+        cluster_(cluster),
+        secrets_(std::move(secrets)),
+        for_client_urls_(std::move(for_client_urls)) {}
 
   void RenewLease(Urls urls, LeaseId id, MonotonicTime deadline, Done<int64_t> done) override {
     Start<int64_t>(std::move(urls), Post("/leases", EncodeRenewal(id)), deadline, std::move(done),
@@ -267,7 +272,8 @@ class Calls final : public member::PeerCalls {
 
   /// Tries up to `attempts` clients, beginning with the one that has worked last.
   void FetchMetrics(size_t attempts, Urls urls, MemberId id, MonotonicTime deadline, Done<std::string> done) {
-    const size_t index = (working_client_.load() + for_client_urls_.size() - attempts) % for_client_urls_.size();
+    const size_t index =
+        (working_client_.load() + for_client_urls_.size() - attempts) % for_client_urls_.size();
     auto question = std::make_shared<Question<std::string>>();
     question->client = for_client_urls_[index];
     question->logger = logger_;
@@ -275,7 +281,8 @@ class Calls final : public member::PeerCalls {
     question->request = {.below = "/metrics"};
     question->deadline = deadline;
     question->read = [id](ClientResponse& response) -> absl::StatusOr<std::string> {
-      if (response.status != 200) return NoAnswer(fmt::format("/metrics returned status {}", response.status));
+      if (response.status != 200)
+        return NoAnswer(fmt::format("/metrics returned status {}", response.status));
       // A client URL such as http://localhost:2379 leads to a different member from each machine.
       if (!absl::StrContains(response.body, fmt::format("etcd_server_id{{server_id=\"{:x}\"}}", id.value())))
         return NoAnswer("a different server responds at the member's client URL");

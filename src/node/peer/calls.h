@@ -17,10 +17,11 @@ namespace kvorum::peer {
 class StopTurn;
 
 /// member::PeerCalls over HTTP. `client` is borrowed. Members of other clusters than `cluster` refuse the
-/// questions, as far as they look; 0: it is not known yet. `for_client_urls` are borrowed too, and are tried in
-/// turn for the metrics of etcd members.
+/// questions, as far as they look; 0: it is not known yet. `for_client_urls` are borrowed too, and are tried
+/// in turn for the metrics of etcd members.
 std::unique_ptr<member::PeerCalls> NewCalls(http::Client* client, Logger* logger,
-                                            ClusterId cluster = ClusterId(0), JoinSecrets secrets = {}, std::vector<http::Client*> for_client_urls = {});
+                                            ClusterId cluster = ClusterId(0), JoinSecrets secrets = {},
+                                            std::vector<http::Client*> for_client_urls = {});
 
 /// What a report includes of the measurements after a Unix second.
 using MeasurementsSince = std::function<kvorumpb::Measurements(int64_t unix_seconds)>;

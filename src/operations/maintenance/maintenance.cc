@@ -41,7 +41,7 @@ Maintenance::Maintenance(const Options& options, Ports ports)
               .logger = ports_.logger,
               .metrics = ports_.metrics,
               .on_compact = ports_.on_compact,
- .on_fatal = ports_.on_fatal}),
+              .on_fatal = ports_.on_fatal}),
       compaction_(ports_.executor->clock().Now()),
       serving_(ports_.logger, ports_.on_serving) {
   const std::chrono::nanoseconds election_timeout = member_.options().election_timeout;

@@ -56,10 +56,13 @@ void SpaceKeeper::FollowEtcd(const health::ClusterHealth& health) {
     return ports_.on_fatal(absl::FailedPreconditionError(quota->reason_to_stop));
   }
   if (!quota->to_record || health.local.report.is_starting) return;
-  KVORUM_LOG(*ports_.logger, kInfo, "taking etcd's quota as a cluster setting", {"quota-bytes", quota->bytes});
+  KVORUM_LOG(*ports_.logger, kInfo, "taking etcd's quota as a cluster setting",
+             {"quota-bytes", quota->bytes});
   // The pause bounds the attempts while proposals fail.
-  auto end = Begin(Lane::kEtcdQuota, "", 0, [this] { ports_.scheduler->Pause(Lane::kEtcdQuota, kRecordInterval); });
-  member_.writes().ProposeControl(settings::ChangeOf(settings::kQuota, *quota->to_record), member::Leader::kAny,
+  auto end =
+      Begin(Lane::kEtcdQuota, "", 0, [this] { ports_.scheduler->Pause(Lane::kEtcdQuota, kRecordInterval); });
+  member_.writes().ProposeControl(settings::ChangeOf(settings::kQuota, *quota->to_record),
+                                  member::Leader::kAny,
                                   [end = std::move(end)](const apply::Result&) mutable { end(); });
 }
 

@@ -1,0 +1,91 @@
+#include "cmd/kvorum/adopt_systemctl.h"
+
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <csignal>
+#include <fstream>
+
+#include "absl/strings/str_split.h"
+
+namespace kvorum::cmd {
+namespace {
+
+/// The lines NAME=value that systemctl prints. Empty if systemctl fails.
+Variables Systemctl(std::vector<std::string> words) {
+  words.insert(words.begin(), "systemctl");
+  std::string text;
+  if (RunProgram(words, &text) != 0) return {};
+  Variables variables;
+  for (const auto line : absl::StrSplit(text, '\n', absl::SkipEmpty()))
+    variables.insert(absl::StrSplit(line, absl::MaxSplits('=', 1)));
+  return variables;
+}
+
+/// Reads a file of /proc whose strings end with a zero byte.
+std::vector<std::string> ReadStrings(const std::string& path) {
+  std::vector<std::string> strings;
+  std::ifstream file(path);
+  for (std::string one; std::getline(file, one, '\0');) strings.push_back(one);
+  return strings;
+}
+
+}  // namespace
+
+int RunProgram(const std::vector<std::string>& words, std::string* out) {
+  int ends[2];
+  if (pipe(ends) != 0) return -1;
+  const pid_t child = fork();
+  if (child == 0) {
+    if (out != nullptr) dup2(ends[1], STDOUT_FILENO);
+    close(ends[0]);
+    close(ends[1]);
+    std::vector<char*> arguments;
+    for (const std::string& word : words) arguments.push_back(const_cast<char*>(word.c_str()));
+    arguments.push_back(nullptr);
+    sigset_t none;
+    sigemptyset(&none);
+    sigprocmask(SIG_SETMASK, &none, nullptr);
+    execvp(arguments[0], arguments.data());
+    _exit(127);
+  }
+  close(ends[1]);
+  char buffer[4096];
+  for (ssize_t size = read(ends[0], buffer, sizeof buffer); size > 0;
+       size = read(ends[0], buffer, sizeof buffer)) {
+    if (out != nullptr) out->append(buffer, static_cast<size_t>(size));
+  }
+  close(ends[0]);
+  int status = 0;
+  if (child < 0 || waitpid(child, &status, 0) < 0) return -1;
+  return WIFEXITED(status) ? WEXITSTATUS(status) : -1;
+}
+
+std::optional<LoadedUnit> AskSystemd(const std::string& service) {
+  Variables unit = Systemctl({"show", "--property=Id,LoadState,NeedDaemonReload,FragmentPath,DropInPaths",
+                              "--", service + ".service"});
+  if (unit["LoadState"] != "loaded" || unit["NeedDaemonReload"] != "no") return std::nullopt;
+  // systemctl puts a path into double quotes where a shell would need them.
+  auto drop_ins = SplitWords(unit["DropInPaths"], Escapes::kLiteral);
+  if (!drop_ins.ok()) return std::nullopt;
+  LoadedUnit loaded{.name = unit["Id"].substr(0, unit["Id"].rfind('.')),
+                    .unit_path = unit["FragmentPath"],
+                    .drop_in_paths = *std::move(drop_ins),
+                    .default_environment = Systemctl({"show-environment"})};
+  for (auto& [name, value] : loaded.default_environment) {
+    if (!value.starts_with("$'")) continue;
+    const auto words = SplitWords(value.substr(1), Escapes::kLenient);
+    if (words.ok() && words->size() == 1) value = words->front();
+  }
+  return loaded;
+}
+
+std::optional<RunningProcess> InspectService(const std::string& service) {
+  const std::string folder =
+      "/proc/" + Systemctl({"show", "--property=MainPID", "--", service + ".service"})["MainPID"];
+  RunningProcess process{ReadStrings(folder + "/cmdline"), ReadStrings(folder + "/environ")};
+  if (process.arguments.empty() || process.environment.empty()) return std::nullopt;
+  return process;
+}
+
+}  // namespace kvorum::cmd

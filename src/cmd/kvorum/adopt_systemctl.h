@@ -1,0 +1,26 @@
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "cmd/kvorum/systemd_files.h"
+
+namespace kvorum::cmd {
+
+/// Runs a program, and returns the exit status. Appends the standard output to `out`, unless null.
+int RunProgram(const std::vector<std::string>& words, std::string* out = nullptr);
+
+/// What the running systemd knows about a service. Null if systemd does not respond, has not loaded the
+/// service, or has not seen the latest change of its files.
+std::optional<LoadedUnit> AskSystemd(const std::string& service);
+
+/// How the main process of a service was started.
+struct RunningProcess {
+  std::vector<std::string> arguments;
+  std::vector<std::string> environment;
+};
+/// Null if the service is not running, or this user may not inspect the process.
+std::optional<RunningProcess> InspectService(const std::string& service);
+
+}  // namespace kvorum::cmd

@@ -1,0 +1,25 @@
+// Any text can be parsed, and a value that is written in single quotes is read back unchanged.
+
+#include <cstdint>
+#include <string>
+
+#include "base/check.h"
+#include "cmd/kvorum/adopt_shell.h"
+#include "cmd/kvorum/systemd_syntax.h"
+
+extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
+  using namespace kvorum::cmd;
+  const std::string text(reinterpret_cast<const char*>(data), size);
+  const auto lookup = [&text](const std::string&) { return text.substr(0, 16); };
+  (void)ParseServiceSection(text);
+  (void)StartedByShell({"sh", "-c", text}, lookup);
+  for (const Escapes escapes : {Escapes::kAsInC, Escapes::kLenient, Escapes::kLiteral}) {
+    if (const auto words = SplitWords(text, escapes); words.ok())
+      KVORUM_CHECK(ExpandVariables(*words, lookup).ok());
+  }
+  for (const auto& [name, value] : ParseEnvironmentFile(text).value_or(Variables())) {
+    if (value.find('\'') != std::string::npos) continue;
+    KVORUM_CHECK(ParseEnvironmentFile(name + "='" + value + "'\n").value() == Variables({{name, value}}));
+  }
+  return 0;
+}
