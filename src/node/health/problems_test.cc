@@ -203,6 +203,18 @@ TEST(Problems, EachAppearsWhenItIsProvokedAndSurvivesTheWire) {
   EXPECT_EQ(seen.size(), static_cast<size_t>(Code::kEmptyPassword));
 }
 
+TEST(Problems, WithOneCauseShareAGroupInTheView) {
+  ClusterHealth health = HealthyCluster("VVV");
+  health.alarms = {{.member = health.members[0].id, .name = "NOSPACE"}};
+  health.members[0].report->vitals->is_v2_open = true;
+  health.members[1].report->database_bytes_in_use = kQuotaBytes;
+  const kvorumpb::MembersResponse view = EncodeView(health);
+  std::vector<std::string> listed;
+  for (const kvorumpb::Problem& problem : view.problems())
+    listed.push_back(fmt::format("{} {}", problem.code(), problem.group()));
+  EXPECT_THAT(listed, ElementsAre("nospace-alarm 1", "v2-open 2", "database-full 1"));
+}
+
 TEST(Problems, NameTheRoleAndTellEqualNamesApart) {
   ClusterHealth health = HealthyCluster("VVVL");
   MemberHealth& gone = health.members[3];

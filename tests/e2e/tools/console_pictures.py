@@ -86,7 +86,9 @@ def take(page: Browser, folder: str, name: str) -> None:
 def main(folder: str, minutes: float) -> None:
     os.makedirs(folder, exist_ok=True)
     with cluster.Cluster(["kvorum"] * 3) as members:
-        members.start()
+        for member in members.members:
+            member.start(found_by=["--join", ",".join(one.peer_url for one in members.members)])
+        members.wait_ready()
         client = members.any_client()
         fill(client, random.Random(1))
         shop = [threading.Thread(target=serve, args=(member, minutes, seed)) for seed, member in enumerate(members.members)]
@@ -112,8 +114,10 @@ def main(folder: str, minutes: float) -> None:
             page.click(".version-line", "now")
             page.wait("600", ".difference")
             take(page, folder, "history")
+            client.call("console/pause", {"pause": True})
+            page.resize(SIZE[0], 1040)
             page.open("#/cluster")
-            page.wait("All members are reachable", "main")
+            page.wait("kvorumctl resume", ".problems")
             take(page, folder, "cluster")
 
 

@@ -2,14 +2,19 @@
 many keys, and keys that look like markup."""
 
 import base64
+import contextlib
 import gzip
 import http.client
 import json
 import os
 import pathlib
 import re
+import select
+import socket
+import socketserver
 import subprocess
 import tempfile
+import threading
 import time
 
 import calls
@@ -192,13 +197,15 @@ def test_a_cluster_that_runs_itself_says_what_it_does(new_cluster) -> None:
     with browser(members.members[0]) as page:
         page.open()
         page.click("nav a", "Cluster")
-        page.wait("There is nothing to do", ".autopilot")
-        assert page.wait("<b>a", ".members").count("yes") == 3
+        page.wait("Autopilot is on", ".autopilot")
+        page.wait("<b>a", ".members")
+        cluster.wait_until(lambda: page.text(".members").count("yes") == 3, "each member may stop", TIMEOUT_SECONDS)
         members.members[2].kill()
         page.wait("waiting for m3 to recover", ".autopilot")
-        assert "yes" not in page.text(".members")
+        assert "yes" not in page.text(".members tr:not(.down)")
         page.click(".autopilot button", "Pause")
         page.wait("Autopilot is paused", ".autopilot")
+        page.wait("kvorumctl resume", ".cause.warning code")
 
 
 def test_a_lost_majority_is_explained(new_cluster) -> None:
@@ -209,14 +216,56 @@ def test_a_lost_majority_is_explained(new_cluster) -> None:
         page.wait("is the leader", ".summary")
         for member in lost:
             member.kill()
+        page.wait("lost quorum", ".banner.bad")
         page.click(".banner a", "What to do")
-        steps = page.wait("1 of 3 voters are available, and quorum needs 2", ".lost-majority")
-        assert all(member.peer_url in steps for member in lost) and "m1 has the newest data" in steps, steps
+        page.wait("Restart the failed members with their existing data directories", ".cause.bad")
+        page.wait("Unreachable: m2, m3", "header")
         assert page.text("tr.down .member-name strong").split() == ["m2", "m3"] and not page.text("tr.down .swatch")
         page.resize(WIDTHS[0])
         assert not page.driver.execute_script(OVERHANGING)
         lost[0].start()
-        cluster.wait_until(lambda: "lost quorum" not in page.text(), "the steps are gone")
+        cluster.wait_until(lambda: "lost quorum" not in page.text(), "the problem is gone", TIMEOUT_SECONDS)
+
+
+def test_problems_are_those_of_doctor(new_cluster) -> None:
+    members = new_cluster([], flags=["--quota-backend-bytes=4000000"])
+    for name in ("m1", "m2", "`m3`<i>"):
+        members.new_member("kvorum", name)
+    members.start()
+    tool = Tool(members.members, members.folder)
+    client = members.any_client()
+    with pytest.raises(cluster.Refused, match="space exceeded"):
+        for i in range(100):
+            client.put(f"big/{i}", base64.b64encode(os.urandom(150_000)).decode())
+
+    def paragraph_of_doctor() -> list[str]:
+        """The lines about the full database, without notes, the backticks of the remedy, and the codes."""
+        found = next((part for part in tool.run("doctor", status=1).split("\n\n") if "[nospace-alarm]" in part), "")
+        lines = re.sub(r" \[[a-z-]+\]", "", found).splitlines()
+        return [line.strip().replace("`", "") if line.startswith(" ") else line.split(": ", 1)[1]
+                for line in lines if not line.startswith("note")]
+
+    with browser(members.members[0]) as page:
+        page.resize(1280, 500)
+        page.open("#/cluster")
+        page.wait("`m3`<i> uses", ".cause.bad .finding")
+        cluster.wait_until(lambda: page.text(".cause.bad :is(.finding > :last-child, .remedy p)").split("\n") == paragraph_of_doctor(),
+                           "the console says what doctor says", TIMEOUT_SECONDS)
+        assert set(page.text(".cause.bad .tag").split()) == {"critical", "warning"}
+        assert "1 critical problem" in page.text(".counts") and page.text(".light.bad + span small") == "Alarm"
+        assert "kvorumctl alarm disarm" in page.text(".remedy code").split("\n") and not page.text(".finding code")
+        assert page.find(".members", then="return found.getBoundingClientRect().bottom") < 500
+        table = page.text(".members")
+        assert table.count("healthy") == 3 and table.count("voter") == 2 and table.count("of 4.0 MB") == 3, table
+        for width in WIDTHS:
+            page.resize(width)
+            assert not page.driver.execute_script(OVERHANGING), width
+
+        tool.run("settings", "set", "quota-backend-bytes", "1GB")
+        page.click(".cause .button", "Clear the alarm")
+        page.click("dialog footer .button", "Clear")
+        cluster.wait_until(lambda: not page.text(".cause.bad") and not tool.run("alarm", "list"), "all alarms are cleared", TIMEOUT_SECONDS)
+        page.check_quiet()
 
 
 def test_a_prefix_is_measured_exported_and_undone() -> None:
@@ -382,10 +431,10 @@ def as_root(client: cluster.Client, path: str, body: dict[str, str]) -> None:
     assert connection.getresponse().status == 200
 
 
-def log_in(page: Browser, password: str) -> None:
-    page.type("dialog input[name=username]", "ann")
+def log_in(page: Browser, password: str, user: str = "ann") -> None:
+    page.type("dialog input[name=username]", user)
     page.type("dialog input[name=password]", password)
-    page.click("dialog footer .button")
+    page.click("dialog footer .button", "Log in")
 
 
 HOSTILE = "<img src=x onerror=document.title='taken'>"
@@ -446,7 +495,7 @@ def test_the_heaviest_clients_are_named_as_text(new_cluster) -> None:
         page.click("dialog footer .button")
         prefix = "ann/<b>\\u{202e}\\x0a/"
         row = page.find(".heaviest-clients tr", f"user {HOSTILE}", "return found.innerText")
-        assert f"Main prefix {prefix}" in row and "KB written in total" in row, row
+        assert f"Main prefix {prefix}" in row and "kB written in total" in row, row
         page.wait(prefix, ".heaviest-prefixes")
         calls.call(member, "kv/put", put | {"key": cluster.text64("later/1")}, root)
         page.wait("later/", ".heaviest-prefixes")
@@ -542,6 +591,78 @@ def test_a_certificate_is_a_login_but_not_for_other_sites() -> None:
         assert user(Origin=f"https://{endpoint}") == "client", "as the console sends it"
         assert user(Origin="https://elsewhere.example") == ""
         assert user(Origin="null") == ""
+
+
+@contextlib.contextmanager
+def presenting_the_certificate(member: secure.SecureMember):
+    """Yields the address of a relay that presents the client certificate. Chromium would ask a person to choose one."""
+    class Relay(socketserver.BaseRequestHandler):
+        def handle(self) -> None:
+            address = ("127.0.0.1", member.client_port)
+            with contextlib.suppress(OSError), member.context.wrap_socket(socket.create_connection(address), server_hostname=address[0]) as tls:
+                tls.settimeout(0.05)  # a TLS record may hold no data
+                while True:
+                    source = select.select([self.request, tls], [], [])[0][0]
+                    try:
+                        data = source.recv(1 << 16)
+                    except TimeoutError:
+                        continue
+                    if not data:
+                        return
+                    (tls if source is self.request else self.request).sendall(data)
+
+    with socketserver.ThreadingTCPServer(("127.0.0.1", 0), Relay) as relay:
+        relay.daemon_threads = True
+        threading.Thread(target=relay.serve_forever).start()
+        try:
+            yield f"127.0.0.1:{relay.server_address[1]}"
+        finally:
+            relay.shutdown()
+
+
+def test_a_login_takes_precedence_over_the_certificate() -> None:
+    with secure.SecureCluster(["kvorum"], flags=["--bcrypt-cost=4"]) as members:
+        member = members.start().members[0]
+        client = members.any_client()
+        client.put("secret", "1")
+        for name in ("root", "client"):
+            client.call("auth/user/add", {"name": name, "password": "pw"})
+        client.call("auth/role/add", {"name": "root"})
+        client.call("auth/user/grant", {"user": "root", "role": "root"})
+        client.call("auth/enable", {})
+
+        def switch_to_root() -> None:
+            page.click(".account", "client")
+            page.click(".menu button", "Log in as another user")
+            log_in(page, "pw", "root")
+            page.wait("root", ".account")
+
+        with presenting_the_certificate(member) as address, browser(member) as page:
+            page.driver.get(f"http://{address}/console/#/keys/secret")
+            page.wait("Your roles do not allow this.", ".key")
+            switch_to_root()
+            page.wait("History", ".key")
+
+            # A watch uses a WebSocket, which carries the login in another way.
+            page.go("#/watches")
+            page.click(".watch-form .button")
+            page.wait("root", "main table")
+            as_root(client, "kv/put", {"key": cluster.text64("watched"), "value": ""})
+            page.wait("watched", ".events")
+
+            page.go("#/keys/secret")
+            page.click(".account", "root")
+            page.click(".menu button", "Log out")
+            page.wait("client", ".account")
+            page.wait("Your roles do not allow this.", ".key")
+
+            # An expired login does not silently become the certificate's user.
+            switch_to_root()
+            as_root(client, "auth/user/changepw", {"name": "root", "password": "new"})
+            page.wait("Your session has expired.", "dialog")
+            page.click("dialog footer .button", "Continue as client")
+            page.wait("client", ".account")
+            page.wait("Your roles do not allow this.", ".key")
 
 
 def test_every_text_is_translated() -> None:

@@ -2,12 +2,12 @@
 
 import { ApiError, fromBase64, toBytes } from './api.js';
 import { button, commandLine, download, fill, h, icon, toast, toastError, visibleText } from './dom.js';
-import { clock, duration, shellWord, size } from './format.js';
-import { configFile, refreshSession, state } from './live.js';
+import { clock, shellWord, size } from './format.js';
+import { refreshSession, state } from './live.js';
+import { byCause, causeCard } from './problems.js';
 import { t } from './text.js';
 
 const REFRESH_MS = 5000;
-const LATE_SECONDS = 60;
 
 export class Backups {
   constructor() {
@@ -30,29 +30,29 @@ export class Backups {
   }
 
   render() {
-    const { archive, archive_lag_seconds: lag, archive_error: error, administrator } = state.session;
+    const { archive, archive_error: error, archive_awaits_base_backup: isNew, administrator } = state.session;
     if (!administrator) {
       fill(this.archive, h('p', { class: 'soft' }, t('Only administrators can see the archive.')));
       return;
     }
+    const problems = byCause(state.problems.filter(({ code }) => code.startsWith('archive-'))).map((group) => causeCard(group));
     if (!archive) {
-      fill(this.archive, h('h2', {}, t('Archive')),
-        h('p', {}, t('This member has no archive. An archive keeps every committed change outside the cluster, so that you can restore any point in time.')),
-        configFile() && h('p', {}, t('Add this line to {file} on every member, and restart the members:', { file: visibleText(configFile()) })),
-        commandLine(configFile() ? 'archive: /var/lib/kvorum/archive' : 'kvorum … --archive /var/lib/kvorum/archive', t('A directory, or s3://BUCKET/PREFIX')));
+      fill(this.archive, h('h2', {}, t('Archive')), problems,
+        h('p', {}, t('This member has no archive. An archive keeps every committed change outside the cluster, so that you can restore any point in time.'),
+          ' ', t('See "Keep an archive" in the manual (guide/backup.md).')));
       return;
     }
-    const seconds = Number(lag ?? 0);
-    const isLate = seconds > LATE_SECONDS;
-    let title = isLate ? t('The archive is {time} behind.', { time: duration(seconds) }) : t('Every committed change is in the archive.');
-    if (error) title = t('The archive is failing.');
+    const isFailing = Boolean(error) && !isNew;
+    const title = isNew ? t('The archive is waiting for its first base backup.') : error ? t('The archive is failing.')
+      : t('Every point from {from} to {to} can be restored.', {
+        from: clock(state.session.archive_from_unix_seconds), to: clock(state.session.archive_to_unix_seconds),
+      });
     fill(this.archive, h('h2', {}, t('Archive')),
-      h('div', { class: ['notice', (error || isLate) && 'warning'] }, icon(error || isLate ? 'warning' : 'check'), h('div', {},
+      h('div', { class: ['notice', isFailing && 'warning'] }, icon(isFailing ? 'warning' : 'backups'), h('div', {},
         h('p', {}, h('strong', {}, title)),
-        h('p', {}, error || t('Every point from {from} to {to} can be restored.', {
-          from: clock(state.session.archive_from_unix_seconds), to: clock(state.session.archive_to_unix_seconds),
-        })),
+        isFailing && h('p', { lang: 'en' }, visibleText(error)),
         h('p', {}, h('code', {}, archive)))),
+      problems,
       commandLine(`kvorumutl list ${shellWord(archive)}`, t('Show what can be restored')),
       commandLine(`kvorumutl restore ${shellWord(archive)} --to-time 1h --data-dir DIR`, t('Create a new cluster with the data from an hour ago')));
   }

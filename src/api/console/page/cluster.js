@@ -1,16 +1,17 @@
 // The members: their roles, health, measurements and actions.
 
 import { call, now } from './api.js';
-import { activityNotice, roleTag } from './autopilot.js';
+import { activityNotice } from './autopilot.js';
 import { button, commandLine, fill, h, icon, iconButton, openDialog, openMenu, toast, toastError, submitButton, table, tag, visibleText } from './dom.js';
 import { duration, hexId, number, shellWord, size } from './format.js';
-import { hasLostMajority, leader, live, refreshMembers, state } from './live.js';
-import { lostMajority } from './majority.js';
+import { leader, live, refreshMembers, state } from './live.js';
 import { addMember, giveLeadership, removeMember } from './membership.js';
 import { ceiling, plot } from './plots.js';
+import { byCause, causeCard, causeCounts } from './problems.js';
 import { counted, language, t } from './text.js';
 
 const COLORS = 5;
+const MIB = 2 ** 20;
 
 function milliseconds(value) {
   if (value === 0) return '–'; // nothing happened
@@ -21,10 +22,12 @@ const PLOTS = [
   [t('Requests per second'), 'requests_per_second', (value) => number(value >= 10 ? Math.round(value) : Number(value.toFixed(1)))],
   [t('Request time (p99)'), 'request_milliseconds', milliseconds],
   [t('Disk sync time (p99)'), 'sync_milliseconds', milliseconds],
-  [t('Database size'), 'database_megabytes', (value) => size(value * 2 ** 20), (most) => (most < 1 ? ceiling(most * 1024) / 1024 : most < 1024 ? ceiling(most) : ceiling(most / 1024) * 1024)],
+  [t('Database size'), 'database_megabytes', (value) => size(value * MIB), (most) => ceiling(most * MIB) / MIB],
 ];
 
-const TROUBLES = {
+// The words of `kvorumctl status`, by their names in JSON.
+const STATES = {
+  well: t('healthy'),
   'catching up': t('catching up'),
   behind: t('lagging'),
   'cut off': t('partitioned'),
@@ -35,25 +38,52 @@ const TROUBLES = {
   silent: t('unreachable'),
 };
 
-/** Entries of the log that some member knows to be committed and this one has not applied. */
-function behind(member) {
-  const committed = Math.max(...state.members.map(({ report }) => Number(report?.committed_index ?? 0)));
-  return Math.max(0, committed - Number(member.report.applied_index ?? 0));
+const ROLES = {
+  leader: t('leader'),
+  voter: t('voter'),
+  arbiter: t('arbiter'),
+  standby: t('standby'),
+  replica: t('replica'),
+  learner: t('learner'),
+  shadow: t('shadow'),
+};
+
+const OUTAGES = {
+  'no leader': t('The cluster has no leader.'),
+  down: t('The cluster has lost quorum.'),
+  unknown: t('The cluster may have lost quorum.'),
+};
+
+function summary() {
+  const { members, failureTolerance: spare } = state;
+  const leads = leader();
+  const down = members.filter((member) => member.state === 'silent');
+  const outage = OUTAGES[state.service];
+  return [
+    outage ?? (leads && t('{name} is the leader in term {term}.', {
+      name: visibleText(leads.name), term: number(Math.max(...members.map(({ report }) => Number(report?.term ?? 0)))),
+    })),
+    down.length === 0 ? members.length > 1 && t('All members are reachable.')
+      : t('Unreachable: {names}.', { names: down.map(({ name, ID }) => visibleText(name) || hexId(ID)).join(', ') }),
+    !outage && counted(spare, 'The cluster tolerates {n} failure.', 'The cluster tolerates {n} failures.'),
+  ].filter(Boolean).join(language === 'zh' ? '' : ' ');
 }
 
 export class ClusterView {
   constructor() {
     this.sentence = h('p', { class: 'soft' });
-    this.majority = h('div', { hidden: true });
-    this.alarms = h('div', { class: 'alarms' });
+    this.counts = h('button', { type: 'button', class: 'tags counts', hidden: true, on: { click: () => this.problems.scrollIntoView() } });
+    this.add = h('div', { class: 'actions', hidden: true }, button(t('Add a member'), () => addMember(), { name: 'plus' }));
     this.members = h('div', { class: 'members' });
+    this.problems = h('section', { class: 'problems', hidden: true });
+    this.autopilot = h('div', { hidden: true });
     this.plots = h('div', { class: 'plots' });
+    // As in `kvorumctl doctor`, the members come first, so that no number of problems pushes them off the screen.
     this.element = h('div', { class: 'page' },
-      h('header', {}, h('div', {}, h('h1', {}, t('Cluster')), this.sentence),
-        state.session.administrator && h('div', { class: 'actions' }, button(t('Add a member'), () => addMember(), { name: 'plus' }))),
-      this.majority, this.alarms,
+      h('header', {}, h('div', {}, h('h1', {}, t('Cluster')), this.sentence, h('div', { role: 'status' }, this.counts)), this.add),
       h('section', {}, h('h2', {}, t('Members')), this.members),
-      h('section', {}, h('h2', {}, t('The last hour')), this.plots));
+      this.problems, this.autopilot,
+      h('section', {}, h('h2', {}, t('Measurements')), this.plots));
     this.onMembers = () => this.render();
     live.addEventListener('members', this.onMembers);
     if (state.members) this.render();
@@ -64,33 +94,26 @@ export class ClusterView {
   }
 
   /** Avoids redrawing text that the user may be reading or selecting. */
-  renderMajority() {
-    const steps = hasLostMajority() ? lostMajority() : null;
-    this.majority.hidden = !steps;
-    this.sentence.hidden = Boolean(steps);
-    this.element.querySelector('header .actions')?.toggleAttribute('hidden', Boolean(steps) || state.runsItself);
-    if (this.majority.textContent !== (steps?.textContent ?? '')) fill(this.majority, steps);
+  renderProblems() {
+    const shown = JSON.stringify(state.problems);
+    if (shown === this.shownProblems) return;
+    this.shownProblems = shown;
+    const groups = byCause(state.problems);
+    this.counts.hidden = this.problems.hidden = groups.length === 0;
+    fill(this.counts, causeCounts(groups));
+    fill(this.problems, h('h2', {}, t('Problems')), groups.map((group) => causeCard(group, alarmButton(group))));
   }
 
   render() {
     const { members } = state;
     const leads = leader();
-    const down = members.filter((member) => member.state === 'silent');
-    const voters = members.filter((member) => !member.isLearner);
-    const { quorum: needed, failureTolerance: spare } = state;
-    this.sentence.textContent = [
-      leads ? t('{name} is the leader in term {term}.', { name: leads.name, term: number(Math.max(...members.map(({ report }) => Number(report?.term ?? 0)))) })
-        : t('There is no leader. Writes fail until a quorum of {n} members is reachable.', { n: needed }),
-      down.length === 0 ? (members.length > 1 ? t('All members are reachable.') : '')
-        : t('Unreachable: {names}.', { names: down.map(({ name, ID }) => name || hexId(ID)).join(', ') }),
-      !leads || voters.length === 1 ? '' : spare > 0
-        ? counted(spare, 'The cluster tolerates {n} failure.', 'The cluster tolerates {n} failures.')
-        : t('The cluster tolerates 0 failures: the next voter failure can stop writes.'),
-    ].filter(Boolean).join(language === 'zh' ? '' : ' ');
-    this.renderMajority();
-    const notices = [...state.alarms.map(alarmNotice), ...state.problems.map(problemNotice), ...members.map(repairNotice), activityNotice(leads)].filter(Boolean);
-    fill(this.alarms, ...notices);
-    this.alarms.hidden = notices.length === 0;
+    const works = !OUTAGES[state.service];
+    this.sentence.textContent = summary();
+    this.add.hidden = !state.session.administrator || !works || state.runsItself;
+    this.renderProblems();
+    const activity = works && activityNotice(leads);
+    fill(this.autopilot, activity);
+    this.autopilot.hidden = !activity;
     if (!document.querySelector('.menu')) fill(this.members, memberTable(members, leads));
     if (this.plots.querySelector('.pointed')) return;
     fill(this.plots, ...PLOTS.map(([title, name, format, roof]) => plot(title, members.map((member, i) => ({
@@ -106,31 +129,29 @@ export class ClusterView {
 function memberTable(members, leads) {
   const row = (member, i) => {
     const { report } = member;
-    const lag = report ? behind(member) : 0;
-    const role = member === leads ? tag(t('leader'), 'accent') : roleTag(member);
-    const condition = member.state !== 'well' ? h('span', { class: ['verb', 'bad'], title: member.error }, TROUBLES[member.state])
-      : !report ? h('span', { class: 'verb', title: member.error }, t('reachable'))
-        : lag < 10 ? t('up to date') : counted(lag, '{n} entry behind', '{n} entries behind');
+    const role = tag(ROLES[member.role] ?? member.role, member.role === 'leader' && 'accent');
+    const condition = h('span', { class: member.state !== 'well' && ['verb', 'bad'], title: member.error || null }, STATES[member.state]);
     return h('tr', { class: !member.answers && 'down' },
       h('td', { class: 'member-name' }, member.answers ? h('span', { class: `swatch line-${(i % COLORS) + 1}` }) : icon('warning'),
         h('strong', {}, visibleText(member.name) || t('(not started)')), role, report?.profile?.zone && tag(visibleText(report.profile.zone))),
       h('td', { 'data-label': t('State') }, condition),
-      h('td', { 'data-label': t('May stop') }, !report ? '–' : report.may_stop ? t('yes') : h('span', { class: ['verb', 'bad'] }, t('no'))),
+      h('td', { 'data-label': t('May stop') }, member.mayStop ? t('yes') : h('span', { class: ['verb', 'bad'] }, t('no'))),
       h('td', { 'data-label': t('Database') }, report ? t('{size} of {quota}', { size: size(report.database_bytes), quota: report.quota_bytes > 0 ? size(report.quota_bytes) : '∞' }) : '–'),
-      h('td', { 'data-label': t('Version') }, report ? report.version : '–'),
+      h('td', { 'data-label': t('Release') }, visibleText(member.release) || '–'),
       h('td', { 'data-label': t('Uptime'), class: 'only-wide' }, report?.started_unix_seconds ? duration(now() - report.started_unix_seconds) : '–'),
-      h('td', { 'data-label': t('Address'), class: 'soft address' }, (member.clientURLs ?? member.peerURLs ?? []).map((url) => url.replace(/^https?:\/\//, '')).join(' ')),
+      h('td', { 'data-label': t('Address'), class: 'soft address only-wide' }, (member.clientURLs ?? member.peerURLs ?? []).map((url) => url.replace(/^https?:\/\//, '')).join(' ')),
       h('td', { class: 'end' }, state.session.administrator && iconButton('more', t('Actions for {name}', { name: member.name || hexId(member.ID) }),
         ({ currentTarget }) => openMenu(currentTarget, actions(member, leads)), { 'aria-haspopup': 'menu' })));
   };
-  const runningFor = h('th', { scope: 'col', class: 'only-wide' }, t('Uptime'));
-  return table([t('Name'), t('State'), t('May stop'), t('Database'), t('Version'), runningFor, t('Address'), ''], members.map(row));
+  const onlyWide = (name) => h('th', { scope: 'col', class: 'only-wide' }, name);
+  return table([t('Name'), t('State'), t('May stop'), t('Database'), t('Release'), onlyWide(t('Uptime')), onlyWide(t('Address')), ''], members.map(row));
 }
 
 function actions(member, leads) {
   return [
     member.isLearner && !state.runsItself && !member.report?.profile?.is_replica && ['check', t('Continue adding this member'), () => addMember({ learner: member })],
     !member.isLearner && member !== leads && member.answers && ['cluster', t('Transfer leadership here'), () => giveLeadership(member, leads)],
+    ['undo', t('Compact the history'), compact],
     ['leases', t('Defragment the database'), () => defragment(member)],
     !member.isLearner && !state.runsItself && ['undo', t('Replace this member'), () => addMember({ replaced: member })],
     ['trash', t('Remove this member'), () => removeMember(member), true],
@@ -156,40 +177,17 @@ function defragment(member) {
   } : {});
 }
 
-const ALARMS = {
-  NOSPACE: [t('The database is full'), t('Writes fail until there is space again. Compact the history, defragment each member, and then clear the alarm.')],
-  CORRUPT: [t('A member has corrupt data'), t('Remove this member, delete its data directory, and add it again. Then clear the alarm.')],
-};
+const ALARM_OF_CODE = { 'nospace-alarm': 'NOSPACE', 'corrupt-alarm': 'CORRUPT' };
 
-function alarmNotice(alarm) {
-  const member = state.members.find(({ ID }) => ID === alarm.memberID);
-  const [title, text] = ALARMS[alarm.alarm] ?? [alarm.alarm, ''];
-  return h('div', { class: 'notice warning', role: 'alert' }, icon('warning'), h('div', {},
-    h('p', {}, h('strong', {}, `${title}${member ? ` (${member.name})` : ''}`)), h('p', {}, text),
-    state.session.administrator && h('div', { class: 'actions' },
-      alarm.alarm === 'NOSPACE' && button(t('Compact the history'), compact),
-      button(t('Clear the alarm'), () => clearAlarm(alarm)))));
-}
-
-const notice = (title, text, lang) => h('div', { class: 'notice warning', role: 'alert', lang }, icon('warning'),
-  h('div', {}, h('p', {}, h('strong', {}, visibleText(title))), text.split('\n').map((line) => h('p', {}, visibleText(line)))));
-
-/** Other parts of the page show these problems, in the user's language. */
-const SHOWN_ELSEWHERE = ['quorum-lost', 'no-leader', 'low-tolerance', 'member-unreachable', 'nospace-alarm', 'corrupt-alarm', 'paused', 'v2-open'];
-
-/** The server's texts are in English. */
-const problemNotice = ({ code, what, remedy }) => !SHOWN_ELSEWHERE.includes(code) && notice(what, remedy, 'en');
-
-/** A repair stays visible for a day. */
-function repairNotice({ name, report }) {
-  if (!report?.repair || report.log?.is_refilling || now() - Number(report.repair.unix_seconds ?? 0) >= 24 * 3600) return null;
-  return notice(t('{name} has resynced its data from the other members', { name }), report.repair.reason ?? '');
+function alarmButton(problems) {
+  const alarm = problems.map(({ code }) => ALARM_OF_CODE[code]).find(Boolean);
+  return alarm && state.session.administrator && button(t('Clear the alarm'), () => clearAlarm(alarm));
 }
 
 function compact() {
   const { revision } = state;
   openDialog(t('Compact the history?'), [
-    h('p', {}, t('This deletes the older values of all keys. After that, you can only restore them from an archive.')),
+    h('p', {}, t('This deletes the older values of all keys, on all members. After that, you can only restore them from an archive.')),
     commandLine(`kvorumctl compact ${revision}`), commandLine('kvorumctl defrag --cluster', t('Then free the disk space')),
   ], {
     actions: [submitButton(t('Compact'), { danger: true })],
@@ -207,7 +205,7 @@ function clearAlarm(alarm) {
   ], {
     actions: [submitButton(t('Clear'))],
     submit: async () => {
-      await call('maintenance/alarm', { action: 'DEACTIVATE', memberID: alarm.memberID, alarm: alarm.alarm });
+      for (const raised of state.alarms.filter((each) => each.alarm === alarm)) await call('maintenance/alarm', { action: 'DEACTIVATE', ...raised });
       await refreshMembers().catch(toastError);
     },
   });

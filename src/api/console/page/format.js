@@ -7,15 +7,16 @@ export { number } from './text.js';
 
 const locale = document.documentElement.lang;
 
+/** As the tools write a size (src/base/human_bytes.h): "25 kB", "2.1 GB". */
 export function size(bytes) {
-  let value = Number(bytes ?? 0);
-  for (const unit of ['B', 'KB', 'MB', 'GB']) {
-    if (value < 1000 || unit === 'GB') {
-      return `${value < 10 ? Number(value.toFixed(1)) : Math.round(value)} ${unit}`;
-    }
-    value /= 1024;
-  }
-  return '';
+  const units = ['B', 'kB', 'MB', 'GB', 'TB', 'PB', 'EB'];
+  let value = Math.max(0, Number(bytes ?? 0));
+  if (value < 10) return `${Math.round(value)} B`;
+  let unit = 0;
+  for (; value >= 1000; value /= 1000) unit += 1;
+  value = Math.round(value * 10) / 10;
+  // The tools round a half to the even number.
+  return `${value < 10 ? value.toFixed(1) : value % 2 === 0.5 ? Math.floor(value) : Math.round(value)} ${units[unit]}`;
 }
 
 export function duration(seconds) {

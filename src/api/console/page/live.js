@@ -17,22 +17,15 @@ export const state = {
   revision: 0,
   recent: null, // the newest changes, newest first; null: not known yet
   members: null, // see joinMembers
-  quorum: 0,
   failureTolerance: 0,
   alarms: [],
-  problems: [], // the warnings and critical problems that the server has found
+  problems: [], // as the server lists them, the most severe first
   reachable: true,
 };
 
 const emit = (name, detail) => live.dispatchEvent(new CustomEvent(name, { detail }));
 
 const decode = (change) => ({ ...change, key: fromBase64(change.key), revision: Number(change.revision) });
-
-/** The configuration file of `member`, or of any member. Members that have one ignore flags. */
-export const configFile = (member) => (member ? [member] : state.members ?? []).map(({ report }) => report?.profile?.config_file).find(Boolean);
-
-/** A setting as the member accepts it: a flag, or a line of its configuration file. */
-export const setting = (name, value, member) => (configFile(member) ? `${name}: ${value}` : `--${name}${value === 'true' ? '' : `=${value}`}`);
 
 /** Whether to use serializable reads, which work without a leader. */
 export const isSerializable = () => state.members === null || !leader();
@@ -88,6 +81,9 @@ function joinMembers(listed, reports, isAll) {
       error: report.error ?? '',
       answers: report.answers ?? false,
       state: report.state ?? 'silent',
+      role: report.role ?? (member.isLearner ? 'learner' : 'voter'),
+      mayStop: report.may_stop ?? false,
+      release: report.version ? `Kvorum ${report.version}` : report.api_version ? `etcd ${report.api_version}` : '',
       measurements: joinMeasurements(known.get(member.ID)?.measurements, report.measurements, isAll),
     };
   });
@@ -97,20 +93,17 @@ export async function refreshMembers() {
   const answering = (state.members ?? []).filter((member) => member.report);
   const isKnown = answering.length > 0 && answering.every((member) => member.measurements.isAll);
   const since = isKnown ? Math.min(...answering.map((member) => member.measurements.last)) : 0;
-  const [list, reports, status] = await Promise.all([
+  const [list, reports] = await Promise.all([
     call('cluster/member/list', { linearizable: false }),
     call('console/members', { since_unix_seconds: String(since) }),
-    call('maintenance/status').catch(() => ({})), // reports alarms even without a leader
   ]);
   state.members = joinMembers(list.members ?? [], reports.members ?? [], since === 0);
   state.service = reports.service;
-  state.quorum = reports.quorum ?? 0;
   state.failureTolerance = reports.failure_tolerance ?? 0;
-  state.problems = (reports.problems ?? []).filter(({ severity }) => severity !== 'note');
+  state.problems = reports.problems ?? [];
   state.isPaused = Boolean(reports.is_paused);
   state.runsItself = Boolean(reports.runs_itself);
-  state.alarms = [...(status.errors ?? []).join('\n').matchAll(/memberID:(\d+) alarm:(\w+)/g)]
-    .map(([, memberID, alarm]) => ({ memberID, alarm }));
+  state.alarms = (reports.alarms ?? []).map((alarm, i) => ({ alarm, memberID: reports.alarm_members?.[i] ?? '0' }));
   emit('members');
 }
 
@@ -119,9 +112,6 @@ export const leader = () => {
   const newest = reporting.sort((a, b) => Number(b.term ?? 0) - Number(a.term ?? 0))[0];
   return state.members?.find((member) => member.ID === newest?.leader) ?? null;
 };
-
-/** As far as this member knows. */
-export const hasLostMajority = () => state.members !== null && ['down', 'unknown'].includes(state.service);
 
 let stopped = true;
 

@@ -1,10 +1,10 @@
 // The frame of the page: login, routing and keyboard shortcuts.
 
-import { forgetLogin, login, logIn } from './api.js';
+import { call, forgetLogin, login, logIn } from './api.js';
 import { button, field, fill, h, icon, openDialog, openMenu, submitButton, toastError, visibleText } from './dom.js';
 import { Keys } from './keys.js';
-import { configFile, hasLostMajority, leader, live, refreshSession, setting, start, state, stop } from './live.js';
-import { majorityTitle } from './majority.js';
+import { leader, live, refreshSession, start, state, stop } from './live.js';
+import { finding, kindOf } from './problems.js';
 import { language, languages, setLanguage, t } from './text.js';
 
 const IDLE_MS = 30 * 60 * 1000; // log out after this long without a key press or click
@@ -28,6 +28,7 @@ const links = Object.entries(VIEWS).map(([name, [label]]) =>
 
 let view = null;
 let viewName = '';
+let shownBanner = '';
 let hasBegun = false; // the session's user is known
 
 function route() {
@@ -73,14 +74,12 @@ addEventListener('beforeunload', (event) => {
 
 // The frame.
 
-const STOPS_WRITES = ['quorum-lost', 'no-leader', 'nospace-alarm', 'corrupt-alarm'];
-
 function renderSummary() {
   const members = state.members ?? [];
   const leads = leader();
   const down = members.filter((member) => member.state === 'silent').length;
-  const health = state.problems.some(({ code }) => STOPS_WRITES.includes(code)) ? 'bad' : state.problems.length > 0 ? 'warning' : 'good';
-  const text = members.length === 0 ? '…' : leads ? t('{name} is the leader', { name: leads.name }) : t('No leader');
+  const health = kindOf(state.problems[0]?.severity ?? 'note') || 'good';
+  const text = members.length === 0 ? '…' : leads ? t('{name} is the leader', { name: visibleText(leads.name) }) : t('No leader');
   const detail = state.alarms.length > 0 ? t('Alarm') : down > 0
     ? t('{up} of {all} members reachable', { up: members.length - down, all: members.length })
     : members.length === 1 ? t('1 member') : t('{n} members', { n: members.length });
@@ -88,19 +87,18 @@ function renderSummary() {
     h('span', {}, h('strong', {}, text), h('small', {}, members.length > 0 ? detail : '')));
 }
 
+/** The problem that the other views show too: the first critical one, or else the open v2 API. */
+const urgentProblem = () => state.problems.find(({ severity, code }) => severity === 'critical' || code === 'v2-open');
+
 function renderBanner() {
-  const isStuck = state.reachable && hasLostMajority() && route().name !== 'cluster';
-  banner.hidden = state.reachable && !state.session.v2_open && !isStuck;
-  banner.classList.toggle('bad', isStuck);
+  const problem = state.reachable && route().name !== 'cluster' && urgentProblem();
+  const shown = JSON.stringify([state.reachable || location.hash, problem]);
+  if (shown === shownBanner) return undefined; // a screen reader would repeat the alert
+  shownBanner = shown;
+  banner.hidden = state.reachable && !problem;
+  banner.classList.toggle('bad', problem?.severity === 'critical');
   if (banner.hidden) return fill(banner);
-  if (isStuck) {
-    return fill(banner, icon('warning'), h('span', {}, majorityTitle()), h('a', { href: '#/cluster' }, t('What to do')));
-  }
-  if (state.reachable) {
-    return fill(banner, icon('warning'),
-      h('span', {}, t('The v2 API needs no login: anybody can read and write its keys. Start the members with {setting}, or enable its own authentication and restrict its role guest.',
-        { setting: configFile() ? `"${setting('enable-v2', 'false')}" (${visibleText(configFile())})` : setting('enable-v2', 'false') })));
-  }
+  if (problem) return fill(banner, finding(problem), h('a', { href: '#/cluster' }, t('What to do')));
   const others = (state.members ?? []).filter((member) => member.report && member.name !== state.session.member_name)
     .flatMap((member) => (member.clientURLs ?? []).slice(0, 1).map((url) => h('a', { href: `${url}/console/${location.hash}` }, member.name)));
   fill(banner, icon('warning'),
@@ -128,7 +126,7 @@ const commands = () => [
   ['theme', isDark() ? t('Light colours') : t('Dark colours'), () => setTheme(isDark() ? 'light' : 'dark')],
   ['edit', languages[otherLanguage], () => setLanguage(otherLanguage)],
   ['keys', t('Keyboard'), showKeyboard],
-  ...(state.session.user && state.session.hasToken ? [['users', t('Log out'), logOut]] : []),
+  ...(!state.session.user ? [] : [state.session.hasToken ? ['users', t('Log out'), logOut] : ['users', t('Log in as another user'), switchUser]]),
 ];
 
 const openPalette = async () => (await import('./palette.js')).openPalette(VIEWS, commands());
@@ -140,13 +138,8 @@ function fillFrame() {
   live.addEventListener('members', renderSummary);
   renderBanner();
   live.addEventListener('reachable', renderBanner);
-  live.addEventListener('session', renderBanner);
+  live.addEventListener('members', renderBanner);
   addEventListener('hashchange', renderBanner);
-  let wasLost = false;
-  live.addEventListener('members', () => {
-    if (wasLost !== hasLostMajority()) renderBanner();
-    wasLost = hasLostMajority();
-  });
   document.querySelector('.frame').prepend(
     h('a', { class: 'skip', href: '#main', on: { click: (event) => { event.preventDefault(); main.focus(); } } }, t('Skip to the content')));
   document.querySelector('.top').append(
@@ -163,15 +156,22 @@ function fillFrame() {
 
 // Logging in.
 
-function loginForm(reason) {
-  const name = h('input', { name: 'username', autocomplete: 'username', required: true, autofocus: true, autocapitalize: 'off', spellcheck: 'false', value: state.session.user ?? '' });
+/**
+ * Resolves to whether the user has logged in. The dialog can be closed only if the browser has a client certificate, whose user is
+ * `certificateUser`.
+ */
+function loginForm({ reason = '', user = '', certificateUser = '' }) {
+  const name = h('input', { name: 'username', autocomplete: 'username', required: true, autofocus: true, autocapitalize: 'off', spellcheck: 'false', value: user });
   const password = h('input', { name: 'password', type: 'password', autocomplete: 'current-password', required: true });
   return new Promise((resolve) => {
-    openDialog(t('Log in to Kvorum'), [
+    const dialog = openDialog(t('Log in to Kvorum'), [
       reason && h('p', { class: 'soft' }, reason), field(t('User'), name), field(t('Password'), password),
     ], {
-      locked: true,
-      actions: [submitButton(t('Log in'))],
+      locked: !certificateUser,
+      actions: [
+        certificateUser ? button(t('Continue as {name}', { name: visibleText(certificateUser) }), () => dialog.close()) : null,
+        submitButton(t('Log in')),
+      ],
       submit: async () => {
         try {
           await logIn(name.value, password.value);
@@ -179,22 +179,29 @@ function loginForm(reason) {
           if (/authentication failed/.test(error.message)) throw new Error(t('User or password is wrong.'));
           throw error;
         }
-        resolve();
+        resolve(true);
       },
     });
+    if (certificateUser) dialog.addEventListener('close', () => resolve(false));
   });
+}
+
+/** A login takes precedence over the client certificate, until the user logs out. */
+async function switchUser() {
+  if (await loginForm({ certificateUser: state.session.user })) location.reload();
 }
 
 let isAsking = false;
 
-/** Shows the login form until a login succeeds. */
+/** Shows the login form until a login succeeds, or the user continues with the client certificate. */
 async function askForLogin(reason) {
   if (isAsking) return;
   isAsking = true;
   stop();
   forgetLogin();
   const { user } = state.session;
-  await loginForm(reason);
+  const withoutLogin = await call('console/session', { serializable: true }, { quiet: true }).catch(() => ({}));
+  await loginForm({ reason, user, certificateUser: withoutLogin.user });
   await refreshSession();
   isAsking = false;
   // Another user sees other things.
