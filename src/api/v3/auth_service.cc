@@ -14,6 +14,7 @@
 #include "base/random.h"
 #include "base/wire.h"
 #include "node/member/old_password.h"
+#include "node/member/old_token.h"
 #include "proto/rpc.pb.h"
 #include "store/auth/bcrypt.h"
 #include "store/auth/errors.h"
@@ -200,9 +201,10 @@ void MakeToken(const std::shared_ptr<Login>& login, uint64_t revision) {
   auth::JwtTokens* const jwt = login->call.core().options().credentials.jwt;
   std::string entry;
   wire::AppendBytes(entry, 1, login->request.name());
-  if (jwt == nullptr) wire::AppendBytes(entry, 3, RandomLetters());
+  const std::string prefix = jwt == nullptr ? RandomLetters() : "";
+  if (jwt == nullptr) wire::AppendBytes(entry, 3, prefix);
   ProposeAs(std::move(login->call), {}, RequestKind::kAuthenticate, entry,
-            [login, revision, jwt](Call answered, apply::Result result) {
+            [login, revision, jwt, prefix](Call answered, apply::Result result) {
               // The password may have changed since the check.
               if (answered.member().auth().revision() != revision) {
                 login->call = std::move(answered);
@@ -213,6 +215,9 @@ void MakeToken(const std::shared_ptr<Login>& login, uint64_t revision) {
                 if (!token.ok()) return answered.Fail(token.status());
                 result.body.clear();
                 wire::AppendBytes(result.body, 2, *token);
+              } else if (member::NeedsOldTokens(answered.member().health().Current())) {
+                result.body.clear();
+                wire::AppendBytes(result.body, 2, fmt::format("{}.{}", prefix, result.index));
               }
               answered.Reply(result.revision, result.term, result.body);
             });

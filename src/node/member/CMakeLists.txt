@@ -16,6 +16,7 @@ kvorum_library(member
     metrics.cc
     observation.cc
     old_password.cc
+    old_token.cc
     peer_gate.cc
     pending_requests.cc
     proposer.cc
@@ -43,6 +44,7 @@ kvorum_library(member
     member_test.cc
     membership_test.cc
     observation_test.cc
+    old_token_test.cc
     range_read_test.cc
     read_witness_test.cc
     renewal_forwarder_test.cc
