@@ -56,6 +56,8 @@ void Apis::AddGrpc() {
   options.credentials = {.simple_tokens = config_.auth_token.starts_with("simple"),
                          .jwt = parts_.login->jwt.get(),
                          .certificates = config_.client_cert_auth};
+  if (config_.older_clients)
+    options.credentials.older_clients = &older_clients_.emplace(options.clock, parts_.metrics);
   options.bcrypt_cost = static_cast<int>(config_.bcrypt_cost);
   options.user_limits = parts_.login->user_limits.get();
   options.audit = parts_.login->audit.get();
@@ -99,8 +101,11 @@ void Apis::AddHttp() {
   admin.command_line = parts_.arguments;
   if (config_.enable_grpc_gateway) {
     // Twice the message limit allows for JSON's base64 and field names.
-    gateway_ = api_gateway::NewGateway(
-        {.grpc = grpc_.get(), .max_request_bytes = 2 * services_->ServerOptions().max_receive_bytes});
+    gateway_ =
+        api_gateway::NewGateway({.grpc = grpc_.get(),
+                                 .max_request_bytes = 2 * services_->ServerOptions().max_receive_bytes,
+                                 .error_fields = config_.older_clients ? api_gateway::ErrorFields::kAlsoOlder
+                                                                       : api_gateway::ErrorFields::kCurrent});
     admin.gateway = gateway_.get();
     if (config_.console) {
       console_pages_ = console::NewPages(

@@ -7,6 +7,7 @@
 
 #include "api/console/reporter.h"
 #include "api/v2/open_keys_warning.h"
+#include "api/v3/older_clients.h"
 #include "api/v3/services.h"
 #include "base/config/config.h"
 #include "base/json_logger.h"
@@ -58,6 +59,7 @@ class Apis {
 
   // Each field may use the fields above.
   std::optional<api_v2::OpenKeysWarning> open_keys_warning_;
+  std::optional<api_v3::OlderClients> older_clients_;
   std::unique_ptr<api_v3::Services> services_;
   std::optional<console::Reporter> reporter_;
   std::unique_ptr<grpc::Server> grpc_;

@@ -44,6 +44,7 @@ std::shared_ptr<http::ConnectionLimit> NewClientLimit(const config::Config& conf
 
 /// Clients of the JSON gateway try another member after the gRPC code Unavailable, but some v2 clients do so
 /// only if the connection fails. Closing the connection lets a load balancer choose again.
+template <api_gateway::ErrorFields kFields>
 void SendClientElsewhere(const http::Request& request, http::ResponseWriter& writer,
                          const std::string& reason) {
   if (request.path.starts_with("/v2") && request.Find(http::kNotServingHeader) == nullptr)
@@ -54,7 +55,7 @@ void SendClientElsewhere(const http::Request& request, http::ResponseWriter& wri
                         {std::string(http::kNotServingHeader), "1"}};
   if (request.protocol != http::Protocol::kHttp2) head.emplace_back("connection", "close");
   writer.Reply(503, std::move(head),
-               is_json ? api_gateway::ErrorJson(absl::UnavailableError(reason)) : reason + "\n");
+               is_json ? api_gateway::ErrorJson(absl::UnavailableError(reason), kFields) : reason + "\n");
 }
 
 /// Warns of what is set and has no meaning for a URL.
@@ -130,7 +131,9 @@ Listeners::Listeners(const config::Config& config, const ProcessTls& tls, http::
       admission_(std::move(admission)),
       logger_(logger),
       grpc_(std::make_unique<http::LateHandler>()),
-      client_(std::make_unique<http::LateHandler>(&SendClientElsewhere)),
+      client_(std::make_unique<http::LateHandler>(
+          config.older_clients ? &SendClientElsewhere<api_gateway::ErrorFields::kAlsoOlder>
+                               : &SendClientElsewhere<api_gateway::ErrorFields::kCurrent>)),
       metrics_(std::make_unique<http::LateHandler>()),
       peer_(std::make_unique<http::LateHandler>()) {}
 

@@ -117,12 +117,12 @@ class NullSink final : public http::RequestSink {
 /// which it is the writer.
 class CallSink final : public http::RequestSink, private http::ResponseWriter {
  public:
-  CallSink(const Route& route, size_t max_request_bytes, http::ResponseWriter& writer,
+  CallSink(const Route& route, const GatewayOptions& options, http::ResponseWriter& writer,
            const http::Request& request)
       : route_(route),
         writer_(writer),
-        splitter_(max_request_bytes),
-        response_(route, writer, request.client.get(), HasChunks(request)) {}
+        splitter_(options.max_request_bytes),
+        response_(route, writer, request.client.get(), HasChunks(request), options.error_fields) {}
   ~CallSink() override {
     if (call_ != nullptr && !call_ended_) call_->OnAbort();
     if (kept_ > 0) writer_.Keep(-static_cast<ptrdiff_t>(kept_));
@@ -238,29 +238,27 @@ class Gateway final : public http::Handler {
   std::unique_ptr<http::RequestSink> Start(const http::Request& request,
                                            http::ResponseWriter& writer) override {
     const Route* route = FindRoute(request.path);
-    if (route == nullptr) {
-      ReplyFailure(writer, absl::NotFoundError("Not Found"));
-      return std::make_unique<NullSink>();
-    }
+    if (route == nullptr) return Refuse(writer, absl::NotFoundError("Not Found"));
     if (IsWebSocket(request)) {
       return StartWebSocket(*this, request, writer, options_.max_request_bytes, !route->client_streams);
     }
-    if (request.method != "POST") {
-      ReplyFailure(writer, absl::UnimplementedError("Method Not Allowed"));
-      return std::make_unique<NullSink>();
-    }
+    if (request.method != "POST") return Refuse(writer, absl::UnimplementedError("Method Not Allowed"));
     if (const std::string_view* timeout = request.Find("grpc-timeout");
         timeout != nullptr && !IsEndless(*timeout) && !grpc::ParseTimeout(*timeout).has_value()) {
-      ReplyFailure(writer, absl::InvalidArgumentError(fmt::format("invalid grpc-timeout: {}", *timeout)));
-      return std::make_unique<NullSink>();
+      return Refuse(writer, absl::InvalidArgumentError(fmt::format("invalid grpc-timeout: {}", *timeout)));
     }
     if (route->may_take_long) writer.ExpectLongWait();
-    auto sink = std::make_unique<CallSink>(*route, options_.max_request_bytes, writer, request);
+    auto sink = std::make_unique<CallSink>(*route, options_, writer, request);
     sink->Begin(*options_.grpc, request);
     return sink;
   }
 
  private:
+  std::unique_ptr<http::RequestSink> Refuse(http::ResponseWriter& writer, const absl::Status& status) const {
+    ReplyFailure(writer, status, options_.error_fields);
+    return std::make_unique<NullSink>();
+  }
+
   const GatewayOptions options_;
 };
 

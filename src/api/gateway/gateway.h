@@ -2,6 +2,7 @@
 
 #include <memory>
 
+#include "api/gateway/transcoder.h"
 #include "net/http/handler.h"
 
 namespace kvorum::api_gateway {
@@ -11,6 +12,7 @@ struct GatewayOptions {
   http::Handler* grpc = nullptr;
   /// The longest JSON object of a request; more is refused as gRPC refuses a message that is too large.
   size_t max_request_bytes = 8 << 20;
+  ErrorFields error_fields = ErrorFields::kCurrent;
 };
 
 /// The v3 API as JSON over HTTP, `POST /v3/kv/range` and so on, with grpc-gateway's conventions

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "api/gateway/transcoder.h"
 #include "base/status.h"
 #include "fmt/format.h"
 #include "net/grpc/framing.h"
@@ -32,12 +31,12 @@ http::Headers JsonHead() {
 
 }  // namespace
 
-void ReplyFailure(http::ResponseWriter& writer, const absl::Status& status) {
+void ReplyFailure(http::ResponseWriter& writer, const absl::Status& status, ErrorFields fields) {
   http::Headers head = {{"content-type", "application/json"}};
   if (status.code() == absl::StatusCode::kUnauthenticated) {
     head.emplace_back("www-authenticate", std::string(status.message()));
   }
-  writer.Reply(HttpStatusOf(status.code()), std::move(head), ErrorJson(status));
+  writer.Reply(HttpStatusOf(status.code()), std::move(head), ErrorJson(status, fields));
 }
 
 void JsonResponse::Add(Bytes piece) {
@@ -147,8 +146,9 @@ void JsonResponse::Flush() {
 void JsonResponse::Finish(const absl::Status& status) {
   if (std::exchange(is_finished_, true)) return;
   if (!status.ok()) {
-    if (!has_head_ && (!route_.server_streams || is_rejected_)) return ReplyFailure(writer_, status);
-    json_ = fmt::format("{{\"error\":{}}}\n", ErrorJson(status));
+    if (!has_head_ && (!route_.server_streams || is_rejected_))
+      return ReplyFailure(writer_, status, error_fields_);
+    json_ = StreamErrorJson(status, error_fields_);
     if (!has_head_)
       return writer_.Reply(HttpStatusOf(status.code()), {{"content-type", "application/json"}}, json_);
     if (printer_ || !route_.server_streams) return writer_.Abort(http::kHttp2Cancel);

@@ -7,12 +7,13 @@
 #include "absl/status/status.h"
 #include "api/gateway/json_printer.h"
 #include "api/gateway/routes.h"
+#include "api/gateway/transcoder.h"
 #include "net/admission/client.h"
 #include "net/http/handler.h"
 
 namespace kvorum::api_gateway {
 
-void ReplyFailure(http::ResponseWriter& writer, const absl::Status& status);
+void ReplyFailure(http::ResponseWriter& writer, const absl::Status& status, ErrorFields fields);
 
 /// Turns the body of a gRPC response into JSON: one object, or for a stream a line `{"result":…}` for each
 /// message. Large messages are converted only as fast as the client reads. Until then, they wait in the
@@ -21,8 +22,12 @@ class JsonResponse {
  public:
   /// `client` may be null. `has_chunks`: whether the client sees the chunks of HTTP/1.1.
   JsonResponse(const Route& route, http::ResponseWriter& writer, const admission::Client* client,
-               bool has_chunks)
-      : route_(route), writer_(writer), client_(client), has_chunks_(has_chunks) {}
+               bool has_chunks, ErrorFields error_fields)
+      : route_(route),
+        writer_(writer),
+        client_(client),
+        has_chunks_(has_chunks),
+        error_fields_(error_fields) {}
 
   /// REQUIRES: a message begins a new piece, which has its whole prefix
   void Add(Bytes piece);
@@ -49,6 +54,7 @@ class JsonResponse {
   http::ResponseWriter& writer_;
   const admission::Client* const client_;
   const bool has_chunks_;
+  const ErrorFields error_fields_;
 
   std::list<Bytes> pieces_;
   size_t used_bytes_ = 0;  // of the first piece

@@ -7,8 +7,11 @@
 #include "api/gateway/json_decoder.h"
 #include "base/check.h"
 #include "base/status.h"
+#include "boost/beast/http/status.hpp"
+#include "boost/json/object.hpp"
 #include "boost/json/serialize.hpp"
 #include "boost/json/string.hpp"
+#include "boost/json/value.hpp"
 #include "fmt/format.h"
 #include "google/protobuf/io/coded_stream.h"
 #include "google/protobuf/message.h"
@@ -64,6 +67,14 @@ absl::Status AppendTxnJson(etcdserverpb::TxnResponse& txn, std::string* json) {
   json->back() = ']';
   *json += '}';
   return absl::OkStatus();
+}
+
+boost::json::string_view MessageOf(const absl::Status& status) {
+  return {status.message().data(), status.message().size()};
+}
+
+boost::json::object FieldsOf(const absl::Status& status) {
+  return {{"code", static_cast<int>(status.code())}, {"message", MessageOf(status)}};
 }
 
 }  // namespace
@@ -136,10 +147,22 @@ absl::Status JsonSplitter::CheckEnd() const {
   return begin == buffer_.size() ? absl::OkStatus() : WhyNoObject(std::string_view(buffer_).substr(begin));
 }
 
-std::string ErrorJson(const absl::Status& status) {
-  return fmt::format(
-      "{{\"code\":{},\"message\":{}}}", static_cast<int>(status.code()),
-      boost::json::serialize(boost::json::string(status.message().data(), status.message().size())));
+std::string ErrorJson(const absl::Status& status, ErrorFields fields) {
+  boost::json::object error = FieldsOf(status);
+  if (fields == ErrorFields::kAlsoOlder) error["error"] = MessageOf(status);
+  return boost::json::serialize(error);
+}
+
+std::string StreamErrorJson(const absl::Status& status, ErrorFields fields) {
+  boost::json::object error = FieldsOf(status);
+  if (fields == ErrorFields::kAlsoOlder) {
+    const int http_code = HttpStatusOf(status.code());
+    error["grpc_code"] = static_cast<int>(status.code());
+    error["http_code"] = http_code;
+    error["http_status"] =
+        boost::beast::http::obsolete_reason(static_cast<boost::beast::http::status>(http_code));
+  }
+  return fmt::format("{{\"error\":{}}}\n", boost::json::serialize(error));
 }
 
 int HttpStatusOf(absl::StatusCode code) {

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -45,8 +46,15 @@ class JsonSplitter {
   bool escaped_ = false;
 };
 
-/// `{"code":N,"message":"…"}`
-std::string ErrorJson(const absl::Status& status);
+enum class ErrorFields : uint8_t {
+  kCurrent,
+  kAlsoOlder,  ///< adds the fields that etcd 3.4 and 3.5 send
+};
+/// `{"code":N,"message":"…"}`. The older field is `error`.
+std::string ErrorJson(const absl::Status& status, ErrorFields fields = ErrorFields::kCurrent);
+/// The last line of a stream, `{"error":{"code":N,"message":"…"}}`. The older fields are `grpc_code`,
+/// `http_code` and `http_status`.
+std::string StreamErrorJson(const absl::Status& status, ErrorFields fields);
 /// The HTTP status of a gRPC code (docs/internals/etcd/v3-api.md, "HTTP status codes").
 int HttpStatusOf(absl::StatusCode code);
 

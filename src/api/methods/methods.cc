@@ -58,7 +58,8 @@ constexpr Method kMethods[] = {
     {"/etcdserverpb.Cluster/MemberAdd", kRootLocally, kWrite, kRelayed, {"cluster/member/add"}},
     {"/etcdserverpb.Cluster/MemberRemove", kRootLocally, kWrite, kRelayed, {"cluster/member/remove"}},
     {"/etcdserverpb.Cluster/MemberUpdate", kRoot, kWrite, kRelayed, {"cluster/member/update"}},
-    {"/etcdserverpb.Cluster/MemberList", kUserLocally, kRead, kRelayed, {"cluster/member/list"}},
+    {"/etcdserverpb.Cluster/MemberList", {kUsersAndOlderClients, kNone}, kRead, kRelayed,
+     {"cluster/member/list"}},
     {"/etcdserverpb.Cluster/MemberPromote", kRoot, kWrite, kRelayed, {"cluster/member/promote"}},
 
     {"/etcdserverpb.Maintenance/Alarm", {kUsers, kAlways}, kWrite, kRelayed, {"maintenance/alarm"},

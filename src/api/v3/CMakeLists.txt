@@ -22,6 +22,7 @@ kvorum_library(api_v3
     lease_service.cc
     lock_service.cc
     maintenance_service.cc
+    older_clients.cc
     propose.cc
     quota_check.cc
     quota_service.cc

@@ -5,6 +5,7 @@
 #include "api/v3/core.h"
 #include "api/v3/errors.h"
 #include "api/v3/long_read.h"
+#include "api/v3/older_clients.h"
 #include "base/version.h"
 #include "proto/console.pb.h"
 
@@ -224,6 +225,9 @@ void Members(Call call) {
 void Clients(Call call) {
   kvorumpb::ClientsResponse response;
   if (call.client() != nullptr) response = ReportClients(call.client()->admission());
+  if (const OlderClients* const older = call.core().options().credentials.older_clients) {
+    for (const std::string& address : older->addresses()) response.add_older_clients(address);
+  }
   response.set_member_name(call.member().options().name);
   call.Reply(call.member().current_revision(), call.member().status().term, response.SerializeAsString());
 }

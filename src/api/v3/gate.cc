@@ -4,6 +4,7 @@
 #include <optional>
 #include <vector>
 
+#include "api/v3/older_clients.h"
 #include "base/status.h"
 #include "store/auth/errors.h"
 
@@ -55,9 +56,16 @@ absl::StatusOr<auth::Identity> Gate::Identify(const grpc::CallInfo& info) const 
 absl::Status Gate::Admit(const grpc::CallInfo& info, Audience audience) const {
   if (!closed() || audience == Audience::kAnybody || audience == Audience::kByRequest)
     return absl::OkStatus();
-  KVORUM_ASSIGN_OR_RETURN(const auth::Identity caller, Identify(info));
-  if (audience == Audience::kAdministrators) return member_.auth().CheckAdmin(caller.user);
-  return caller.revision == 0 ? auth::UserEmptyError() : absl::OkStatus();
+  const absl::StatusOr<auth::Identity> caller = Identify(info);
+  if (caller.ok() && audience == Audience::kAdministrators) return member_.auth().CheckAdmin(caller->user);
+  if (caller.ok() && caller->revision != 0) return absl::OkStatus();
+  // An invalid token is ignored too: Patroni sends its expired token, and does not log in again for this
+  // call.
+  if (audience == Audience::kUsersAndOlderClients && credentials_.older_clients != nullptr) {
+    credentials_.older_clients->Record(info.remote);
+    return absl::OkStatus();
+  }
+  return caller.ok() ? auth::UserEmptyError() : caller.status();
 }
 
 bool Gate::IsAhead(const grpc::CallInfo& info) const {

@@ -1,5 +1,6 @@
 #include "api/v3/gate.h"
 
+#include "api/v3/older_clients.h"
 #include "api/v3/testing/test_server.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
@@ -88,6 +89,17 @@ TEST_F(ApiV3Gate, NobodyIsAnsweredWithoutALogin) {
       }
     }
   }
+}
+
+TEST(ApiV3OlderClients, RemembersOnlyTheLatestAddresses) {
+  metrics::Registry registry;
+  OlderClients clients(&SystemClock(), &registry);
+  for (int host = 1; host <= 100; ++host) clients.Record(fmt::format("10.0.0.{}:{}", host, 4000 + host));
+  clients.Record("[::1]:1");
+  clients.Record("10.0.0.99:2");
+  EXPECT_THAT(clients.addresses(),
+              ::testing::ElementsAre("10.0.0.99", "[::1]", "10.0.0.100", "10.0.0.98", "10.0.0.97",
+                                     "10.0.0.96", "10.0.0.95", "10.0.0.94"));
 }
 
 TEST_F(ApiV3Gate, ReadsWithinThePermissionsAlone) {

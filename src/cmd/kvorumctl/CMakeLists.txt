@@ -40,6 +40,7 @@ kvorum_library(cmd_kvorumctl UNSANITIZED COLD
     metrics.cc
     mirror_command.cc
     moved_commands.cc
+    older_clients.cc
     open_accounts.cc
     pager.cc
     pod_commands.cc

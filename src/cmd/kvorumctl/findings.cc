@@ -6,6 +6,7 @@
 #include "base/config/time_text.h"
 #include "cmd/cli/output.h"
 #include "cmd/cli/readable.h"
+#include "cmd/kvorumctl/older_clients.h"
 #include "cmd/kvorumctl/session.h"
 #include "fmt/format.h"
 #include "node/health/member_problems.h"
@@ -170,6 +171,8 @@ std::vector<Problem> Examine(const health::ClusterHealth& health, const std::vec
       ProbeFindings(probe, &problems).Unreached(*seen, are_others_reached);
     }
   }
+  if (std::optional<Problem> older = ExamineOlderClients(health, probes))
+    problems.push_back(*std::move(older));
   health::SortBySeverity(problems);
   return problems;
 }

@@ -41,6 +41,7 @@ class ClusterProblems {
     AddEtcdQuotaProblems(health_, problems_);
     Encryption(in_force.Find(settings::kPeerEncryption));
     Compression();
+    OlderClients();
     Archive();
     PrefixQuotas();
     Releases();
@@ -190,6 +191,22 @@ class ClusterProblems {
               "Members without compression reach their quota sooner. Restart them with {}. "
               "etcd cannot compress, so with etcd members the uncompressed data must fit into the quota.",
               SettingFor(member.profile(), "compression", "true")),
+          member.id);
+    }
+  }
+
+  void OlderClients() {
+    const auto serves = [](const MemberHealth& member) {
+      return member.report && member.report->vitals && member.report->vitals->serves_older_clients;
+    };
+    if (std::ranges::none_of(health_.members, serves)) return;
+    for (const MemberHealth& member : health_.members) {
+      const bool runs_etcd = member.versions && member.versions->kvorum.empty();
+      if (runs_etcd || !member.report || !member.report->vitals || serves(member)) continue;
+      Add(Code::kFlagDiffers, Severity::kWarning,
+          fmt::format("older-clients is on for some members, but off for {}", LabelIn(health_, member)),
+          fmt::format("Older clients fail at members without this setting. Give all members the same {}.",
+                      SettingFor(member.profile(), "older-clients")),
           member.id);
     }
   }

@@ -174,6 +174,12 @@ std::vector<Row> RowsOfMember() {
        },
        {"critical archive-stopped 0"}},
       {"VVV", [](auto&, auto& m2) { m2.vitals->is_v2_open = true; }, {"warning v2-open 2"}},
+      {"VVV",
+       [](auto& all, auto& m2) {
+         m2.vitals->serves_older_clients = true;
+         all.members[2].versions->kvorum = "";
+       },
+       {"warning flag-differs 1", "note mixed-versions 0"}},
       {"VVV", [](auto&, auto& m2) { m2.vitals->fullest_prefix_percent = 79; }, {}},
       {"VVV", [](auto&, auto& m2) { m2.vitals->fullest_prefix_percent = 80; }, {"warning prefix-full 0"}},
       {"VVV",

@@ -73,6 +73,9 @@ void Encode(const Vitals& vitals, kvorumpb::Vitals& encoded) {
   encoded.set_keeps_mismatched_files(vitals.keeps_mismatched_files);
   encoded.set_keeps_imported_database(vitals.keeps_imported_database);
   encoded.set_is_v2_open(vitals.is_v2_open);
+  encoded.set_serves_older_clients(vitals.serves_older_clients);
+  encoded.set_older_client_calls(vitals.older_client_calls);
+  encoded.set_older_clients_idle(vitals.older_clients_idle);
   encoded.set_compresses(vitals.compresses);
   encoded.set_is_archive_failing(vitals.is_archive_failing);
   encoded.set_is_archive_cut_short(vitals.is_archive_cut_short);
@@ -101,6 +104,9 @@ Vitals Decode(const kvorumpb::Vitals& encoded) {
                 .keeps_mismatched_files = encoded.keeps_mismatched_files(),
                 .keeps_imported_database = encoded.keeps_imported_database(),
                 .is_v2_open = encoded.is_v2_open(),
+                .serves_older_clients = encoded.serves_older_clients(),
+                .older_client_calls = encoded.older_client_calls(),
+                .older_clients_idle = encoded.older_clients_idle(),
                 .compresses = encoded.compresses(),
                 .is_archive_failing = encoded.is_archive_failing(),
                 .is_archive_cut_short = encoded.is_archive_cut_short(),

@@ -39,6 +39,7 @@ MOVED_ELSEWHERE = {
     "tests/e2e/observability/status_test.py": "kvorum_cluster_paused",
     "tests/e2e/observability/tracing_test.py": "kvorum_tracing_dropped_spans_total kvorum_tracing_sent_spans_total",
     "tests/e2e/overload/memory_test.py": "kvorum_client_memory_limit_bytes kvorum_memory_budget_bytes",
+    "tests/e2e/security/older_clients_test.py": "kvorum_older_clients_calls_total kvorum_older_clients_idle_seconds",
     "tests/e2e/storage/corruption_test.py": "kvorum_server_awaits_repair",
     "tests/e2e/storage/history_test.py": "kvorum_history_conflicts",
 }

@@ -523,6 +523,24 @@ def authentication_without_v2(site):
     site.restart(member, "--enable-v2=false")
 
 
+@row("older-clients")
+def a_setting_that_nobody_needs(site):
+    (member,) = site.start("k", "--older-clients")
+    yield
+    site.restart(member, "--older-clients=false")
+
+
+@row("flag-differs", name="older clients")
+def older_clients_on_one_member(site):
+    first, *others = site.make("kkk")
+    first.flags.append("--older-clients")
+    site.start()
+    yield
+    for member in others:
+        site.restart(member, "--older-clients")
+        site.cluster.wait_ready()
+
+
 @row("empty-password")
 def a_user_without_a_password(site):
     (member,) = site.start("e", "--bcrypt-cost=4")
