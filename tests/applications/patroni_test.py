@@ -1,4 +1,4 @@
-"""Patroni keeps its PostgreSQL primary while members fail or restart, with the v3 and the v2 API."""
+"""Patroni keeps its PostgreSQL primary while members fail or restart, with the v3 and the v2 API, and during a migration from etcd."""
 
 import contextlib
 import json
@@ -11,8 +11,9 @@ import daemons
 import pytest
 from calls import request
 from disruptions import disruptions
+from migration import Migration
 from python_packages import python_with
-from tool import Process
+from tool import Process, run
 
 import cluster
 from cluster import wait_until
@@ -20,6 +21,7 @@ from cluster import wait_until
 pytestmark = [pytest.mark.part("applications"), pytest.mark.time_limit(600)]
 
 PATRONI = "patroni[etcd3,psycopg2-binary]==4.1.5"
+DEBIAN_PYTHON = ["env", f"PYTHONPATH={daemons.FOLDER}/patroni/usr/lib/python3/dist-packages", "/usr/bin/python3", "-B"]
 IS_LEADER = "the leader with the lock"
 TTL_SECONDS = 20  # Patroni's minimum
 
@@ -32,26 +34,39 @@ def link_postgres_programs(folder):
 
 
 @contextlib.contextmanager
-def running_patroni(api, members):
-    python = python_with(PATRONI)
+def configured_patroni(api, members, **access):
+    """Yields a folder with the configuration, and PostgreSQL's port."""
     with tempfile.TemporaryDirectory() as folder:
         link_postgres_programs(folder)
-        rest, postgres = (f"127.0.0.1:{cluster.free_port()}" for _ in range(2))
+        port = cluster.free_port()
+        rest, postgres = f"127.0.0.1:{cluster.free_port()}", f"127.0.0.1:{port}"
         Path(folder, "patroni.yml").write_text(json.dumps({
-            "scope": "shop", "name": "primary", api: {"hosts": [member.endpoint for member in members]},
+            "scope": "shop", "name": "primary", api: {"hosts": [member.endpoint for member in members], **access},
             "restapi": {"listen": rest, "connect_address": rest},
             "bootstrap": {"dcs": {"ttl": TTL_SECONDS, "loop_wait": 2, "retry_timeout": 9}, "initdb": ["no-sync", {"locale": "C"}]},
             "postgresql": {"listen": postgres, "connect_address": postgres, "data_dir": f"{folder}/data", "pgpass": f"{folder}/pgpass",
                            "bin_dir": folder, "parameters": {"unix_socket_directories": folder},
                            "authentication": {role: {"username": role, "password": "secret"} for role in ("superuser", "replication")}},
             "watchdog": {"mode": "off"}}))
-        # PostgreSQL does not run as root. The PID namespace ends PostgreSQL together with Patroni.
-        isolated = ["unshare", "--map-user=nobody", "--map-group=nogroup", "--pid", "--mount-proc", "--kill-child"]
-        with Process([*isolated, python, "-m", "patroni", "patroni.yml"], folder) as patroni:
-            try:
-                yield patroni
-            finally:
-                print(patroni.output()[-5000:])
+        yield folder, port
+
+
+@contextlib.contextmanager
+def started_patroni(python, folder):
+    # PostgreSQL does not run as root. The PID namespace ends PostgreSQL together with Patroni.
+    isolated = ["unshare", "--map-user=nobody", "--map-group=nogroup", "--pid", "--mount-proc", "--kill-child"]
+    with Process([*isolated, *python, "-m", "patroni", "patroni.yml"], folder) as patroni:
+        try:
+            yield patroni
+        finally:
+            print(patroni.output()[-5000:])
+
+
+@contextlib.contextmanager
+def running_patroni(api, members):
+    python = python_with(PATRONI)
+    with configured_patroni(api, members) as (folder, _), started_patroni([python], folder) as patroni:
+        yield patroni
 
 
 def restart_blocked(members, member, patroni):
@@ -95,3 +110,27 @@ def test_a_leader_kill_and_a_rolling_restart(new_cluster, api):
         for _ in disruptions(members):
             patroni.wait_for(IS_LEADER, patroni.output().count(IS_LEADER) + 3)
         assert "demot" not in patroni.output().lower()
+
+
+def test_debians_patroni_survives_a_migration_and_restarts(new_cluster):
+    """This release asks for the member list before it logs in, and reads only the field `error` of a JSON error."""
+    members = new_cluster(cluster_class=Migration).bootstrap()
+    members.etcdctl("role", "grant-permission", "ann", "--prefix", "readwrite", "/service/")
+    access = {"protocol": "https", "cacert": members.authority.file, "username": "ann", "password": "ann"}
+    with configured_patroni("etcd3", members.members, **access) as (folder, port):
+        def sql(statement):
+            return run(f"{folder}/psql", "-h", folder, "-p", str(port), "-U", "superuser", "-d", "postgres", "-Atc", statement).strip()
+
+        with started_patroni(DEBIAN_PYTHON, folder) as patroni:
+            patroni.wait_for(IS_LEADER, 2)
+            sql("create table orders (number serial)")
+            for _ in members.in_place("kvorum"):
+                patroni.wait_for(IS_LEADER, patroni.output().count(IS_LEADER) + 3)
+                sql("insert into orders default values")
+            assert "demot" not in patroni.output().lower()
+            os.killpg(patroni.process.pid, signal.SIGTERM)
+            patroni.wait()
+        with started_patroni(DEBIAN_PYTHON, folder) as patroni:
+            patroni.wait_for(IS_LEADER, 2)
+            sql("insert into orders default values")
+            assert sql("select count(*) from orders") == "4"

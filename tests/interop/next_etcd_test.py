@@ -3,17 +3,13 @@
 from pathlib import Path
 
 import pytest
-from calls import call, fields, start_grpc
+from calls import call, fields, start_grpc, varint
 from tool import Tool
 
 import cluster
 from cluster import wait_until
 
 pytestmark = [pytest.mark.part("etcd"), pytest.mark.etcd("3.8"), pytest.mark.ctest_prefix("etcd_3.8_next")]
-
-
-def varint(number):
-    return bytes([number]) if number < 128 else bytes([number & 127 | 128]) + varint(number >> 7)
 
 
 def test_both_work_in_one_cluster(new_cluster):

@@ -75,12 +75,16 @@ def metric(member, name):
         connection.close()
 
 
+def varint(number):
+    return bytes([number]) if number < 128 else bytes([number & 127 | 128]) + varint(number >> 7)
+
+
 def fields(*values):
-    """A protocol buffer of the fields 1, 2, …: texts and numbers below 128."""
+    """A protocol buffer of the fields 1, 2, …: numbers, and texts below 128 bytes."""
     message = b""
     for number, value in enumerate(values, 1):
         if isinstance(value, int):
-            message += bytes([number << 3, value])
+            message += bytes([number << 3]) + varint(value)
         else:
             data = value.encode() if isinstance(value, str) else value
             message += bytes([number << 3 | 2, len(data)]) + data

@@ -15,6 +15,7 @@ import tempfile
 import documented_output
 import machine
 import pytest
+from migration import THREE_OF_ETCD
 from tool import run
 
 import cluster
@@ -154,19 +155,6 @@ apt purge kvorum
 ETCD_AS_A_SERVICE = """
 apt install etcd-server etcd-client
 etcdctl put greeting hello
-"""
-THREE_OF_ETCD = """
-for i in 1 2 3; do
-  etcd --name "e$i" --data-dir "/var/lib/e$i" --initial-cluster-token old \\
-    --initial-cluster e1=http://10.0.0.1:2380,e2=http://10.0.0.2:2380,e3=http://10.0.0.3:2380 \\
-    --listen-peer-urls "http://10.0.0.$i:2380" --initial-advertise-peer-urls "http://10.0.0.$i:2380" \\
-    --listen-client-urls "http://10.0.0.$i:2379" --advertise-client-urls "http://10.0.0.$i:2379" 2> "/var/lib/e$i.log" &
-done
-first() { etcdctl --endpoints 10.0.0.1:2379 "$@"; }
-until first put greeting hello; do sleep 0.1; done
-first user add root:secret
-first user grant-role root root
-first auth enable
 """
 
 
