@@ -8,6 +8,6 @@ case ${architecture:?} in
 esac
 if [ -n "${build:-}" ]; then
   scripts/install --packages
-  [ $preset = release ] || scripts/install --arm64
-  scripts/build $preset installed >&2
+  [ "$preset" = release ] || scripts/install --arm64
+  scripts/build "$preset" installed >&2
 fi

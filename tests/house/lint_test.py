@@ -61,6 +61,14 @@ class Lint(unittest.TestCase):
         self.assertEqual(self.findings(), "")
         self.assertEqual(len(list(self.cache.glob("kvorum/lint/*"))), 1)
 
+    def test_shell_and_go_are_checked(self):
+        self.write("tools/install", "#!/bin/sh\nrm $1\n")
+        self.write("tools/go.mod", "module tools\n")
+        self.write("tools/main.go", 'package main\nimport "fmt"\nfunc main() { fmt.Printf("%d", "text") }\n')
+        findings = self.findings()
+        for expected in ("SC2086", "tools/main.go: not formatted", "wrong type string"):
+            self.assertIn(expected, findings)
+
     def test_a_header_is_checked_that_no_new_file_includes(self):
         self.write("src/alone.h", BAD)
         self.assertEqual(self.findings(adds_files=False), "")

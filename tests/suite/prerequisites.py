@@ -43,7 +43,7 @@ TAP_DEVICES = Prerequisite("/dev/net/tun, for the network of the virtual machine
 CONTROL_GROUPS = Prerequisite("writable control groups of version 1 or 2, for the Kubernetes nodes and for memory limits",
                               lambda: os.geteuid() != 0 or cgroups.are_available())
 GO = Prerequisite("a current Go (https://go.dev/dl), to build releases of etcd", lambda: shutil.which("go") or shutil.which("/usr/local/go/bin/go"))
-NPM = Prerequisite("Node.js with npm, for etcd's Node client", lambda: shutil.which("node") and shutil.which("npm"))
+NPM = Prerequisite("Node.js with npm, for ESLint and etcd's Node client", lambda: shutil.which("node") and shutil.which("npm"))
 MICROMAMBA = Prerequisite("micromamba, to install programs from conda-forge", lambda: shutil.which("micromamba"))
 HISTORY = Prerequisite("a git checkout of this user with the whole history (git fetch --unshallow), for the lint and to build earlier releases",
                        lambda: succeeds("git", "cat-file", "-e", "23b5a82^{commit}"))

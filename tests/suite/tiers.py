@@ -67,8 +67,8 @@ UNIT_TESTS = Part("", ("", "unit"), "quick", installs=("--build",), needs=())
 
 # The cheapest stages come first. .ci/run repeats this order.
 STAGES = {
-    **labelled("checks", "formatting, layering, links and the scripts", targets=NO_BUILD, needs=(DEBIAN_12, HISTORY)),
-    **labelled("lint", "clang-tidy, ruff and mypy", targets=NO_BUILD, needs=(DEBIAN_12, HISTORY)),
+    **labelled("checks", "formatting, layering, links and the scripts", targets=NO_BUILD, needs=(DEBIAN_12, HISTORY, GO)),
+    **labelled("lint", "the linter of each language, and mypy", targets=NO_BUILD, needs=(DEBIAN_12, HISTORY, GO, NPM)),
     "simulator": Part("the simulator's scenarios, the explorer, and the unit tests that run without sanitizers", ("",), folders=("src",),
                       quick=False, targets=("src/all",)),
     "processes": Part("real processes: durability, access control, restores, stored releases, clusters with etcd 3.7", ("",),

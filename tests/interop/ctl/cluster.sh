@@ -1,3 +1,4 @@
+# shellcheck shell=sh
 # Members, endpoints, maintenance.
 run etcdctl member list
 run etcdctl member list --hex -w json

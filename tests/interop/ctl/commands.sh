@@ -1,3 +1,4 @@
+# shellcheck shell=sh
 # The command line itself; programs that commands run.
 run etcdctl gett a
 run etcdctl xyz
@@ -27,6 +28,7 @@ run etcdctl get --limit 2 --from-key '' -w json
 run etcdctl get --prefix '' --sort-by MODIFY --order descend --keys-only
 run etcdctl get --prefix '' --min-mod-rev 3 --max-mod-rev 4
 run etcdctl get --prefix '' --min-mod-rev 5 --max-mod-rev 4
+# shellcheck disable=SC2016 # the command's own shell expands the variable
 run etcdctl lock name -- sh -c 'echo "$ETCD_LOCK_REV"; exit 7'
 run etcdctl lock name nosuchprogram
 run etcdctl lock

@@ -1,3 +1,4 @@
+# shellcheck shell=sh
 # Users and roles.
 run etcdctl auth status
 run etcdctl auth enable
