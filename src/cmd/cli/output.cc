@@ -23,6 +23,27 @@ size_t Width(std::string_view text) {
   return padded - (fmt::formatted_size("{:<{}}", text, padded) - text.size());
 }
 
+std::string Wrapped(std::string_view line, size_t width) {
+  if (width == 0) return std::string(line);
+  std::string text;
+  size_t column = 0;
+  for (size_t begin = 0, end = 0; begin < line.size(); begin = end) {
+    // Each word begins with the spaces before it.
+    const size_t first = std::min(line.find_first_not_of(' ', begin), line.size());
+    const size_t closing = line.substr(first).starts_with('`') ? line.find('`', first + 1) : first;
+    end = std::min(line.find(' ', closing == std::string_view::npos ? first : closing), line.size());
+    std::string_view word = line.substr(begin, end - begin);
+    if (begin > 0 && column + Width(word) > width) {
+      text += "\n  ";
+      column = 2;
+      word = line.substr(first, end - first);
+    }
+    text += word;
+    column += Width(word);
+  }
+  return text;
+}
+
 namespace {
 
 std::string Blocks(const std::vector<std::string>& names, const std::vector<std::vector<std::string>>& rows) {

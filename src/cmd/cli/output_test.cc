@@ -41,5 +41,12 @@ TEST(CliOutput, FitsTablesIntoATerminal) {
             std::string::npos);
 }
 
+TEST(CliOutput, WrapsBetweenWordsButNotInsideACommand) {
+  EXPECT_EQ(Wrapped("  Then run `kvorumctl alarm disarm`. A lone ` is text", 16),
+            "  Then run\n  `kvorumctl alarm disarm`.\n  A lone ` is\n  text");
+  EXPECT_EQ(Wrapped("a  b ", 0), "a  b ");
+  EXPECT_EQ(Wrapped("a  b ", 80), "a  b ");
+}
+
 }  // namespace
 }  // namespace kvorum::cli

@@ -2,6 +2,7 @@
 
 #include <unistd.h>
 
+#include "base/counted.h"
 #include "base/standard_streams.h"
 #include "cmd/cli/output.h"
 #include "cmd/cli/terminal.h"
@@ -21,7 +22,7 @@ void Progress::Set(uint64_t done, uint64_t total) {
   if (!shown_ || now - last_ < std::chrono::milliseconds(100)) return;
   last_ = now;
   const auto amount = [&](uint64_t number) {
-    return unit_ == Unit::kBytes ? HumanBytes(number) : fmt::format("{} keys", number);
+    return unit_ == Unit::kBytes ? HumanBytes(number) : Counted(number, "key");
   };
   std::string line = fmt::format("\r\x1b[K{} {}", label_, amount(done));
   if (total > 0 && done > 0) {

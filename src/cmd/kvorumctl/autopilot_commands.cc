@@ -6,6 +6,7 @@
 #include "base/status.h"
 #include "cmd/cli/ending.h"
 #include "cmd/cli/http_call.h"
+#include "cmd/cli/paragraph.h"
 #include "cmd/cli/readable.h"
 #include "cmd/cli/terminal.h"
 #include "cmd/kvorumctl/cluster_view.h"
@@ -52,7 +53,7 @@ const health::Report* HistoryIn(const ClusterHealth& health) {
 /// The lines below the table.
 std::string Remarks(const ClusterHealth& health, const std::vector<Problem>& problems) {
   std::string text;
-  const auto add = [&text](const std::string& line) { text += "\n" + cli::Shown(line); };
+  const auto add = [&text](const std::string& line) { text += "\n" + cli::Paragraph(line); };
   // The summary already covers these problems.
   constexpr Code kSummarized[] = {Code::kQuorumLost, Code::kNoLeader, Code::kLowTolerance, Code::kPaused,
                                   Code::kHistoryConflict};
@@ -93,14 +94,14 @@ Description DescribeCluster(const ClusterHealth& health) {
       .Raw("problems", ProblemsJson(problems));
   if (const health::Report* const report = HistoryIn(health))
     object.Add("oldest_revision", std::max<int64_t>(report->compact_revision, 1));
-  return {.text = cli::Shown(health::Summary(health)) + "\n" + table + Remarks(health, problems),
+  return {.text = cli::Paragraph(health::Summary(health)) + "\n" + table + Remarks(health, problems),
           .json = object};
 }
 
 absl::Status ShowCluster(Session& session, const ClusterView& view) {
   Description all = DescribeCluster(view.health);
   if (!view.other_histories.empty()) {
-    all.text = fmt::format("{}\n\nThrough {}:\n{}", cli::Shown("critical: " + DescribeHistories(view)),
+    all.text = fmt::format("{}\n\nThrough {}:\n{}", cli::Paragraph("critical: " + DescribeHistories(view)),
                            cli::Shown(view.endpoint), all.text);
     std::vector<std::string> others;
     for (const ClusterView& other : view.other_histories) {
@@ -130,8 +131,8 @@ absl::Status ShowMember(Session& session, const ClusterHealth& health, const std
         expired->label(), summary);
   }
   session.PrintResult(
-      cli::Shown(fmt::format("{} {}. {}", name, *may_stop ? "may be stopped now" : "must not be stopped now",
-                             summary)),
+      cli::Paragraph(fmt::format("{} {}. {}", name,
+                                 *may_stop ? "may be stopped now" : "must not be stopped now", summary)),
       cli::JsonObject().Text("member", name).Add("may_stop", *may_stop).Text("summary", summary));
   return *may_stop ? absl::OkStatus() : cli::ExitWith(cli::kExitError, "");
 }
@@ -151,7 +152,7 @@ absl::Status ShowStatus(Session& session) {
     return cli::ExitWith(cli::kExitError, public_status->summary, public_status->advice);
   const std::string summary = public_status->summary + ". " + public_status->advice;
   session.PrintResult(
-      cli::Shown(summary),
+      cli::Paragraph(summary),
       cli::JsonObject().Text("summary", summary).Add("failure_tolerance", *public_status->failure_tolerance));
   return absl::OkStatus();
 }

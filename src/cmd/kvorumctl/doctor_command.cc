@@ -2,7 +2,9 @@
 
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
+#include "base/counted.h"
 #include "base/status.h"
+#include "cmd/cli/paragraph.h"
 #include "cmd/cli/readable.h"
 #include "cmd/kvorumctl/batch.h"
 #include "cmd/kvorumctl/certificate_expiry.h"
@@ -47,9 +49,9 @@ void ExamineOwnCertificates(const cli::Settings& settings, std::vector<Problem>&
 
 void NoteUnmeasuredDisks(const health::ClusterHealth& health, std::vector<Problem>& problems) {
   std::vector<std::string> names;
-  for (const health::MemberHealth& member : health.members) {
-    if (member.report && member.report->vitals && member.report->vitals->mean_sync == 0)
-      names.push_back(member.label());
+  for (const health::MemberHealth* member : health::ByName(health)) {
+    if (member->report && member->report->vitals && member->report->vitals->mean_sync == 0)
+      names.push_back(member->label());
   }
   if (names.empty()) return;
   problems.push_back(
@@ -104,12 +106,13 @@ void PrintFindings(Session& session, const std::vector<Problem>& findings) {
           {"note", 36}, {"WARNING", 33}, {"CRITICAL", 31}};
       const auto& [name, color] = kNames[static_cast<size_t>(finding.severity) - 1];
       const std::string head = cli::IsTerminal(1) ? fmt::format("\x1b[{}m{}\x1b[0m", color, name) : name;
-      fmt::print(session.out, "{}: {}\n", head, cli::Shown(finding.what));
+      const std::string line = cli::Paragraph(fmt::format("{}: {}", name, finding.what));
+      fmt::print(session.out, "{}{}\n", head, line.substr(std::string_view(name).size()));
       const std::string code = fmt::format(" [{}]", health::NameOf(finding.code));
       if (codes.find(code) == std::string::npos) codes += code;
     }
     for (const std::string& line : std::vector<std::string>(absl::StrSplit(advice + codes, '\n')))
-      fmt::print(session.out, "  {}\n", cli::Shown(line));
+      fmt::print(session.out, "{}\n", cli::Paragraph("  " + line));
   }
   if (std::ranges::any_of(findings, [](const Problem& problem) { return !problem.commands.empty(); }))
     session.out << "\nRun each command once, with the same endpoints and credentials as this one.\n";
@@ -125,7 +128,7 @@ void PrintReport(Session& session, const health::ClusterHealth& health,
     std::vector<std::string> largest;
     for (const auto& [prefix, keys] : count->largest)
       largest.push_back(fmt::format("{} ({})", cli::ReadableKey(prefix), keys));
-    fmt::print(session.out, "{} keys{}{}\n", count->keys,
+    fmt::print(session.out, "{}{}{}\n", Counted(count->keys, "key"),
                largest.empty() ? "" : "; most are under: ", absl::StrJoin(largest, ", "));
   } else {
     fmt::print(session.out, "failed to count the keys: {}\n",

@@ -3,6 +3,7 @@
 
 #include <filesystem>
 
+#include "base/counted.h"
 #include "base/env.h"
 #include "base/prefix.h"
 #include "base/status.h"
@@ -102,13 +103,11 @@ etcdserverpb::RangeRequest SourceOf(Session& session, const std::string& from) {
 absl::Status PrintCount(Session& session, const Names& names, const absl::Status& status, uint64_t count,
                         const char* done) {
   if (!status.ok()) {
-    return cli::WithAdvice(
-        status,
-        fmt::format("{} keys were {} before the error. Run the command again for the rest.", count, done));
+    return cli::WithAdvice(status, fmt::format("{} {} before the error. Run the command again for the rest.",
+                                               Counted(count, "key was", "keys were"), done));
   }
   if (count == 0) return cli::ExitWith(cli::kExitError, fmt::format("{} does not exist", Quoted(names.from)));
-  session.PrintResult(fmt::format("{} {} {}", done, count, count == 1 ? "key" : "keys"),
-                      cli::JsonObject().Add(done, count));
+  session.PrintResult(fmt::format("{} {}", done, Counted(count, "key")), cli::JsonObject().Add(done, count));
   return absl::OkStatus();
 }
 
@@ -127,7 +126,9 @@ absl::Status Copy(Session& session) {
                                                std::move(*pair.mutable_value()));
                             });
   if (status.ok()) status = batch.Flush();
-  if (leased > 0) cli::PrintNotice(fmt::format("{} keys have a lease, but their copies have none\n", leased));
+  if (leased > 0)
+    cli::PrintNotice(Counted(leased, "key has a lease, but its copy has none\n",
+                             "keys have a lease, but their copies have none\n"));
   return PrintCount(session, names, status, batch.written(), "copied");
 }
 

@@ -61,6 +61,7 @@ std::string CommandHelp(std::string_view program, const Command& command) {
   std::string text =
       fmt::format("{}\n\nUsage:\n  {} {} {}\n", command.summary, program, command.name, command.usage);
   if (!command.example.empty()) text += fmt::format("\nExample:\n  {} {}\n", program, command.example);
+  if (!command.details.empty()) text += "\n" + command.details;
   if (!command.flags.empty()) text += "\nFlags:\n" + Flags(command.flags);
   return text + fmt::format("\n`{} options` shows the flags that all commands have.\n", program);
 }

@@ -19,6 +19,13 @@ TEST(KvorumctlHelp, ListsEveryCommandExceptTheHooksOfTheChart) {
   EXPECT_THAT(overview, Not(HasSubstr("Helm")));
 }
 
+TEST(KvorumctlHelp, ListsTheSettingsWithTheirValues) {
+  std::vector<std::string> words = {"settings"};
+  EXPECT_THAT(
+      CommandHelp("kvorumctl", *FindCommand("kvorumctl", &words).value().command),
+      HasSubstr("  voters: how many members autopilot makes voters\n      a number from 1 to 15, or auto\n"));
+}
+
 TEST(KvorumctlHelp, HiddenCommandsAreStillFound) {
   for (const char* hook : {"await-stop", "check-rollback", "make-secrets", "note-founding"}) {
     std::vector<std::string> words = {"pod", hook};

@@ -5,6 +5,7 @@
 #include "api/client/changes.h"
 #include "api/client/client_impl.h"
 #include "base/config/time_text.h"
+#include "base/counted.h"
 #include "base/status.h"
 #include "cmd/cli/progress.h"
 #include "cmd/cli/readable.h"
@@ -83,14 +84,15 @@ void PrintPlanned(Session& session, const KeyValue* now, const KeyValue* then) {
 }
 
 absl::Status PrintRolledBack(Session& session, const RollbackResult& result, int64_t revision, bool dry_run) {
-  session.PrintResult(
-      fmt::format("{} keys {} rolled back to revision {}{}", result.changed, dry_run ? "would be" : "were",
-                  revision, dry_run && result.changed > 0 ? "; to do it, add --yes" : ""),
-      cli::JsonObject()
-          .Add("changed", result.changed)
-          .Add("revision", revision)
-          .Add("as_of", result.as_of)
-          .Add("dry_run", dry_run));
+  session.PrintResult(fmt::format("{} rolled back to revision {}{}",
+                                  dry_run ? Counted(result.changed, "key") + " would be"
+                                          : Counted(result.changed, "key was", "keys were"),
+                                  revision, dry_run && result.changed > 0 ? "; to do it, add --yes" : ""),
+                      cli::JsonObject()
+                          .Add("changed", result.changed)
+                          .Add("revision", revision)
+                          .Add("as_of", result.as_of)
+                          .Add("dry_run", dry_run));
   if (dry_run && result.changed > 0) {
     session.out.flush();
     cli::PrintNotice(
@@ -101,9 +103,8 @@ absl::Status PrintRolledBack(Session& session, const RollbackResult& result, int
   for (const std::string& key : result.conflicts)
     session.PrintResult("! " + cli::ReadableKey(key),
                         cli::JsonObject().Text("key", key).Add("conflict", true));
-  return cli::ExitWith(
-      cli::kExitError,
-      fmt::format("{} keys were changed in the meantime and not rolled back", result.conflicts.size()));
+  return cli::ExitWith(cli::kExitError, Counted(result.conflicts.size(), "key was", "keys were") +
+                                            " changed in the meantime and not rolled back");
 }
 
 absl::Status RollbackCommand(Session& session) {

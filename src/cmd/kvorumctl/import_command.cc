@@ -1,5 +1,6 @@
 #include "absl/container/flat_hash_map.h"
 #include "absl/container/flat_hash_set.h"
+#include "base/counted.h"
 #include "base/status.h"
 #include "cmd/cli/input_file.h"
 #include "cmd/cli/pair_reader.h"
@@ -74,12 +75,13 @@ absl::Status WriteFile(cli::InputFile& file, const cli::PairOptions& options, Im
 
 void PrintLeaseNotices(const Importer& importer, bool dry_run) {
   if (importer.granted_leases() > 0) {
-    cli::PrintNotice(fmt::format("{} leases {} granted: their keys expire unless the leases are renewed\n",
-                                 importer.granted_leases(), dry_run ? "would be" : "were"));
+    cli::PrintNotice(fmt::format("{} granted: keys expire unless their lease is renewed\n",
+                                 dry_run ? Counted(importer.granted_leases(), "lease") + " would be"
+                                         : Counted(importer.granted_leases(), "lease was", "leases were")));
   }
   if (importer.counts().kept_leases > 0) {
-    cli::PrintNotice(fmt::format("{} keys keep their existing lease; --ignore-leases makes them permanent\n",
-                                 importer.counts().kept_leases));
+    cli::PrintNotice(fmt::format("{} existing lease; --ignore-leases makes keys permanent\n",
+                                 Counted(importer.counts().kept_leases, "key keeps its", "keys keep their")));
   }
 }
 
@@ -99,12 +101,14 @@ absl::Status Import(Session& session) {
     return cli::WithAdvice(
         status,
         fmt::format(
-            "{} keys were written before the error{}.", dry_run ? 0 : counts.written,
+            "{} written before the error{}.", Counted(dry_run ? 0 : counts.written, "key was", "keys were"),
             counts.uncertain == 0 ? "" : fmt::format(", and {} more may have been", counts.uncertain)));
   }
   session.PrintResult(
-      fmt::format("{} {} keys, {} are the same{}", dry_run ? "would write" : "wrote", counts.written,
-                  counts.same, counts.left_out == 0 ? "" : fmt::format(", {} are left out", counts.left_out)),
+      fmt::format(
+          "{} {}, {} the same{}", dry_run ? "would write" : "wrote", Counted(counts.written, "key"),
+          Counted(counts.same, "is", "are"),
+          counts.left_out == 0 ? "" : fmt::format(", {} left out", Counted(counts.left_out, "is", "are"))),
       cli::JsonObject()
           .Add("written", counts.written)
           .Add("same", counts.same)

@@ -5,6 +5,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/counted.h"
 #include "cmd/cli/output.h"
 #include "cmd/cli/readable.h"
 #include "fmt/format.h"
@@ -74,12 +75,11 @@ std::string KeyTree(const KeySizes& keys) {
       line.branch = next.get();
     }
     const std::string size = cli::HumanBytes(line.branch->bytes);
-    text +=
-        fmt::format("{}{}  ({}{})\n", line.lead, cli::ReadableKey(line.name),
-                    line.branch->branches.empty() ? "" : fmt::format("{} keys, ", line.branch->keys), size);
+    text += fmt::format("{}{}  ({}{})\n", line.lead, cli::ReadableKey(line.name),
+                        line.branch->branches.empty() ? "" : Counted(line.branch->keys, "key") + ", ", size);
     push(*line.branch, line.indent);
   }
-  return text + fmt::format("{} keys, {}\n", root.keys, cli::HumanBytes(root.bytes));
+  return text + fmt::format("{}, {}\n", Counted(root.keys, "key"), cli::HumanBytes(root.bytes));
 }
 
 }  // namespace kvorum::ctl

@@ -1,5 +1,7 @@
 #include "cmd/kvorumctl/member_table.h"
 
+#include "absl/strings/str_split.h"
+#include "cmd/cli/output.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "node/health/testing/cluster_from_letters.h"
@@ -15,6 +17,21 @@ TEST(KvorumctlMemberTable, SortsByNameAndShowsEachState) {
   health.members[0].name = "m4";
   health.members[1].progress = {.is_heard = true};
   EXPECT_THAT(MemberTable(health), ContainsRegex("m2 .* unhealthy .*m3 .* unreachable .*m4 .* healthy "));
+}
+
+TEST(KvorumctlMemberTable, FitsInto80ColumnsAndKeepsTheIdsOfNamelessMembers) {
+  for (const std::string_view letters : {"VVV", "VVd", "VVu"}) {
+    health::ClusterHealth health = ClusterFromLetters(letters);
+    for (health::MemberHealth& member : health.members) {
+      member.id = MemberId(member.id.value() << 60);
+      if (member.has_started()) member.name.insert(0, "192.168.100.");
+      if (member.report) member.report->profile.zone = "eu-central-1a";
+    }
+    const std::string table = MemberTable(health);
+    for (const std::string& line : std::vector<std::string>(absl::StrSplit(table, '\n')))
+      EXPECT_LE(cli::Width(line), 80u) << table;
+    EXPECT_EQ(table.find("3000000000000000") != std::string::npos, letters == "VVu") << table;
+  }
 }
 
 }  // namespace

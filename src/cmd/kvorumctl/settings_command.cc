@@ -5,6 +5,7 @@
 #include "cmd/kvorumctl/command.h"
 #include "fmt/format.h"
 #include "proto/console.pb.h"
+#include "store/settings/descriptors.h"
 
 namespace kvorum::ctl {
 namespace {
@@ -79,6 +80,13 @@ absl::Status Settings(Session& session) {
   return absl::OkStatus();
 }
 
+std::string ListOfSettings() {
+  std::string text = "Settings:\n";
+  for (const settings::Descriptor& setting : settings::AllDescriptors())
+    text += fmt::format("  {}: {}\n      {}\n", setting.name, setting.help, setting.syntax->forms);
+  return text;
+}
+
 }  // namespace
 
 std::vector<Command> SettingsCommands() {
@@ -86,6 +94,7 @@ std::vector<Command> SettingsCommands() {
            .usage = "[set NAME VALUE | reset NAME]",
            .summary = "Shows the cluster settings and where they came from, or changes one",
            .example = "settings set quota-backend-bytes 8GiB",
+           .details = ListOfSettings(),
            .group = Group::kCluster,
            .output = Output::kTable,
            .run = &Settings}};

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/config/time_text.h"
+#include "base/counted.h"
 #include "base/status.h"
 #include "cmd/cli/output.h"
 #include "cmd/cli/readable.h"
@@ -86,8 +87,8 @@ void Print(const Timeline& timeline, std::ostream& out) {
   for (const Catalog::RestorableRange& stretch : catalog.RestorableRanges()) {
     if (stretch.to.index < timeline.LastIndex()) fmt::print(out, "  gap after    {}\n", Text(stretch.to));
   }
-  fmt::print(out, "  log up to    {}  {} in {} pieces\n", Text(catalog.End()), cli::HumanBytes(log_bytes),
-             catalog.log.size());
+  fmt::print(out, "  log up to    {}  {} in {}\n", Text(catalog.End()), cli::HumanBytes(log_bytes),
+             Counted(catalog.log.size(), "piece"));
   if (timeline.head.complete_unix_ms() > catalog.End().unix_ms && catalog.End().index == timeline.LastIndex())
     fmt::print(out, "  idle until   {}\n", TimeText(timeline.head.complete_unix_ms()));
 }

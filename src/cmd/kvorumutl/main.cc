@@ -14,8 +14,8 @@
 #include "base/standard_streams.h"
 #include "cmd/cli/exit.h"
 #include "cmd/cli/terminal.h"
+#include "cmd/cli/terminal_logger.h"
 #include "cmd/kvorumutl/commands.h"
-#include "cmd/kvorumutl/terminal_logger.h"
 
 // Read by jemalloc. A restore takes as much memory again as it has just given back; the system would clear it
 // each time. With one arena, each thread can use what another has given back.
@@ -33,7 +33,7 @@ int main(int argc, char** argv) {
     return word == "restore" || word == "defrag" || word == "migrate";
   };
   const std::span command(words.data(), std::min<size_t>(words.size(), 2));
-  kvorum::utl::TerminalLogger plain(std::ranges::any_of(command, has_no_result) ? kvorum::LogLevel::kInfo
+  kvorum::cli::TerminalLogger plain(std::ranges::any_of(command, has_no_result) ? kvorum::LogLevel::kInfo
                                                                                 : kvorum::LogLevel::kWarn);
   kvorum::Logger& chosen = kvorum::cli::IsTerminal(2) ? static_cast<kvorum::Logger&>(plain) : logger;
   int status = kvorum::utl::RunCommand(

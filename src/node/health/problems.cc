@@ -256,9 +256,9 @@ class ClusterProblems {
 
   void Releases() {
     std::map<std::string, std::vector<std::string>> names;
-    for (const MemberHealth& member : health_.members) {
-      if (std::string release = ReleaseName(member); !release.empty())
-        names[release].push_back(LabelIn(health_, member));
+    for (const MemberHealth* member : ByName(health_)) {
+      if (std::string release = ReleaseName(*member); !release.empty())
+        names[release].push_back(LabelIn(health_, *member));
     }
     if (names.size() < 2) return;
     std::vector<std::string> parts;
@@ -291,7 +291,7 @@ std::string Problem::Advice() const {
 std::vector<Problem> FindProblems(const ClusterHealth& health) {
   std::vector<Problem> problems;
   ClusterProblems(health, &problems).Find();
-  for (const MemberHealth& member : health.members) AddMemberProblems(health, member, problems);
+  for (const MemberHealth* member : ByName(health)) AddMemberProblems(health, *member, problems);
   SortBySeverity(problems);
   return problems;
 }

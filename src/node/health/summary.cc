@@ -1,6 +1,7 @@
 #include "node/health/summary.h"
 
 #include <algorithm>
+#include <cstring>
 #include <set>
 #include <tuple>
 #include <vector>
@@ -137,6 +138,16 @@ std::string LabelIn(const ClusterHealth& health, const MemberHealth& member) {
   return is_shared ? fmt::format("{} ({:x})", member.name, member.id.value()) : member.label();
 }
 
+std::vector<const MemberHealth*> ByName(const ClusterHealth& health) {
+  std::vector<const MemberHealth*> members;
+  members.reserve(health.members.size());
+  for (const MemberHealth& member : health.members) members.push_back(&member);
+  std::ranges::stable_sort(members, [](const MemberHealth* a, const MemberHealth* b) {
+    return strverscmp(a->name.c_str(), b->name.c_str()) < 0;
+  });
+  return members;
+}
+
 std::string_view RoleOf(const ClusterHealth& health, const MemberHealth& member) {
   if (&member == health.leader() && member.answers) return "leader";
   if (member.votes()) return member.profile().leader_priority == 0 ? "arbiter" : "voter";
@@ -158,9 +169,9 @@ std::string DescribeOutage(const ClusterHealth& health) {
   const Service service = health.service();
   if (service == Service::kNoLeader) return "has no leader";
   std::vector<std::string> missing;
-  for (const MemberHealth& member : health.members) {
-    if (member.votes() && !health.IsHealthy(member))
-      missing.push_back(fmt::format("{} is {}", member.label(), Describe(StateOf(health, member))));
+  for (const MemberHealth* member : ByName(health)) {
+    if (member->votes() && !health.IsHealthy(*member))
+      missing.push_back(fmt::format("{} is {}", member->label(), Describe(StateOf(health, *member))));
   }
   const std::string list = fmt::format("{}", fmt::join(missing, ", "));
   if (service == Service::kDown) return "has lost quorum: " + list;

@@ -76,7 +76,7 @@ def test_leases_are_carried_or_named():
         assert not stored(tool)
         assert "--ignore-leases" in tool.run("import", "-", text=dumped, status=3)
         assert "1 are left out" in tool.run("import", "-", text=tool.run("export", "--rev", "2")) and not stored(tool)
-        assert "1 leases were granted" in tool.run("import", "-", text=exported) and tool.run("export") == exported
+        assert "1 lease was granted" in tool.run("import", "-", text=exported) and tool.run("export") == exported
         tool.run("import", "-", "--ignore-leases", text=dumped)
         assert "lease" not in tool.run("export")
         tool.run("import", "-", text='{"key":"short","value":"","ttl":2}')
@@ -85,7 +85,7 @@ def test_leases_are_carried_or_named():
 
 def test_counts_are_true_after_an_error_or_an_interrupt():
     def written(said):
-        return int(re.search(r"(\d+) keys were written before the error\.", said)[1])
+        return int(re.search(r"(\d+) (?:key was|keys were) written before the error\.", said)[1])
 
     with alone("kvorum", "--bcrypt-cost=4") as tool:
         Path(tool.folder, "keys").write_text(lines((f"k/{i:06}", "") for i in range(100_000)), encoding="utf-8")

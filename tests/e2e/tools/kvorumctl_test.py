@@ -93,12 +93,15 @@ def test_a_doctor_says_what_is_wrong(new_cluster) -> None:
         tool = Tool(members.members, folder)
         tool.run("put", "shop/a", "1")
         healthy = tool.run("doctor", status=None)  # doctor may report the test machine's slow disk
-        assert "CRITICAL" not in healthy and "1 keys; most are under: shop/ (1)" in healthy, healthy
+        assert "CRITICAL" not in healthy and "1 key; most are under: shop/ (1)" in healthy, healthy
         top = tool.run("top", "--count", "1", "--interval", "1")
         assert top.count("leader") == 1 and "PUTS/S" in top, top
         members.followers()[0].kill()
         ill = tool.run("doctor", "--command-timeout=1s", status=1)
         assert re.search(r"CRITICAL: .* is unreachable: ", ill), ill
+        for command in ("status", "doctor"):
+            seen = re.sub(r"\x1b\[\d+m", "", tool.at_terminal(command, "--command-timeout=1s", status=None))
+            assert "│ unreachable │" in seen and max(map(len, seen.splitlines())) <= 80, seen
 
 
 def test_a_doctor_sees_certificates_end() -> None:
@@ -348,6 +351,7 @@ def test_a_snapshot_goes_to_standard_output(new_cluster) -> None:
     assert hashlib.sha256(piped[:-32]).digest() == piped[-32:] and b"value" in piped
     assert not os.path.exists(os.path.join(members.folder, "-"))
     assert "is a terminal" in tool.at_terminal("snapshot", "save", "-", status=128)
+    assert "{" not in tool.at_terminal("snapshot", "save", os.path.join(members.folder, "backup.db"))
     with open("/dev/full", "wb") as full:
         failed = subprocess.run(save, stdout=full, stderr=subprocess.PIPE, text=True, check=False)
     assert failed.returncode != 0 and "write standard output: No space left on device" in failed.stderr, failed.stderr
