@@ -39,7 +39,7 @@ std::string_view StrangerBehind(const http::ClientResponse& response, ClusterId 
     return response.status < kServerError ? "a server that is not a cluster member" : "";
   if (theirs != cluster) return "a member of another cluster";
   const bool other = BodyContains(response, kToMismatchedMember) || BodyContains(response, kToFieldMismatch);
-  return other ? "another member of this cluster" : "";
+  return other ? kAnotherMember : "";
 }
 
 }  // namespace kvorum::peer

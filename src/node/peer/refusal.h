@@ -19,6 +19,7 @@ inline constexpr std::string_view kToFieldMismatch = "to field mismatch";
 
 member::Refusal RefusalOf(const http::ClientResponse& response, raft::NodeId sender);
 
+inline constexpr std::string_view kAnotherMember = "another member of this cluster";
 /// Describes the responder if `response` did not come from the intended member of `cluster`. Otherwise empty.
 std::string_view StrangerBehind(const http::ClientResponse& response, ClusterId cluster);
 

@@ -402,6 +402,10 @@ void TransportCore::OnRefused(raft::NodeId remote, raft::NodeId sender, const st
   const std::string_view who = StrangerBehind(response, options_.cluster);
   if (who.empty()) return;
   client().CloseIdle(url);
+  // A new member may have its predecessor's address. Autopilot also corrects the URLs of members that move.
+  if (who == kAnotherMember && (std::ranges::count(options_.advertise_peer_urls, url) > 0 ||
+                                cluster_->abilities_in_use().contains(cluster::kAutopilot)))
+    return;
   const MonotonicTime now = loop().clock().Now();
   absl::erase_if(wrong_address_logged_at_,
                  [now](const auto& logged) { return now > logged.second + kWrongAddressLogInterval; });

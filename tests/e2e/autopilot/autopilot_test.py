@@ -115,6 +115,7 @@ def test_every_machine_is_emptied_in_turn():
             assert victim.id() != old
         assert all(set(written) <= set(member.client().prefix("k/")) for member in fleet.members)
         fleet.says("tolerates 1 failure; autopilot is on and has nothing to do")
+        assert not [member.name for member in fleet.members if "kvorumctl member update" in member.log()]
 
 
 def test_founding_needs_all_and_no_sign_of_a_cluster():
