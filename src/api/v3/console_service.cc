@@ -51,6 +51,7 @@ void Session(Call call) {
       response.set_archive(call.core().options().archive);
       response.set_archive_lag_seconds(std::chrono::floor<std::chrono::seconds>(archive->lag).count());
       response.set_archive_error(archive->error);
+      response.set_archive_awaits_base_backup(archive->awaits_base_backup);
       const auto range = archive->restorable.value_or(member::ArchiveStatus::Range());
       response.set_archive_from_unix_seconds(range.from_unix_seconds);
       response.set_archive_to_unix_seconds(range.to_unix_seconds);

@@ -250,6 +250,8 @@ void Assembly::OpenRecorder(const bootstrap::Prepared& prepared, std::unique_ptr
   const auto remembered = [this] { return member_->cluster().settings().Number(settings::kArchive); };
   archive::ArchiverOptions options{
       .cluster = prepared.start.cluster_id,
+      .member = prepared.start.id,
+      .may_lead = !options_.member.profile.is_replica,
       .place = options_.archive_place,
       .origin = prepared.origin,
       .wal_dir = prepared.layout.wal_dir,

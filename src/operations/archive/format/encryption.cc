@@ -79,18 +79,11 @@ class EncryptedTarget final : public Target {
       : inner_(std::move(inner)), key_file_(std::move(key_file)), env_(*env) {}
 
   absl::Status LoadKeys() {
-    std::string content;
-    // Read by offset, not as a stream, because the file is read repeatedly.
-    const absl::Status read = env_.ReadRange(key_file_, 0, kMaxKeyFileBytes + 1, &content);
-    absl::StatusOr<std::vector<std::string>> keys = read.ok() ? ParseKeys(content) : read;
-    if (!keys.ok()) {
-      return absl::InvalidArgumentError(
-          fmt::format("--archive-key-file {}: {}", key_file_, std::string(keys.status().message())));
-    }
+    KVORUM_ASSIGN_OR_RETURN(std::vector<std::string> keys, ReadKeys(env_, key_file_, "--archive-key-file"));
     // Fail once if the key in use was removed. The writer then checks again what it can read, before it
     // writes objects that no other member could read.
-    const bool has_lost_key = !keys_.empty() && std::ranges::count(*keys, keys_.front()) == 0;
-    keys_ = *std::move(keys);
+    const bool has_lost_key = !keys_.empty() && std::ranges::count(keys, keys_.front()) == 0;
+    keys_ = std::move(keys);
     if (!has_lost_key) return absl::OkStatus();
     return absl::UnavailableError(
         fmt::format("the key in use was removed from --archive-key-file {}", key_file_));
@@ -145,6 +138,16 @@ absl::StatusOr<std::vector<std::string>> ParseKeys(std::string_view content) {
   if (keys.empty())
     return absl::InvalidArgumentError(fmt::format("the file contains no key; {}", kKeyAdvice));
   return keys;
+}
+
+absl::StatusOr<std::vector<std::string>> ReadKeys(Env& env, const std::string& path, std::string_view flag) {
+  std::string content;
+  // Read by offset, not as a stream, because the file is read repeatedly.
+  const absl::Status read = env.ReadRange(path, 0, kMaxKeyFileBytes + 1, &content);
+  absl::StatusOr<std::vector<std::string>> keys = read.ok() ? ParseKeys(content) : read;
+  if (keys.ok()) return keys;
+  return absl::InvalidArgumentError(
+      fmt::format("{} {}: {}", flag, path, std::string(keys.status().message())));
 }
 
 absl::StatusOr<std::string> Encrypt(std::string_view key, std::string_view name, std::string_view content) {

@@ -1,5 +1,7 @@
 #include "operations/archive/writer/archive_state.h"
 
+#include <utility>
+
 namespace kvorum::archive {
 
 using Range = member::ArchiveStatus::Range;
@@ -13,9 +15,14 @@ ArchiveState::ArchiveState(const Clock* clock, metrics::Registry* metrics)
   metrics->NewGaugeCallback("kvorum_archive_lag_seconds",
                             "How long changes have been waiting to be archived.",
                             [this] { return std::chrono::duration<double>(lag()).count(); });
-  metrics->NewGaugeCallback("kvorum_archive_failing",
-                            "Whether the archive cannot be reached, or its newest state cannot be restored.",
-                            [this] { return status().restorable ? 0.0 : 1.0; });
+  metrics->NewGaugeCallback(
+      "kvorum_archive_awaits_base_backup",
+      "Whether the archive counts as failing only because its first base backup is pending.",
+      [this] { return status().awaits_base_backup ? 1.0 : 0.0; });
+  metrics->NewGaugeCallback(
+      "kvorum_archive_failing",
+      "Whether the archive cannot be read or written, or its newest state cannot be restored.",
+      [this] { return status().restorable ? 0.0 : 1.0; });
   metrics->NewGaugeCallback("kvorum_archive_cut_short",
                             "Whether the size limit leaves less history than the retention period.",
                             [this] { return is_cut_short_.load() ? 1.0 : 0.0; });
@@ -32,10 +39,12 @@ ArchiveState::ArchiveState(const Clock* clock, metrics::Registry* metrics)
 
 member::ArchiveStatus ArchiveState::status() const {
   const absl::MutexLock lock(&mutex_);
-  if (!error_.empty()) return {.restorable = std::nullopt, .error = error_, .lag = lag()};
+  if (const std::string& error = error_.empty() ? write_check_error_ : error_; !error.empty())
+    return {.restorable = std::nullopt, .error = error, .lag = lag()};
   return {.restorable = range_,
           .error = range_ ? "" : "the archive has no usable base backup of this cluster yet",
-          .lag = lag()};
+          .lag = lag(),
+          .awaits_base_backup = is_new_};
 }
 
 std::chrono::nanoseconds ArchiveState::lag() const {
@@ -53,6 +62,21 @@ void ArchiveState::FallBehind() {
 void ArchiveState::SetRange(std::optional<Range> range) {
   const absl::MutexLock lock(&mutex_);
   range_ = range;
+  is_new_ = false;
+}
+
+void ArchiveState::ClearRange() {
+  const absl::MutexLock lock(&mutex_);
+  range_.reset();
+}
+
+bool ArchiveState::ExchangeWriteCheck(const absl::Status& status) {
+  if (!status.ok()) failures_.Add();
+  std::string error =
+      status.ok() ? ""
+                  : "this member could not write the archive as the leader: " + std::string(status.message());
+  const absl::MutexLock lock(&mutex_);
+  return !std::exchange(write_check_error_, std::move(error)).empty();
 }
 
 void ArchiveState::SetError(const absl::Status& status) {

@@ -30,10 +30,15 @@ class ArchiveState {
   void CatchUp(std::optional<MonotonicTime> time) {
     behind_since_.store(time ? time->time_since_epoch().count() : 0);
   }
+  /// Sets what this member's timeline can restore.
   void SetRange(std::optional<member::ArchiveStatus::Range> range);
+  /// Notes that the archive has no timeline that this member's log continues.
+  void ClearRange();
   /// Sets whether the size limit leaves less history than wanted. Returns the previous value.
   bool ExchangeCutShort(bool is_cut_short) { return is_cut_short_.exchange(is_cut_short); }
   void SetError(const absl::Status& status);
+  /// Sets the result of a write check by a member that only reads. Returns whether the last check failed.
+  bool ExchangeWriteCheck(const absl::Status& status);
 
  private:
   const Clock& clock_;
@@ -45,6 +50,8 @@ class ArchiveState {
   mutable absl::Mutex mutex_;
   std::optional<member::ArchiveStatus::Range> range_ ABSL_GUARDED_BY(mutex_);
   std::string error_ ABSL_GUARDED_BY(mutex_);
+  std::string write_check_error_ ABSL_GUARDED_BY(mutex_);
+  bool is_new_ ABSL_GUARDED_BY(mutex_) = true;  ///< this member has not found its timeline yet
 };
 
 }  // namespace kvorum::archive

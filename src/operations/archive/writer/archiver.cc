@@ -23,6 +23,8 @@ constexpr seconds kTimeToFinish(5);
 constexpr int kTurnsToFinish = 3;
 /// The number of objects that one list request returns.
 constexpr size_t kObjectsPerRequest = 1000;
+/// Ticks between a follower's write checks: five minutes by default.
+constexpr int kTicksPerWriteCheck = 10;
 
 }  // namespace
 
@@ -45,6 +47,7 @@ void Archiver::Finish() {
   finishing_.store(true);
   target_->GiveUpAfter(kTimeToFinish);
   options_.executor->Post([this] {
+    ForgetWriteCheck();
     if (IsPlanted(PlantedBug::kStopLeavesArchive) && !options_.is_leader()) return;
     for (int turn = 0; turn < kTurnsToFinish && (turn == 0 || IsBehind()); ++turn) {
       resume_at_ = {};
@@ -123,6 +126,7 @@ absl::Status Archiver::Enter(absl::StatusOr<Phase> step) {
   absl::Status status = step.status();
   phase_ = status.ok() ? *std::move(step) : Lost();
   if (Is<Writing>() && role_ == Role::kReader) role_ = Role::kFallbackWriter;
+  if (Is<Writing>()) ForgetWriteCheck();  // real writes take its place
   return status;
 }
 
@@ -170,9 +174,13 @@ absl::Status Archiver::CheckNotStopping() const {
 // ---- The phases.
 
 absl::StatusOr<Archiver::Phase> Archiver::Follow() {
-  if (ShouldPoll()) {
+  const bool checks = options_.may_lead && !finishing_.load() && options_.clock->Now() >= next_write_check_;
+  if (ShouldPoll() || checks) {
     KVORUM_ASSIGN_OR_RETURN(const OwnTimeline::Head head, timeline_.FollowHead());
     last_poll_ = options_.clock->Now();
+    if (checks) next_write_check_ = last_poll_ + kHeadInterval;
+    // The head shows that the archive's volume is mounted.
+    if (checks && (head == OwnTimeline::Head::kSame || head == OwnTimeline::Head::kMoved)) CheckWriting();
     if (head == OwnTimeline::Head::kMoved) confirmer_.Drop();
     const bool lags = state_.lag() > nanoseconds(0);
     // Without a head, only listings show how far the archived log reaches. If the log makes no progress, the
@@ -183,6 +191,23 @@ absl::StatusOr<Archiver::Phase> Archiver::Follow() {
       return Lost();
   }
   return ShouldWrite() ? Phase(Lost()) : Following();
+}
+
+void Archiver::CheckWriting() {
+  const absl::Status status = timeline_.WriteProbe();
+  const bool had_failed = state_.ExchangeWriteCheck(status);
+  // After a failure, the next check follows soon, so that a repair shows.
+  if (status.ok()) next_write_check_ = options_.clock->Now() + kTicksPerWriteCheck * options_.tick();
+  if (status.ok() && had_failed)
+    KVORUM_LOG(*options_.logger, kInfo, "this member can write to the archive again");
+  if (status.ok() || had_failed) return;
+  KVORUM_LOG(*options_.logger, kWarn, "this member could not write the archive as the leader",
+             {"error", std::string(status.message())});
+}
+
+void Archiver::ForgetWriteCheck() {
+  state_.ExchangeWriteCheck(absl::OkStatus());
+  next_write_check_ = {};
 }
 
 absl::StatusOr<Archiver::Phase> Archiver::List() {
@@ -229,7 +254,7 @@ absl::StatusOr<Archiver::Phase> Archiver::Evaluate(Surveying surveying) {
     KVORUM_RETURN_IF_ERROR(timeline_.Adopt(std::move(survey.timeline()), survey.end(), ShouldWrite()));
     return ShouldWrite() ? Phase(Writing()) : Following();
   }
-  state_.SetRange(std::nullopt);
+  state_.ClearRange();
   state_.FallBehind();
   if (verdict == Survey::Verdict::kNone) state_.SetPosition(0);
   const bool begins = !finishing_.load() && (role_ == Role::kLeader || StallDuration() >= kTakeoverTimeout) &&

@@ -80,6 +80,9 @@ class Archiver {
   }
 
   absl::StatusOr<Phase> Follow();
+  /// Finds out, while another member writes, whether this one could.
+  void CheckWriting();
+  void ForgetWriteCheck();
   absl::StatusOr<Phase> List();
   absl::StatusOr<Phase> Evaluate(Surveying surveying);
   absl::StatusOr<Phase> Write();
@@ -112,6 +115,7 @@ class Archiver {
   MonotonicTime waiting_since_{};  ///< start of the wait for another member to write
   MonotonicTime last_poll_{};      ///< when the head was last read, or the archive listed
   MonotonicTime next_listing_{};
+  MonotonicTime next_write_check_{};
   uint64_t listed_bytes_ = 0;
   /// The end of this member's log at some time. Once the archive has that entry, the lag counts from that
   /// time.

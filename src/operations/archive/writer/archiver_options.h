@@ -35,8 +35,10 @@ inline int64_t InactivityTimeoutMs(const kvorumpb::TimelineHead& head) {
 
 struct ArchiverOptions {
   ClusterId cluster;
-  std::string place;   ///< the archive's location, for messages
-  std::string origin;  ///< the point that this member was restored to, if any
+  MemberId member;
+  bool may_lead = true;  ///< false for a replica, which need not be able to write
+  std::string place;     ///< the archive's location, for messages
+  std::string origin;    ///< the point that this member was restored to, if any
   std::string wal_dir;
   size_t keep_segments = 5;                       ///< minimum WAL segments; 0: all
   DynamicLimit waiting_bytes = size_t{32} << 20;  ///< entries in memory; older ones are read from the WAL

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "base/status.h"
+#include "fmt/format.h"
 #include "operations/archive/format/base_backup.h"
 #include "operations/archive/writer/writers_target.h"
 
@@ -94,6 +95,16 @@ absl::StatusOr<OwnTimeline::Head> OwnTimeline::FollowHead() {
   if (is_new) MoveEnd(end);
   Publish();
   return Head::kMoved;
+}
+
+absl::Status OwnTimeline::WriteProbe() {
+  // No release lists or prunes an object of this name.
+  const std::string name =
+      fmt::format("{}write-check-{:016x}", timeline_.catalog.folder(), options_.member.value());
+  KVORUM_RETURN_IF_ERROR(target_.Write(name, "A member checks that it can write here.\n"));
+  // Storage that forbids deletion still takes the log, and keeps one such object for each member.
+  target_.Remove(name).IgnoreError();
+  return absl::OkStatus();
 }
 
 void OwnTimeline::MoveEnd(const Tip& end) {

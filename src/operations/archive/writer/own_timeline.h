@@ -34,6 +34,8 @@ class OwnTimeline {
     kUnexpected,  ///< lost, or from a different history
   };
   absl::StatusOr<Head> FollowHead();
+  /// Writes a small object beside the head, and removes that object again.
+  absl::Status WriteProbe();
 
   /// Archives the pending entries. Returns false if this member no longer has the entries after the end.
   absl::StatusOr<bool> WriteLog();
