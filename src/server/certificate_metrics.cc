@@ -1,33 +1,64 @@
 #include "server/certificate_metrics.h"
 
+#include <set>
 #include <string>
 #include <utility>
 
-#include "net/http/tls/expiry.h"
-
 namespace kvorum::server {
+namespace {
 
-void PublishCertificateExpiry(const ProcessTls* tls, metrics::Registry* metrics, Executor* executor) {
-  constexpr std::chrono::seconds kInterval(5);
-  metrics::Family<metrics::Gauge>& family = metrics->NewGaugeFamily(
+constexpr std::chrono::seconds kInterval(5);
+
+std::map<std::string, const SideTls*> SidesOf(const ProcessTls& tls) {
+  return {{"server", &tls.clients}, {"peer", &tls.peers}};
+}
+
+/// `suspects`: the sides whose files were rejected at the previous check. A side counts only at the second
+/// check, because a certificate and its key are replaced one after the other.
+void Publish(const ProcessTls* tls, metrics::Registry* metrics, Executor* executor,
+             const std::set<std::string>& suspects) {
+  metrics::Family<metrics::Gauge>& ends = metrics->NewGaugeFamily(
       "kvorum_certificate_expiry_timestamp_seconds",
       "Earliest expiry time among the certificates of a chain, or among the trusted CAs.", {"certificate"});
   metrics::Family<metrics::Gauge>& lifetimes = metrics->NewGaugeFamily(
       "kvorum_certificate_lifetime_seconds",
       "The whole validity period of the certificate that expires first.", {"certificate"});
-  bool has_any = false;
-  const auto publish = [&](const std::string& name, http::ExpiryTime end) {
-    if (end) lifetimes.With({name}).Set(end->lifetime.count());
-    if (end) family.With({name}).Set(end->end.time_since_epoch().count());
-    has_any = has_any || end;
-  };
-  for (const auto& [name, side] : {std::pair("server", &tls->clients), std::pair("peer", &tls->peers)}) {
+  metrics::Family<metrics::Gauge>& rejections = metrics->NewGaugeFamily(
+      "kvorum_certificate_files_rejected",
+      "Whether changed TLS files cannot be loaded, so that the previous ones stay in use.", {"certificate"});
+  const std::map<std::string, http::Validity> certificates = CertificatesInUse(*tls);
+  if (certificates.empty()) return;
+  for (const auto& [kind, validity] : certificates) {
+    lifetimes.With({kind}).Set(validity.lifetime.count());
+    ends.With({kind}).Set(validity.end.time_since_epoch().count());
+  }
+  std::set<std::string> rejected;
+  for (const auto& [name, side] : SidesOf(*tls)) {
+    for (const auto& context : {side->server, side->client}) {
+      if (context != nullptr && http::HasRejectedFiles(*context)) rejected.insert(name);
+    }
+    rejections.With({name}).Set(rejected.contains(name) && suspects.contains(name) ? 1 : 0);
+  }
+  executor->PostAfter(kInterval, [=] { Publish(tls, metrics, executor, rejected); });
+}
+
+}  // namespace
+
+std::map<std::string, http::Validity> CertificatesInUse(const ProcessTls& tls) {
+  std::map<std::string, http::Validity> certificates;
+  for (const auto& [name, side] : SidesOf(tls)) {
     const http::Expiry listening = side->server == nullptr ? http::Expiry() : http::ExpiryOf(*side->server);
     const http::Expiry dialling = side->client == nullptr ? http::Expiry() : http::ExpiryOf(*side->client);
-    publish(name, http::Earlier(listening.certificate, dialling.certificate));
-    publish(std::string(name) + "-ca", http::Earlier(listening.authority, dialling.authority));
+    if (const http::ExpiryTime own = http::Earlier(listening.certificate, dialling.certificate))
+      certificates[name] = *own;
+    if (const http::ExpiryTime ca = http::Earlier(listening.authority, dialling.authority))
+      certificates[name + "-ca"] = *ca;
   }
-  if (has_any) executor->PostAfter(kInterval, [=] { PublishCertificateExpiry(tls, metrics, executor); });
+  return certificates;
+}
+
+void PublishCertificateExpiry(const ProcessTls* tls, metrics::Registry* metrics, Executor* executor) {
+  Publish(tls, metrics, executor, {});
 }
 
 bool IsPeerIssuerValid(const ProcessTls& tls, WallTime now) {

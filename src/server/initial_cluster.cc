@@ -50,26 +50,6 @@ absl::StatusOr<ClusterMap> AskV2(const config::Config& config, http::Loop* loop,
                                                : discovery::JoinV2(options, RegistrationOf(config, own)));
 }
 
-/// TLS as etcd's client library takes it: with a certificate or an authority, or where it is asked for.
-absl::StatusOr<std::shared_ptr<const http::TlsContext>> V3Tls(const config::Config& config) {
-  if (config.discovery_cert.empty() != config.discovery_key.empty()) {
-    return absl::InvalidArgumentError(
-        fmt::format("KeyFile and CertFile must both be present[key: {}, cert: {}]", config.discovery_key,
-                    config.discovery_cert));
-  }
-  if (config.discovery_cert.empty() && config.discovery_cacert.empty() &&
-      config.discovery_insecure_transport) {
-    return nullptr;
-  }
-  http::TlsOptions options;
-  options.cert_file = config.discovery_cert;
-  options.key_file = config.discovery_key;
-  options.trusted_ca_file = config.discovery_cacert;
-  options.skip_verify = config.discovery_insecure_skip_tls_verify;
-  options.protocols = {"h2"};
-  return http::TlsContext::ForClient(options);
-}
-
 absl::StatusOr<std::string> JoinV3(const config::Config& config, http::Loop* loop, Logger* logger,
                                    MemberId own) {
   discovery::V3Options options;
@@ -79,7 +59,7 @@ absl::StatusOr<std::string> JoinV3(const config::Config& config, http::Loop* loo
   options.request_timeout = config.discovery_request_timeout;
   options.keepalive_time = config.discovery_keepalive_time;
   options.keepalive_timeout = config.discovery_keepalive_timeout;
-  KVORUM_ASSIGN_OR_RETURN(options.tls, V3Tls(config));
+  KVORUM_ASSIGN_OR_RETURN(options.tls, DiscoveryTls(config));
   options.user = config.discovery_user;
   options.password = config.discovery_password;
   const size_t colon = options.user.find(':');
@@ -105,6 +85,25 @@ absl::StatusOr<ClusterMap> AskDns(const config::Config& config, Logger* logger) 
 }
 
 }  // namespace
+
+absl::StatusOr<std::shared_ptr<const http::TlsContext>> DiscoveryTls(const config::Config& config) {
+  if (config.discovery_cert.empty() != config.discovery_key.empty()) {
+    return absl::InvalidArgumentError(
+        fmt::format("KeyFile and CertFile must both be present[key: {}, cert: {}]", config.discovery_key,
+                    config.discovery_cert));
+  }
+  if (config.discovery_cert.empty() && config.discovery_cacert.empty() &&
+      config.discovery_insecure_transport) {
+    return nullptr;
+  }
+  http::TlsOptions options;
+  options.cert_file = config.discovery_cert;
+  options.key_file = config.discovery_key;
+  options.trusted_ca_file = config.discovery_cacert;
+  options.skip_verify = config.discovery_insecure_skip_tls_verify;
+  options.protocols = {"h2"};
+  return http::TlsContext::ForClient(options);
+}
 
 absl::Status SetFirstMembers(const config::Config& config, http::Loop* loop, Logger* logger,
                              bootstrap::Options* options) {

@@ -4,6 +4,7 @@
 #include "base/config/config.h"
 #include "base/log.h"
 #include "net/http/io/loop.h"
+#include "net/http/tls/tls.h"
 #include "operations/bootstrap/bootstrap.h"
 
 namespace kvorum::server {
@@ -14,6 +15,10 @@ namespace kvorum::server {
 /// borrowed for as long as the options are used. Errors: one line, as etcd words it.
 absl::Status SetFirstMembers(const config::Config& config, http::Loop* loop, Logger* logger,
                              bootstrap::Options* options);
+
+/// TLS for the v3 discovery service, as in etcd's client library: null unless a certificate or a CA is given,
+/// or TLS is asked for. Errors: InvalidArgument.
+absl::StatusOr<std::shared_ptr<const http::TlsContext>> DiscoveryTls(const config::Config& config);
 
 /// Whether a proxy is to be started instead of the member whose start failed with `failure`:
 /// --discovery-fallback=proxy, and the cluster is full.

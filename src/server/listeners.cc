@@ -58,27 +58,6 @@ void SendClientElsewhere(const http::Request& request, http::ResponseWriter& wri
                is_json ? api_gateway::ErrorJson(absl::UnavailableError(reason), kFields) : reason + "\n");
 }
 
-/// Warns of what is set and has no meaning for a URL.
-void WarnOfPlainUrls(const std::vector<config::Url>& urls, std::string_view key, bool has_certificate,
-                     bool client_cert_auth, std::string_view scheme, std::string_view auth_flag,
-                     Logger& logger) {
-  for (const config::Url& url : urls) {
-    if (url.IsSecure()) continue;
-    if (has_certificate) {
-      KVORUM_LOG(logger, kWarn,
-                 fmt::format("scheme is {} while key and cert files are present; ignoring key and cert files",
-                             scheme),
-                 {key, url.Text()});
-    }
-    if (client_cert_auth) {
-      KVORUM_LOG(logger, kWarn,
-                 fmt::format("scheme is {} while {} is enabled; ignoring client cert auth for this URL",
-                             scheme, auth_flag),
-                 {key, url.Text()});
-    }
-  }
-}
-
 }  // namespace
 
 ConnectionLimits LimitsOf(int descriptors, uint64_t memory_bytes, bool with_tls) {
@@ -182,15 +161,9 @@ void Listeners::LogPeerTls() const {
     KVORUM_LOG(*logger_, kInfo, "starting with peer TLS", {"tls-info", tls_.peers.info},
                {"cipher-suites", config_.cipher_suites});
   }
-  WarnOfPlainUrls(config_.listen_peer_urls, "peer-url", !tls_.peers.info.empty(),
-                  config_.peer_client_cert_auth, "HTTP", "--peer-client-cert-auth", *logger_);
 }
 
 void Listeners::LogClientTls() const {
-  for (const auto* urls : {&config_.listen_client_urls, &config_.listen_client_http_urls}) {
-    WarnOfPlainUrls(*urls, "client-url", !tls_.clients.info.empty(), config_.client_cert_auth, "http or unix",
-                    "--client-cert-auth", *logger_);
-  }
   if (tls_.clients.info.empty()) return;
   KVORUM_LOG(*logger_, kInfo, "starting with client TLS", {"tls-info", tls_.clients.info},
              {"cipher-suites", config_.cipher_suites});
@@ -205,6 +178,7 @@ absl::Status Listeners::Bind() {
   KVORUM_LOG(*logger_, kInfo, "configuring client listeners",
              {"listen-client-urls", config::Texts(config_.listen_client_urls)});
   LogClientTls();
+  WarnOfPlainUrls(config_, tls_, *logger_);
   clients_.push_back(MakeGroup(config_.listen_client_urls, http_apart ? "grpc" : "grpc+http", true));
   if (http_apart) clients_.push_back(MakeGroup(config_.listen_client_http_urls, "http", false));
   if (!config_.listen_metrics_urls.empty()) {

@@ -59,12 +59,17 @@ absl::StatusOr<std::unique_ptr<JsonLogger>> OpenAuditLog(const config::Config& c
 
 }  // namespace
 
-absl::StatusOr<Login> OpenLogin(const config::Config& config, Logger& logger) {
+absl::StatusOr<Login> ReadLogin(const config::Config& config, Logger& logger) {
   Login login;
   KVORUM_ASSIGN_OR_RETURN(login.jwt, LoadJwt(config, logger));
   if (!config.auth_limits.empty()) {
     KVORUM_ASSIGN_OR_RETURN(login.user_limits, api_v3::UserLimits::Parse(config.auth_limits, &SystemClock()));
   }
+  return login;
+}
+
+absl::StatusOr<Login> OpenLogin(const config::Config& config, Logger& logger) {
+  KVORUM_ASSIGN_OR_RETURN(Login login, ReadLogin(config, logger));
   KVORUM_ASSIGN_OR_RETURN(login.audit_logger, OpenAuditLog(config, config.data_dir));
   if (login.audit_logger != nullptr) {
     using enum api_v3::AuditLog::Scope;

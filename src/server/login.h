@@ -22,6 +22,8 @@ struct Login {
   std::unique_ptr<api_v3::AuditLog> audit;
 };
 
+/// Without the audit log, so that no file is created. Errors: InvalidArgument.
+absl::StatusOr<Login> ReadLogin(const config::Config& config, Logger& logger);
 /// Errors: InvalidArgument, or those of opening a file.
 absl::StatusOr<Login> OpenLogin(const config::Config& config, Logger& logger);
 

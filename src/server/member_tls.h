@@ -31,6 +31,14 @@ struct ProcessTls {
 /// in `fixtures` of the data directory. `logger` is borrowed for as long as the contexts live. Errors:
 /// InvalidArgument for files that cannot be used, in etcd's words; Internal where none can be made.
 absl::StatusOr<ProcessTls> MakeProcessTls(const config::Config& config, bool is_proxy, Logger* logger);
+/// Reads the same files, but generates no certificate, and continues after an error. The result is only for
+/// inspection.
+ProcessTls CheckProcessTls(const config::Config& config, bool is_proxy, Logger* logger,
+                           std::vector<absl::Status>& errors);
+/// Logs the URLs for which certificates are configured in vain.
+void WarnOfPlainUrls(const config::Config& config, const ProcessTls& tls, Logger& logger);
+/// Logs a join secret that does not protect the peer port.
+void WarnOfUnguardedPeerPort(const config::Config& config, Logger& logger);
 
 /// It has a join secret, and no certificates for its peers.
 bool EncryptsBySecret(const config::Config& config);

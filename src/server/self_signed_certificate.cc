@@ -61,13 +61,18 @@ absl::Status WritePem(const std::string& path, mode_t mode, std::string_view con
 
 }  // namespace
 
+absl::Status CheckSelfSignedYears(uint64_t years) {
+  return years > 0
+             ? absl::OkStatus()
+             : absl::InvalidArgumentError("selfSignedCertValidity is invalid,it should be greater than 0");
+}
+
 absl::StatusOr<CertificateFiles> SelfSignedCertificate(const std::string& folder,
                                                        const std::vector<std::string>& hosts, uint64_t years,
                                                        Logger& logger) {
-  if (years == 0) {
-    const std::string error = "selfSignedCertValidity is invalid,it should be greater than 0";
-    KVORUM_LOG(logger, kWarn, "cannot generate cert", {"error", error});
-    return absl::InvalidArgumentError(error);
+  if (absl::Status valid = CheckSelfSignedYears(years); !valid.ok()) {
+    KVORUM_LOG(logger, kWarn, "cannot generate cert", {"error", std::string(valid.message())});
+    return valid;
   }
   KVORUM_RETURN_IF_ERROR(PosixEnv().CreateDirectories(folder, 0700));
   std::error_code error;

@@ -21,4 +21,7 @@ absl::StatusOr<CertificateFiles> SelfSignedCertificate(const std::string& folder
                                                        const std::vector<std::string>& hosts, uint64_t years,
                                                        Logger& logger);
 
+/// Errors: InvalidArgument.
+absl::Status CheckSelfSignedYears(uint64_t years);
+
 }  // namespace kvorum::server

@@ -8,6 +8,7 @@
 #include "base/random.h"
 #include "base/status.h"
 #include "fmt/ranges.h"
+#include "node/health/report_format.h"
 #include "operations/archive/target/target.h"
 #include "server/member_tls.h"
 #include "store/backend/lmdb_backend.h"
@@ -51,7 +52,8 @@ member::MemberOptions MemberOptions(const config::Config& config) {
                      .maintains_space = config.auto_maintenance,
                      .are_voters_given = config.voters_given,
                      .absent_flags = config.absent_settings,
-                     .config_file = config.config_file};
+                     .config_file = config.config_file,
+                     .ignored_settings = health::Abridged(config.ignored_settings)};
   std::ranges::sort(options.profile.peer_urls);
   options.serves_as_learner = options.profile.is_replica || !config.join.empty();
   // Converting a compressed WAL at each stop would drop the segments that the archive still needs.
@@ -96,6 +98,8 @@ repair::Options RepairOptions(const config::Config& config) {
   return options;
 }
 
+}  // namespace
+
 absl::Status CheckCapabilities(const config::Config& config) {
   cluster::Abilities known = cluster::KnownAbilities();
   known.emplace(cluster::kPeerEncryption);
@@ -107,7 +111,12 @@ absl::Status CheckCapabilities(const config::Config& config) {
   return absl::OkStatus();
 }
 
-}  // namespace
+absl::StatusOr<std::unique_ptr<archive::Target>> OpenArchiveTarget(const config::Config& config) {
+  if (!config.archive.empty())
+    return archive::OpenTarget(config.archive, config.archive_key_file, &PosixEnv());
+  if (config.archive_key_file.empty()) return nullptr;
+  return absl::InvalidArgumentError("--archive-key-file needs --archive");
+}
 
 absl::StatusOr<Assembly::Options> AssemblyOptions(const config::Config& config) {
   KVORUM_RETURN_IF_ERROR(CheckCapabilities(config));

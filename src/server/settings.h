@@ -15,6 +15,10 @@ namespace kvorum::server {
 // Translates the configuration into the options of each component.
 
 /// Errors: InvalidArgument for an unknown capability.
+absl::Status CheckCapabilities(const config::Config& config);
+/// Null without an archive. Does not access the storage. Errors: InvalidArgument.
+absl::StatusOr<std::unique_ptr<archive::Target>> OpenArchiveTarget(const config::Config& config);
+/// Errors: those of CheckCapabilities.
 absl::StatusOr<Assembly::Options> AssemblyOptions(const config::Config& config);
 /// Leaves the initial members and the peer client unset.
 bootstrap::Options BootstrapOptions(const config::Config& config, Logger* logger, metrics::Registry* metrics);

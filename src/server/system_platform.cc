@@ -112,9 +112,7 @@ absl::Status SystemPlatform::DefragmentAtStart() {
 }
 
 absl::StatusOr<std::unique_ptr<archive::Target>> SystemPlatform::OpenArchive() {
-  if (!config_.archive.empty()) return archive::OpenTarget(config_.archive, config_.archive_key_file, &env());
-  if (config_.archive_key_file.empty()) return nullptr;
-  return absl::InvalidArgumentError("--archive-key-file needs --archive");
+  return OpenArchiveTarget(config_);
 }
 
 wal::LogStorage* SystemPlatform::OpenLog(bootstrap::Prepared& prepared, size_t keep_segments) {

@@ -94,4 +94,4 @@ def failed(member):
     assert len(errors) == 1, errors
     assert not os.path.exists(member.directory), os.listdir(member.directory)
     line = errors[0]
-    return line["error"] if line["msg"] in ("failed to start etcd", "failed to verify flags") else line["msg"]
+    return line["error"] if line["msg"] in ("failed to start etcd", "failed to start the member", "failed to verify flags") else line["msg"]

@@ -8,6 +8,7 @@ kvorum_library(config COLD
     go_text.cc
     join.cc
     quantities.cc
+    suggestion.cc
     time_text.cc
     url.cc
     validate.cc
@@ -21,6 +22,7 @@ kvorum_library(config COLD
     config_rows_test.cc
     config_test.cc
     go_text_test.cc
+    suggestion_test.cc
     time_text_test.cc
     url_test.cc
     yaml_test.cc)

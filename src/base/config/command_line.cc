@@ -66,8 +66,13 @@ const Flag& ConfigFileFlag() {
   static const auto* const flag = new Flag{"config-file", Kind::kString, "", "", {}, ""};
   return *flag;
 }
+const Flag& CheckConfigFlag() {
+  static const auto* const flag = new Flag{"check-config", Kind::kBool, "false", "", {}, ""};
+  return *flag;
+}
 
 const Flag* Find(std::string_view name) {
+  if (name == "check-config") return &CheckConfigFlag();
   if (name == "version") return &VersionFlag();
   if (name == "config-file") return &ConfigFileFlag();
   return FindFlag(name);
@@ -75,7 +80,7 @@ const Flag* Find(std::string_view name) {
 
 /// Suggests the flag with the most similar name; empty if none is similar.
 std::string Suggestion(std::string_view unknown) {
-  std::string_view best = "config-file";
+  std::string_view best = unknown.starts_with("check") ? "check-config" : "config-file";
   for (const FlagSection& section : FlagSections()) {
     for (const Flag& flag : section.flags) {
       const bool is_shown = !section.title.empty() && flag.built;
@@ -95,12 +100,15 @@ absl::Status Take(const Flag& flag, std::string_view text, CommandLine* out) {
   const absl::StatusOr<Value> value = ParseValue(flag, text);
   if (!value.ok()) {
     const bool boolean = NeedsNoValue(flag);
-    return absl::InvalidArgumentError(
-        fmt::format("invalid {} {} for {}-{}: {}", boolean ? "boolean value" : "value", Quoted(text),
-                    boolean ? "" : "flag ", flag.name, std::string(value.status().message())));
+    return absl::InvalidArgumentError(fmt::format("invalid {} {} for {}-{}: {}",
+                                                  boolean ? "boolean value" : "value",
+                                                  Quoted(ShownValue(flag.name, text)), boolean ? "" : "flag ",
+                                                  flag.name, std::string(value.status().message())));
   }
   if (&flag == &VersionFlag()) {
     out->version = std::get<bool>(*value);
+  } else if (&flag == &CheckConfigFlag()) {
+    out->check_config = std::get<bool>(*value);
   } else if (&flag == &ConfigFileFlag()) {
     out->config_file = text;
   } else {
@@ -184,6 +192,9 @@ std::string UsageText() {
 
   kvorum --config-file FILE
     Read all settings from a YAML file. Other flags and environment variables are then ignored.
+
+  kvorum --check-config [--config-file FILE | flags]
+    Check the settings and the files that they name, and exit. Changes nothing.
 
   kvorum adopt [--yes | --back]
     Replace an installed etcd with Kvorum, or go back to etcd.

@@ -11,6 +11,7 @@
 #include "base/config/flag_table.h"
 #include "base/config/go_text.h"
 #include "base/config/join.h"
+#include "base/config/suggestion.h"
 #include "base/go_json_reader.h"
 #include "base/status.h"
 #include "boost/json/parse.hpp"
@@ -30,10 +31,26 @@ std::string_view ValueOf(std::string_view variable) {
   return equals == std::string_view::npos ? "" : variable.substr(equals + 1);
 }
 
+/// Records an error, after which the other settings can still be checked.
+void Collect(absl::Status status, Loaded* out) {
+  if (!status.ok()) out->errors.push_back(std::move(status));
+}
+
+void IgnoreVariable(const std::string& name, Loaded* out) {
+  const std::string meant = SimilarVariable(name);
+  const std::string mistake = fmt::format("unknown variable {}{}", ShownName(name),
+                                          meant.empty() ? "" : ": did you mean " + meant + "?");
+  // The value may be a password.
+  out->notes.push_back(
+      {LogLevel::kWarn, "unrecognized environment variable", {{"environment-variable", name}}, mistake});
+  // Other programs use the prefix too: Kubernetes sets ETCD_SERVICE_HOST beside a service named etcd.
+  if (!meant.empty()) out->config.ignored_settings.push_back(mistake);
+}
+
 /// Puts the variables that no flag shadows into `settings` (docs/internals/etcd/flags.md, "Where settings
 /// come from").
-absl::Status ReadEnvironment(const std::vector<std::string>& environment, Settings* settings,
-                             std::vector<Note>* notes) {
+void ReadEnvironment(const std::vector<std::string>& environment, Settings* settings, Loaded* out) {
+  std::vector<Note>* const notes = &out->notes;
   std::map<std::string, const Flag*> flags;
   for (const FlagSection& section : FlagSections()) {
     for (const Flag& flag : section.flags) flags[flag.EnvironmentName()] = &flag;
@@ -47,7 +64,7 @@ absl::Status ReadEnvironment(const std::vector<std::string>& environment, Settin
     const std::string shown =
         fmt::format("{}={}", found->first, ShownValue(found->second->name, ValueOf(variable)));
     notes->push_back({LogLevel::kFatal, text, {{"environment-variable", shown}}});
-    return Invalid(text);
+    Collect(Invalid(text), out);
   }
   for (const std::string& variable : environment) {
     const std::string name(NameOf(variable));
@@ -58,13 +75,11 @@ absl::Status ReadEnvironment(const std::vector<std::string>& environment, Settin
     }
     const auto found = flags.find(name);
     if (found == flags.end()) {
-      // The value may be a password.
-      notes->push_back(
-          {LogLevel::kWarn, "unrecognized environment variable", {{"environment-variable", name}}});
+      IgnoreVariable(name, out);
       continue;
     }
     const std::string text(ValueOf(variable));
-    if (text.empty()) continue;
+    if (text.empty() || settings->contains(found->second)) continue;
     if (std::string_view("\"' \t\r\n").find(text.back()) != std::string_view::npos) {
       notes->push_back(
           {LogLevel::kWarn,
@@ -73,15 +88,17 @@ absl::Status ReadEnvironment(const std::vector<std::string>& environment, Settin
     }
     absl::StatusOr<Value> value = ParseValue(*found->second, text);
     if (!value.ok()) {
-      return Invalid(fmt::format("invalid value {} for {}: {}", Quoted(text), name,
-                                 std::string(value.status().message())));
+      Collect(
+          Invalid(fmt::format("invalid value {} for {}: {}", Quoted(ShownValue(found->second->name, text)),
+                              name, std::string(value.status().message()))),
+          out);
+      continue;
     }
     notes->push_back({LogLevel::kInfo,
                       "recognized and used environment variable",
                       {{"variable-name", name}, {"variable-value", ShownValue(found->second->name, text)}}});
     settings->emplace(found->second, *std::move(value));
   }
-  return absl::OkStatus();
 }
 
 /// Gives the values of older names to the flags and gates that took their place.
@@ -238,7 +255,10 @@ void NoteEffects(Config* config, std::vector<Note>* notes) {
   std::vector<std::string> unknown;
   ParseLogRotation(config->log_rotation_config_json, &unknown).IgnoreError();
   for (std::string& key : unknown) {
+    config->ignored_settings.push_back(
+        fmt::format("unknown key {} in log-rotation-config-json", ShownName(key)));
     warn("unknown key in --log-rotation-config-json has no effect", {{"key", std::move(key)}});
+    notes->back().mistake = config->ignored_settings.back();
   }
 }
 
@@ -273,13 +293,15 @@ void Derive(const Sources& sources, Config* config, std::vector<Note>* notes) {
   }
 }
 
-absl::Status ReadFile(const std::string& path, const Sources& sources, Settings* settings,
-                      std::vector<Note>* notes) {
+absl::Status ReadFile(const std::string& path, const Sources& sources, Settings* settings, Loaded* out) {
   absl::StatusOr<std::string> content = sources.read_file(path);
   if (!content.ok()) return Invalid(std::string(content.status().message()));
-  KVORUM_ASSIGN_OR_RETURN(ConfigFile file, ParseConfigFile(*content));
+  KVORUM_ASSIGN_OR_RETURN(ConfigFile file, ParseConfigFile(*content, &out->errors));
   for (auto& [flag, value] : file.settings) settings->insert_or_assign(flag, std::move(value));
-  notes->insert(notes->end(), file.notes.begin(), file.notes.end());
+  for (Note& note : file.notes) {
+    if (!note.mistake.empty()) out->config.ignored_settings.push_back(note.mistake);
+    out->notes.push_back(std::move(note));
+  }
   return absl::OkStatus();
 }
 
@@ -322,8 +344,8 @@ absl::Status ReadDefaults(std::initializer_list<std::string_view> names,
 
 /// A service is restored by adding the restore flags to its usual command line, so these flags count beside a
 /// file too, and override it. The other flags are ignored, as in etcd.
-absl::Status AddRestoreFlags(const CommandLine& command_line, const std::vector<std::string>& environment,
-                             Settings* settings, std::vector<Note>* notes) {
+void AddRestoreFlags(const CommandLine& command_line, const std::vector<std::string>& environment,
+                     Settings* settings, Loaded* out) {
   Settings given;
   std::vector<std::string> ignored;
   std::vector<std::string_view> keys;
@@ -336,30 +358,30 @@ absl::Status AddRestoreFlags(const CommandLine& command_line, const std::vector<
     }
   }
   if (!ignored.empty())
-    notes->push_back({LogLevel::kWarn,
-                      "ignoring flags beside the configuration file",
-                      {{"flags", fmt::format("{}", fmt::join(ignored, " "))},
-                       {"keys-to-set-in-the-file", fmt::format("{}", fmt::join(keys, " "))}}});
+    out->notes.push_back({LogLevel::kWarn,
+                          "ignoring flags beside the configuration file",
+                          {{"flags", fmt::format("{}", fmt::join(ignored, " "))},
+                           {"keys-to-set-in-the-file", fmt::format("{}", fmt::join(keys, " "))}}});
   std::vector<std::string> variables = environment;
   std::erase_if(variables,
                 [](const std::string& variable) { return !variable.starts_with("ETCD_RESTORE_"); });
-  KVORUM_RETURN_IF_ERROR(ReadEnvironment(variables, &given, notes));
+  ReadEnvironment(variables, &given, out);
   for (auto& [flag, value] : given) settings->insert_or_assign(flag, std::move(value));
-  return absl::OkStatus();
 }
 
 absl::Status Gather(const CommandLine& command_line, const Sources& sources, const std::string& file,
-                    Settings* settings, std::vector<Note>* notes) {
+                    Settings* settings, Loaded* out) {
   if (!command_line.rest.empty()) {
     return Invalid(fmt::format("{} is not a valid flag", Quoted(command_line.rest[0])));
   }
   if (!file.empty()) {
-    KVORUM_RETURN_IF_ERROR(ReadFile(file, sources, settings, notes));
-    notes->push_back({LogLevel::kInfo,
-                      "loaded server configuration, other configuration command line flags and environment "
-                      "variables will be ignored if provided",
-                      {{"path", file}}});
-    KVORUM_RETURN_IF_ERROR(AddRestoreFlags(command_line, sources.environment, settings, notes));
+    KVORUM_RETURN_IF_ERROR(ReadFile(file, sources, settings, out));
+    out->notes.push_back(
+        {LogLevel::kInfo,
+         "loaded server configuration, other configuration command line flags and environment "
+         "variables will be ignored if provided",
+         {{"path", file}}});
+    AddRestoreFlags(command_line, sources.environment, settings, out);
     KVORUM_RETURN_IF_ERROR(ReadDefaults({"enable-v2", "older-clients"}, sources.environment, settings));
     return ReadVersionLimit(sources.environment, settings);
   }
@@ -372,12 +394,13 @@ absl::Status Gather(const CommandLine& command_line, const Sources& sources, con
     }
     settings->insert_or_assign(flag, std::move(value));
   }
-  KVORUM_RETURN_IF_ERROR(ReadEnvironment(sources.environment, settings, notes));
+  ReadEnvironment(sources.environment, settings, out);
   return ReadDefaults(
       {"data-dir", "listen-client-urls", "advertise-client-urls", "enable-v2", "older-clients"},
       sources.environment, settings);
 }
 
+/// Returns an error if the settings cannot be read at all. The other errors go to `out`.
 absl::Status Build(const CommandLine& command_line, const Sources& sources, Loaded* out) {
   std::string file = command_line.config_file;
   if (file.empty()) {
@@ -385,16 +408,16 @@ absl::Status Build(const CommandLine& command_line, const Sources& sources, Load
       if (NameOf(variable) == "ETCD_CONFIG_FILE") file = ValueOf(variable);
     }
   }
+  Config& config = out->config;
+  config.config_file = file;
   Settings settings;
-  KVORUM_RETURN_IF_ERROR(Gather(command_line, sources, file, &settings, &out->notes));
+  KVORUM_RETURN_IF_ERROR(Gather(command_line, sources, file, &settings, out));
   KVORUM_RETURN_IF_ERROR(ResolveOlderNames(&settings, &out->notes));
   ReplaceDebug(&settings, &out->notes);
   RaiseRaftTimeouts(&settings, &out->notes);
   NoteDeprecations(settings, &out->notes);
 
-  Config& config = out->config;
   for (const auto& [flag, value] : settings) Assign(*flag, value, &config);
-  config.config_file = file;
   const auto given = [&](std::string_view name) { return settings.contains(FindFlag(name)); };
   if (sources.is_called_etcd) {
     if (!given("enable-v2") && !config.serve_discovery) config.enable_v2 = false;
@@ -402,8 +425,8 @@ absl::Status Build(const CommandLine& command_line, const Sources& sources, Load
     if (!given("leave-for-etcd")) config.leave_for_etcd = config.join.empty();
   }
   if (config.tracing && (config.tracing_sampling_rate < 0 || config.tracing_sampling_rate > 1'000'000))
-    return Invalid("--distributed-tracing-sampling-rate must be 0 to 1000000");
-  KVORUM_RETURN_IF_ERROR(SettleV2(given("enable-v2"), &config));
+    Collect(Invalid("--distributed-tracing-sampling-rate must be 0 to 1000000"), out);
+  Collect(SettleV2(given("enable-v2"), &config), out);
   config.voters_given = given("voters");
   if (config.quota_backend_bytes == 0) config.absent_settings.emplace_back("quota-backend-bytes");
   for (const char* name : {"auto-compaction-retention", "auto-maintenance"}) {
@@ -420,15 +443,24 @@ absl::Status Build(const CommandLine& command_line, const Sources& sources, Load
                          !config.discovery_endpoints.empty() || !config.discovery_token.empty();
   if (discovery && !given("initial-cluster")) config.initial_cluster.clear();
   FillEmpty(!file.empty(), &config);
-  KVORUM_RETURN_IF_ERROR(SettleJoin(sources, given, config));
+  if (absl::Status joined = SettleJoin(sources, given, config); !joined.ok()) {
+    Collect(std::move(joined), out);
+    // A valid --join would have derived these URLs, so their absence is no second error.
+    if (!config.join.empty() && config.advertise_client_urls.empty())
+      config.advertise_client_urls = Defaults().advertise_client_urls;
+  }
   if (!config.join.empty() && given("initial-cluster"))
     out->notes.push_back({LogLevel::kWarn, "--initial-cluster has no effect with --join.", {}});
 
-  KVORUM_RETURN_IF_ERROR(Validate(config));
+  for (absl::Status& error : FindErrors(config)) Collect(std::move(error), out);
   NoteEffects(&config, &out->notes);
-  KVORUM_RETURN_IF_ERROR(RefuseNotBuilt(settings));
-  Derive(sources, &config, &out->notes);
-  return InitialCluster(config).status();
+  Collect(RefuseNotBuilt(settings), out);
+  std::vector<Note> derived;
+  Derive(sources, &config, &derived);
+  // They would only distract from an error.
+  if (out->errors.empty()) out->notes.insert(out->notes.end(), derived.begin(), derived.end());
+  Collect(InitialCluster(config).status(), out);
+  return absl::OkStatus();
 }
 
 }  // namespace
@@ -458,7 +490,10 @@ Config Defaults() {
 
 Loaded Load(const CommandLine& command_line, const Sources& sources) {
   Loaded loaded;
-  loaded.status = Build(command_line, sources, &loaded);
+  const absl::Status read = Build(command_line, sources, &loaded);
+  loaded.is_read = read.ok();
+  Collect(read, &loaded);
+  if (!loaded.errors.empty()) loaded.status = loaded.errors.front();
   return loaded;
 }
 

@@ -1,14 +1,16 @@
 #include "base/config/config_file.h"
 
+#include <algorithm>
 #include <charconv>
 #include <cmath>
 #include <map>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_join.h"
-#include "absl/strings/str_replace.h"
 #include "base/check.h"
 #include "base/config/go_text.h"
+#include "base/config/suggestion.h"
 #include "base/config/yaml.h"
 #include "base/status.h"
 
@@ -142,15 +144,35 @@ absl::StatusOr<std::string> TextOf(const Flag& flag, const YamlValue& value) {
   return Unfit(flag, value);
 }
 
-/// The key that was meant by one that the file does not know, as people write it: the flag's name in place of
-/// the file's sections, or the environment's; empty where nothing is like it.
-std::string MeantKey(std::string_view key) {
-  std::string name = absl::StrReplaceAll(absl::AsciiStrToLower(std::string(key)), {{"_", "-"}});
-  if (name.starts_with("etcd-")) name.erase(0, 5);
-  const Flag* const flag = FindFlag(name);
-  if (flag == nullptr || !flag->replaced_by.empty()) return "";
-  if (flag->file_key.empty()) return "--" + name + ", which cannot be set in the file";
-  return std::string(flag->file_key);
+/// Keys that etcd accepts, and whose absence changes nothing that an operator relies on.
+constexpr std::string_view kKeysWithoutEffect[] = {"client-transport-security.skip-client-san-verification",
+                                                   "discovery-config.client.max-recv-bytes",
+                                                   "discovery-config.client.max-request-bytes",
+                                                   "discovery-config.client.secure.server-name",
+                                                   "experimental-snapshot-catch-up-entries",
+                                                   "grpc-additional-server-options"};
+
+/// What to write instead of an unknown key. `meant` is for the log.
+struct Correction {
+  std::string meant{};
+  std::string advice{};
+};
+
+Correction CorrectionOf(const std::string& section, const std::string& key) {
+  if (section == "client-transport-security." && absl::EqualsIgnoreCase(key, "allowed-cn"))
+    return {.advice = "Kvorum restricts clients by allowed-hostname, or by users and roles"};
+  const std::string meant = SimilarKey(section, key);
+  if (const Flag* const flag = FlagNamed(key); flag != nullptr && flag->file_key.empty()) {
+    return {.meant = fmt::format("--{}, which cannot be set in the file", flag->name),
+            .advice = "this flag has no key in the file"};
+  }
+  if (meant.empty()) return {};
+  const size_t dot = meant.rfind('.');
+  const std::string meant_section = meant.substr(0, dot + 1);
+  const std::string place = meant_section == section   ? ""
+                            : dot == std::string::npos ? " at the top level"
+                                                       : " under " + meant.substr(0, dot);
+  return {.meant = meant, .advice = fmt::format("did you mean {}{}?", meant.substr(dot + 1), place)};
 }
 
 /// A bare number counts nanoseconds. One that was meant as days, seconds or milliseconds would delete the
@@ -164,30 +186,10 @@ bool IsMistakenUnit(const Flag& flag, const YamlValue& yaml, const Value& value)
 
 class Reader {
  public:
-  absl::Status ReadSection(const std::string& prefix, const YamlValue::Map& map) {
+  void ReadSection(const std::string& prefix, const YamlValue::Map& map) {
     for (const YamlEntry& entry : map) {
-      const bool nested_in_one = entry.key.find('.') != std::string::npos;
-      const std::string key = prefix + absl::AsciiStrToLower(entry.key);
-      const Keys& known = KnownKeys();
-      if (const auto flag = known.flags.find(key); flag != known.flags.end() && !nested_in_one) {
-        KVORUM_RETURN_IF_ERROR(ReadFlag(*flag->second, entry.value));
-        continue;
-      }
-      const auto section = known.sections.find(key);
-      if (section == known.sections.end() || nested_in_one) {
-        IgnoreKey(prefix, entry);
-        continue;
-      }
-      if (std::holds_alternative<std::monostate>(entry.value.data)) continue;
-      const auto* inner = std::get_if<YamlValue::Map>(&entry.value.data);
-      if (inner == nullptr) {
-        return absl::InvalidArgumentError(
-            fmt::format("invalid {} (line {}): it must contain keys such as '{}'", key, entry.value.line,
-                        section->second));
-      }
-      KVORUM_RETURN_IF_ERROR(ReadSection(key + ".", *inner));
+      if (absl::Status read = ReadEntry(prefix, entry); !read.ok()) errors_.push_back(std::move(read));
     }
-    return absl::OkStatus();
   }
 
   void NoteEmpty() {
@@ -196,20 +198,54 @@ class Reader {
   }
 
   void IgnoreRest(int line) {
-    file_.notes.push_back({LogLevel::kWarn,
-                           "only the first document in the configuration file has an effect",
-                           {{"line", fmt::format("{}", line)}}});
+    file_.notes.push_back(
+        {LogLevel::kWarn,
+         "only the first document in the configuration file has an effect",
+         {{"line", fmt::format("{}", line)}},
+         fmt::format("a second YAML document from line {} on: only the first is read", line)});
   }
 
   ConfigFile Take() { return std::move(file_); }
+  const std::vector<absl::Status>& errors() const { return errors_; }
 
  private:
+  /// A search costs about a thousand comparisons, and a wrong file may have any number of keys.
+  static constexpr size_t kMaxCorrections = 100;
+
+  absl::Status ReadEntry(const std::string& prefix, const YamlEntry& entry) {
+    const bool nested_in_one = entry.key.find('.') != std::string::npos;
+    const std::string key = prefix + absl::AsciiStrToLower(entry.key);
+    const Keys& known = KnownKeys();
+    if (const auto flag = known.flags.find(key); flag != known.flags.end() && !nested_in_one)
+      return ReadFlag(*flag->second, entry.value);
+    const auto section = known.sections.find(key);
+    if (section == known.sections.end() || nested_in_one) {
+      IgnoreKey(prefix, entry);
+      return absl::OkStatus();
+    }
+    if (std::holds_alternative<std::monostate>(entry.value.data)) return absl::OkStatus();
+    const auto* inner = std::get_if<YamlValue::Map>(&entry.value.data);
+    if (inner == nullptr) {
+      return absl::InvalidArgumentError(fmt::format("invalid {} (line {}): it must contain keys such as '{}'",
+                                                    key, entry.value.line, section->second));
+    }
+    ReadSection(key + ".", *inner);
+    return absl::OkStatus();
+  }
+
   void IgnoreKey(const std::string& prefix, const YamlEntry& entry) {
     Note note{LogLevel::kWarn,
               "unknown key in the configuration file has no effect",
               {{"key", prefix + entry.key}, {"line", fmt::format("{}", entry.line)}}};
-    if (std::string meant = MeantKey(entry.key); !meant.empty())
-      note.fields.emplace_back("meant", std::move(meant));
+    if (std::ranges::count(kKeysWithoutEffect, prefix + absl::AsciiStrToLower(entry.key)) > 0) {
+      note.message = "this key of etcd's configuration file has no effect";
+    } else {
+      Correction correction =
+          file_.notes.size() < kMaxCorrections ? CorrectionOf(prefix, entry.key) : Correction();
+      note.mistake = fmt::format("unknown key {} in line {}{}{}", ShownName(entry.key), entry.line,
+                                 correction.advice.empty() ? "" : ": ", correction.advice);
+      if (!correction.meant.empty()) note.fields.emplace_back("meant", std::move(correction.meant));
+    }
     file_.notes.push_back(std::move(note));
   }
 
@@ -226,10 +262,12 @@ class Reader {
                                                     yaml.line));
     }
     if (IsMistakenUnit(flag, yaml, *value)) {
-      file_.notes.push_back({LogLevel::kWarn,
-                             "ignoring a duration that is too short, because a number without a unit means "
-                             "nanoseconds; write it like 30d or 12h",
-                             {{"key", std::string(flag.file_key)}, {"line", fmt::format("{}", yaml.line)}}});
+      file_.notes.push_back(
+          {LogLevel::kWarn,
+           "ignoring a duration that is too short, because a number without a unit means "
+           "nanoseconds; write it like 30d or 12h",
+           {{"key", std::string(flag.file_key)}, {"line", fmt::format("{}", yaml.line)}},
+           fmt::format("{} without a unit in line {}: write it like 30d or 12h", flag.file_key, yaml.line)});
       return absl::OkStatus();
     }
     file_.settings.emplace_back(&flag, *std::move(value));
@@ -237,15 +275,16 @@ class Reader {
   }
 
   ConfigFile file_;
+  std::vector<absl::Status> errors_;
 };
 
 }  // namespace
 
-absl::StatusOr<ConfigFile> ParseConfigFile(std::string_view content) {
+absl::StatusOr<ConfigFile> ParseConfigFile(std::string_view content, std::vector<absl::Status>* errors) {
   KVORUM_ASSIGN_OR_RETURN(const YamlFile yaml, ReadYaml(content));
   Reader reader;
   if (const auto* map = std::get_if<YamlValue::Map>(&yaml.root.data)) {
-    KVORUM_RETURN_IF_ERROR(reader.ReadSection("", *map));
+    reader.ReadSection("", *map);
   } else if (std::holds_alternative<std::monostate>(yaml.root.data)) {
     reader.NoteEmpty();
   } else {
@@ -255,6 +294,8 @@ absl::StatusOr<ConfigFile> ParseConfigFile(std::string_view content) {
         JsonName(yaml.root), yaml.root.line));
   }
   if (yaml.rest_line > 0) reader.IgnoreRest(yaml.rest_line);
+  if (errors == nullptr && !reader.errors().empty()) return reader.errors().front();
+  if (errors != nullptr) errors->insert(errors->end(), reader.errors().begin(), reader.errors().end());
   return reader.Take();
 }
 

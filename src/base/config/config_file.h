@@ -18,6 +18,8 @@ struct ConfigFile {
 
 /// Reads a config file: YAML, of which JSON is a part, as etcd does. Keys count in any letter case; keys
 /// without a value are as if they were not there. Errors: InvalidArgument, one line, with line and key.
-absl::StatusOr<ConfigFile> ParseConfigFile(std::string_view content);
+/// With `errors`, a key with an invalid value is skipped, and its error is appended there.
+absl::StatusOr<ConfigFile> ParseConfigFile(std::string_view content,
+                                           std::vector<absl::Status>* errors = nullptr);
 
 }  // namespace kvorum::config

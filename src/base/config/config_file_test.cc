@@ -71,15 +71,15 @@ TEST(ConfigFile, SaysWhatHasNoEffect) {
   EXPECT_THAT(
       NotesOf("peer-transport-security:\n  peer-cert-file: x\ncert-file: y\nETCD_WAL_DIR: z\n"
               "raft-read-timeout: 1\nsocket-options.reuse-port: true\n"),
-      ElementsAre(
-          "unknown key in the configuration file has no effect key=ETCD_WAL_DIR line=4 meant=wal-dir",
-          "unknown key in the configuration file has no effect key=cert-file line=3 "
-          "meant=client-transport-security.cert-file",
-          "unknown key in the configuration file has no effect "
-          "key=peer-transport-security.peer-cert-file line=2 meant=peer-transport-security.cert-file",
-          "unknown key in the configuration file has no effect key=raft-read-timeout line=5 "
-          "meant=--raft-read-timeout, which cannot be set in the file",
-          "unknown key in the configuration file has no effect key=socket-options.reuse-port line=6"));
+      ElementsAre("unknown key in the configuration file has no effect key=ETCD_WAL_DIR line=4 meant=wal-dir",
+                  "unknown key in the configuration file has no effect key=cert-file line=3 "
+                  "meant=client-transport-security.cert-file",
+                  "unknown key in the configuration file has no effect "
+                  "key=peer-transport-security.peer-cert-file line=2 meant=peer-transport-security.cert-file",
+                  "unknown key in the configuration file has no effect key=raft-read-timeout line=5 "
+                  "meant=--raft-read-timeout, which cannot be set in the file",
+                  "unknown key in the configuration file has no effect key=socket-options.reuse-port line=6 "
+                  "meant=socket-options.reuse-port"));
   EXPECT_THAT(NotesOf("# name: a\n"),
               ElementsAre("the configuration file is empty, so all settings have their defaults"));
   const std::string rest = "only the first document in the configuration file has an effect line=2";

@@ -5,6 +5,7 @@
 #include "base/config/auth_token.h"
 #include "base/config/config.h"
 #include "base/config/go_text.h"
+#include "base/config/log_stream.h"
 #include "base/config/quantities.h"
 #include "base/log.h"
 #include "base/memory_budget.h"
@@ -19,10 +20,6 @@ constexpr uint64_t kMaxRequestBytes = 1 << 30;
 
 absl::Status Invalid(std::string text) { return absl::InvalidArgumentError(text); }
 
-bool IsStream(std::string_view output) {
-  return output == "default" || output == "stderr" || output == "stdout" || output == "systemd/journal";
-}
-
 absl::Status CheckDiagnostics(const Config& config) {
   if (config.logger == "capnslog") return Invalid("--logger=capnslog is removed in v3.5");
   if (config.logger != "zap") return Invalid(fmt::format("unknown logger option {}", Quoted(config.logger)));
@@ -34,7 +31,7 @@ absl::Status CheckDiagnostics(const Config& config) {
   }
   if (config.enable_log_rotation) {
     const std::vector<std::string>& outputs = config.log_outputs;
-    const auto files = outputs.size() - std::count_if(outputs.begin(), outputs.end(), IsStream);
+    const auto files = outputs.size() - std::count_if(outputs.begin(), outputs.end(), IsLogStream);
     if (files > 1 || (files == 0 && outputs.size() == 1)) {
       return Invalid("--log-outputs requires a single file path when --log-rotate-config-json is defined");
     }
@@ -214,8 +211,7 @@ absl::Status CheckTls(const Config& config) {
   if (config.tls_min_version == "TLS1.3" && !config.cipher_suites.empty()) {
     return Invalid("cipher suites cannot be configured when only TLS1.3 is enabled");
   }
-  KVORUM_RETURN_IF_ERROR(CheckClientTls(config));
-  return CheckPeerTls(config);
+  return absl::OkStatus();
 }
 
 absl::Status CheckFeatures(const Config& config) {
@@ -244,21 +240,33 @@ absl::Status CheckFeatures(const Config& config) {
   return absl::OkStatus();
 }
 
+absl::Status CheckClusterState(const Config& config) {
+  if (config.initial_cluster_state == "new" || config.initial_cluster_state == "existing")
+    return absl::OkStatus();
+  return Invalid(fmt::format("unexpected clusterState {}", Quoted(config.initial_cluster_state)));
+}
+
+absl::Status CheckAdvertisesClientUrls(const Config& config) {
+  if (config.listen_client_urls.empty() || !config.advertise_client_urls.empty() || MayBecomeProxy(config))
+    return absl::OkStatus();
+  return Invalid("--advertise-client-urls is required when --listen-client-urls is set explicitly");
+}
+
 }  // namespace
 
+std::vector<absl::Status> FindErrors(const Config& config) {
+  std::vector<absl::Status> errors;
+  for (const auto check :
+       {CheckDiagnostics, CheckUrls, CheckClusterState, CheckDiscovery, CheckTimes, CheckAdvertisesClientUrls,
+        CheckFeatures, CheckTls, CheckClientTls, CheckPeerTls}) {
+    if (absl::Status status = check(config); !status.ok()) errors.push_back(std::move(status));
+  }
+  return errors;
+}
+
 absl::Status Validate(const Config& config) {
-  KVORUM_RETURN_IF_ERROR(CheckDiagnostics(config));
-  KVORUM_RETURN_IF_ERROR(CheckUrls(config));
-  if (config.initial_cluster_state != "new" && config.initial_cluster_state != "existing") {
-    return Invalid(fmt::format("unexpected clusterState {}", Quoted(config.initial_cluster_state)));
-  }
-  KVORUM_RETURN_IF_ERROR(CheckDiscovery(config));
-  KVORUM_RETURN_IF_ERROR(CheckTimes(config));
-  if (!config.listen_client_urls.empty() && config.advertise_client_urls.empty() && !MayBecomeProxy(config)) {
-    return Invalid("--advertise-client-urls is required when --listen-client-urls is set explicitly");
-  }
-  KVORUM_RETURN_IF_ERROR(CheckFeatures(config));
-  return CheckTls(config);
+  const std::vector<absl::Status> errors = FindErrors(config);
+  return errors.empty() ? absl::OkStatus() : errors.front();
 }
 
 absl::StatusOr<Retention> AutoCompaction(const Config& config) {

@@ -10,6 +10,7 @@
 #include <optional>
 
 #include "absl/strings/escaping.h"
+#include "absl/strings/match.h"
 #include "base/check.h"
 #include "base/config/go_text.h"
 #include "base/status.h"
@@ -179,7 +180,10 @@ class Parser {
     node->text = reinterpret_cast<const char*>(event_.data.alias.anchor);
     const auto target = anchors_.find(node->text);
     if (target == anchors_.end()) {
-      return ErrorAt(node->line, fmt::format("unknown anchor '{}' referenced", node->text));
+      // A password that begins with an asterisk looks like an alias.
+      const bool is_secret = absl::EqualsIgnoreCase(KeyOn(node->line), "password");
+      return ErrorAt(node->line,
+                     fmt::format("unknown anchor '{}' referenced", is_secret ? "***" : node->text));
     }
     node->children.push_back(target->second);
     return node;

@@ -14,6 +14,7 @@ kvorum_library(cmd_kvorum COLD
     adopt_shell.cc
     adopt_systemctl.cc
     bus_errors.cc
+    check_config.cc
     command_errors.cc
     gateway_command.cc
     grpc_proxy_command.cc

@@ -1,3 +1,4 @@
+#include <algorithm>
 #include <iostream>
 
 #include "base/config/config.h"
@@ -7,6 +8,7 @@
 #include "base/standard_streams.h"
 #include "base/status.h"
 #include "cmd/kvorum/adopt_command.h"
+#include "cmd/kvorum/check_config.h"
 #include "cmd/kvorum/command_errors.h"
 #include "cmd/kvorum/gateway_command.h"
 #include "cmd/kvorum/grpc_proxy_command.h"
@@ -59,7 +61,8 @@ int RunMemberOrProxy(const config::Config& config, JsonLogger& logger, std::vect
   }
   const absl::StatusOr<bool> is_proxy = IsProxyMode(config, PosixEnv(), logger);
   if (!is_proxy.ok()) {
-    KVORUM_LOG(logger, kFatal, "failed to start etcd", {"error", std::string(is_proxy.status().message())});
+    KVORUM_LOG(logger, kFatal, "failed to start the member",
+               {"error", std::string(is_proxy.status().message())});
     return kExitFailure;
   }
   return *is_proxy ? RunProxy(config, logger) : RunMember(config, logger, std::move(arguments), restart);
@@ -96,6 +99,7 @@ int Run(const std::vector<std::string>& arguments) {
                                                              .is_local = server::IsLocalHost,
                                                              .sources_towards = server::SourcesTowards,
                                                              .is_called_etcd = IsCalledEtcd(arguments)});
+  if (command_line->check_config) return CheckConfig(loaded);
   absl::StatusOr<std::unique_ptr<JsonLogger>> logger =
       OpenLogger(loaded.status.ok() ? loaded.config : config::Defaults());
   if (!logger.ok()) {
@@ -107,7 +111,7 @@ int Run(const std::vector<std::string>& arguments) {
   for (const config::Note& note : loaded.notes) WriteNote(note, **logger);
   if (loaded.status.ok()) return RunMemberOrProxy(loaded.config, **logger, shown, restart);
   const std::string error(loaded.status.message());
-  const bool said = !loaded.notes.empty() && loaded.notes.back().level == LogLevel::kFatal;
+  const bool said = std::ranges::count(loaded.notes, LogLevel::kFatal, &config::Note::level) > 0;
   // etcd says it so of a config file's URL: no log line.
   if (error.starts_with("unexpected error setting up")) return Fail(loaded.status, **logger);
   if (!said) {

@@ -143,7 +143,7 @@ class MemberProcess {
       return RunProxy(config_, logger_);
     }
     if (server::ExplainDiscoveryFailure(config_, status, logger_)) return kExitFailure;
-    KVORUM_LOG(logger_, kFatal, "failed to start etcd", {"error", Explained(status)});
+    KVORUM_LOG(logger_, kFatal, "failed to start the member", {"error", Explained(status)});
     return HasTag(status, StatusTag::kForcedOut) ? ExitAsRemoved() : kExitFailure;
   }
 

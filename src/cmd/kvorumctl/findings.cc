@@ -11,6 +11,7 @@
 #include "fmt/format.h"
 #include "node/health/member_problems.h"
 #include "node/health/setting_advice.h"
+#include "node/health/summary.h"
 
 namespace kvorum::ctl {
 namespace {
@@ -110,6 +111,28 @@ class ProbeFindings {
   std::vector<Problem>& problems_;
 };
 
+/// Only a note, because the cluster cannot see snapshots that are saved elsewhere.
+void NoteMissingBackup(const health::ClusterHealth& health, std::vector<Problem>& problems) {
+  const health::MemberHealth* const leader = health.leader();
+  if (leader == nullptr || !leader->report || !leader->report->vitals) return;
+  if (leader->report->vitals->awaits_base_backup) {
+    return problems.push_back(
+        {Code::kNoBackup, Severity::kNote, MemberId(0), "the archive has no base backup yet",
+         "The leader is about to write one. Run `kvorumctl doctor` again to see the result."});
+  }
+  const auto lacks_archive = [](const health::MemberHealth& member) {
+    return member.versions && !member.versions->kvorum.empty() && member.report && member.report->vitals &&
+           member.report->vitals->lacks_archive;
+  };
+  if (!std::ranges::all_of(health.members, lacks_archive) ||
+      health::Contains(problems, Code::kArchiveStopped))
+    return;
+  problems.push_back({Code::kNoBackup, Severity::kNote, MemberId(0),
+                      "the cluster has no archive, so its changes are not backed up",
+                      fmt::format("Restart the members with {}, or save snapshots on a schedule.",
+                                  health::SettingFor(health, "archive"))});
+}
+
 }  // namespace
 
 std::string NameOf(const MemberProbe& probe) {
@@ -162,17 +185,19 @@ std::vector<Problem> Examine(const health::ClusterHealth& health, const std::vec
   const bool are_others_reached = std::ranges::any_of(probes, [&health](const MemberProbe& other) {
     return other.error.empty() && other.member.id() != health.local.id.value();
   });
-  for (const MemberProbe& probe : probes) {
-    const health::MemberHealth* const seen = health.Find(MemberId(probe.member.id()));
-    if (seen == nullptr) continue;
-    if (probe.error.empty()) {
-      ProbeFindings(probe, &problems).Reached(*seen);
+  for (const health::MemberHealth* seen : health::ByName(health)) {
+    const auto probe =
+        std::ranges::find(probes, seen->id.value(), [](const MemberProbe& one) { return one.member.id(); });
+    if (probe == probes.end()) continue;
+    if (probe->error.empty()) {
+      ProbeFindings(*probe, &problems).Reached(*seen);
     } else if (health.IsHealthy(*seen)) {
-      ProbeFindings(probe, &problems).Unreached(*seen, are_others_reached);
+      ProbeFindings(*probe, &problems).Unreached(*seen, are_others_reached);
     }
   }
   if (std::optional<Problem> older = ExamineOlderClients(health, probes))
     problems.push_back(*std::move(older));
+  NoteMissingBackup(health, problems);
   health::SortBySeverity(problems);
   return problems;
 }

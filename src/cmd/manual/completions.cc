@@ -52,9 +52,11 @@ std::string Described(std::string_view text) {
 
 std::vector<CompletedCommand> KvorumCommands() {
   CompletedCommand member{.name = "", .summary = "", .flags = {}};
-  member.flags = {{.name = "config-file", .help = "Read all settings from this file.", .choices = {}},
-                  {.name = "version", .help = "Print the version.", .is_switch = true, .choices = {}},
-                  {.name = "help", .help = "Print all flags.", .is_switch = true, .choices = {}}};
+  member.flags = {
+      {.name = "config-file", .help = "Read all settings from this file.", .choices = {}},
+      {.name = "check-config", .help = "Check the settings, and exit.", .is_switch = true, .choices = {}},
+      {.name = "version", .help = "Print the version.", .is_switch = true, .choices = {}},
+      {.name = "help", .help = "Print all flags.", .is_switch = true, .choices = {}}};
   for (const config::FlagSection& section : config::FlagSections()) {
     if (section.title.empty()) continue;
     for (const config::Flag& flag : section.flags) {

@@ -86,6 +86,7 @@ std::string KvorumPage() {
       .Example(
           "kvorum [flags]\n"
           "kvorum --config-file FILE\n"
+          "kvorum --check-config [--config-file FILE | flags]\n"
           "kvorum adopt [--yes | --back]\n"
           "kvorum gateway start [flags]\n"
           "kvorum grpc-proxy start [flags]");
@@ -104,6 +105,8 @@ std::string KvorumPage() {
       .Item("--config-file", "path",
             "Read all settings from this file (see kvorum.yaml(5)). Other flags and environment variables "
             "are then ignored.")
+      .Item("--check-config", "",
+            "Check the settings and the files that they name, and exit. Changes nothing.")
       .Item("--version", "", "Print the version of the etcd API and the version of Kvorum.")
       .Item("-h, --help", "", "Print all flags.");
   for (const FlagSection& section : ShownSections()) {

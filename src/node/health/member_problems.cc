@@ -3,8 +3,10 @@
 #include <algorithm>
 #include <string>
 
+#include "base/counted.h"
 #include "base/human_bytes.h"
 #include "base/manual.h"
+#include "base/shell_word.h"
 #include "fmt/format.h"
 #include "node/health/cluster_settings.h"
 #include "node/health/problems.h"
@@ -30,6 +32,18 @@ bool IsOutOfSpace(const ClusterHealth& health) {
   return std::ranges::count(health.alarms, "NOSPACE", &Alarm::name) > 0;
 }
 
+std::string CheckCommand(const Profile& member) {
+  return fmt::format("`kvorum --check-config{}`",
+                     member.config_file.empty() ? "" : " --config-file " + ShellWord(member.config_file));
+}
+
+/// Whether the leader compacts, defragments and disarms the alarm by itself once keys are deleted.
+bool LeaderFreesSpace(const ClusterHealth& health) {
+  return !health.is_paused() && FindMemberWithoutSettings(health) == nullptr &&
+         SettingInForce(health, settings::kAutoMaintenance).value_or(0) != 0 &&
+         SettingInForce(health, settings::kRetention) == 0;
+}
+
 class MemberProblems {
  public:
   MemberProblems(const ClusterHealth& health, const MemberHealth& member, std::vector<Problem>* problems)
@@ -49,9 +63,11 @@ class MemberProblems {
     Data(report);
     Database(report);
     FreeSpace(report);
+    IgnoredSettings(report.profile);
     if (!report.vitals) return;
     Latency(*report.vitals);
     Process(*report.vitals);
+    TlsFiles(*report.vitals);
     // A member that is starting has not checked the archive yet.
     if (!report.is_starting) Archive(*report.vitals);
   }
@@ -191,6 +207,27 @@ class MemberProblems {
     judge("WAL disk", report.disks.wal_free_bytes, report.disks.wal_growth_bytes);
   }
 
+  void IgnoredSettings(const Profile& profile) {
+    for (const std::string& setting : profile.ignored_settings) {
+      Add(Code::kSettingIgnored, Severity::kWarning, fmt::format("{} ignores {}", name_, setting),
+          fmt::format("Correct {}, and restart the member. {} finds such mistakes beforehand.",
+                      profile.config_file.empty() ? "the member's settings"
+                                                  : "the configuration file " + profile.config_file,
+                      CheckCommand(profile)));
+    }
+  }
+
+  void TlsFiles(const Vitals& vitals) {
+    for (const std::string& side : vitals.rejected_tls_files) {
+      Add(Code::kTlsFilesRejected, Severity::kWarning,
+          fmt::format(
+              "{} cannot load the changed TLS files of its {} port, and keeps using the previous ones", name_,
+              side == "peer" ? "peer" : "client"),
+          fmt::format("Correct the file before the member restarts. The server log and {} name the file.",
+                      CheckCommand(member_.profile())));
+    }
+  }
+
   void Latency(const Vitals& vitals) {
     const auto add = [this](Severity severity, std::string_view what, double seconds) {
       Add(Code::kDiskSlow, severity,
@@ -245,7 +282,7 @@ class MemberProblems {
   }
 
   void Archive(const Vitals& vitals) {
-    if (vitals.is_archive_failing) {
+    if (vitals.is_archive_failing && !vitals.awaits_base_backup) {
       Add(Code::kArchiveFailing, &member_ == health_.leader() ? Severity::kCritical : Severity::kWarning,
           fmt::format("the archive of {} is failing", name_),
           "Check the server log, and that the member can write to the archive's location. Save a snapshot in "
@@ -285,16 +322,18 @@ void AddMemberProblems(const ClusterHealth& health, const MemberHealth& member,
 std::string RemedyForFullDatabase(const ClusterHealth& health) {
   return fmt::format(
       "To keep all keys and old revisions, {}{}.\n"
-      "To free space instead, delete the keys that you do not need. The next steps discard all old "
-      "revisions, "
-      "and may report errors about members that are down.",
+      "To free space instead, delete the keys that you do not need. {}",
       FindMemberWithoutSettings(health) == nullptr
           ? "raise the quota with `kvorumctl settings set quota-backend-bytes SIZE`"
           : "restart all members with a higher " + SettingFor(health, settings::kQuota),
-      IsOutOfSpace(health) ? ", and run `kvorumctl alarm disarm`" : "");
+      IsOutOfSpace(health) ? ", and run `kvorumctl alarm disarm`" : "",
+      LeaderFreesSpace(health)
+          ? "The leader then frees their space, and discards old revisions as needed."
+          : "The next steps discard all old revisions, and may report errors about members that are down.");
 }
 
 std::vector<std::string> CommandsForFullDatabase(const ClusterHealth& health) {
+  if (LeaderFreesSpace(health)) return {};
   std::vector<std::string> commands = {kCompactCommand, kDefragCommand};
   if (IsOutOfSpace(health)) commands.emplace_back("kvorumctl alarm disarm");
   return commands;
@@ -345,7 +384,7 @@ std::optional<Problem> FindCertificateProblem(std::string_view kind, const Vital
                                                     : "the certificate";
   const std::string when = seconds_left < 0      ? "has expired"
                            : seconds_left < kDay ? "expires within a day"
-                                                 : fmt::format("expires in {} days", seconds_left / kDay);
+                                                 : "expires in " + Counted(seconds_left / kDay, "day");
   return Problem{Code::kCertificateExpires,
                  seconds_left < std::min(7 * kDay, lifetime / 10) ? Severity::kCritical : Severity::kWarning,
                  MemberId(0), fmt::format("{} of {} {}", what, owner_name, when),

@@ -163,6 +163,15 @@ std::vector<Row> RowsOfMember() {
        [](auto&, auto& m2) { m2.vitals->certificates["peer"] = {-1}; },
        {"critical certificate-expires 2"}},
       {"VVV", [](auto&, auto& m2) { m2.vitals->is_archive_failing = true; }, {"warning archive-failing 2"}},
+      {"VVV",
+       [](auto&, auto& m2) { m2.vitals->is_archive_failing = m2.vitals->awaits_base_backup = true; },
+       {}},
+      {"VVV",
+       [](auto&, auto& m2) { m2.profile.ignored_settings = {"a key"}; },
+       {"warning setting-ignored 2"}},
+      {"VVV",
+       [](auto&, auto& m2) { m2.vitals->rejected_tls_files = {"peer"}; },
+       {"warning tls-files-rejected 2"}},
       {"VVV", [](auto&, auto& m2) { m2.vitals->archive_lag = 100; }, {"warning archive-behind 2"}},
       {"VVV",
        [](auto&, auto& m2) { m2.vitals->is_archive_cut_short = true; },
@@ -231,6 +240,21 @@ TEST(Problems, NameTheRoleAndTellEqualNamesApart) {
   EXPECT_THAT(
       FindProblems(health),
       ElementsAre(::testing::Field(&Problem::what, "the replica m2 (4) is unreachable: connection refused")));
+}
+
+TEST(Problems, ComeInTheOrderOfTheMembersNames) {
+  ClusterHealth health = HealthyCluster("VVV");
+  health.members[0].name = "m10";
+  for (MemberHealth& member : health.members) member.report->vitals->is_v2_open = true;
+  EXPECT_THAT(Listed(health), ElementsAre("warning v2-open 2", "warning v2-open 3", "warning v2-open 1"));
+}
+
+TEST(Problems, AFullDatabaseNeedsCommandsUnlessTheLeaderFreesSpace) {
+  ClusterHealth health = HealthyCluster("VVV");
+  health.alarms = {{MemberId(2), "NOSPACE"}};
+  EXPECT_THAT(FindProblems(health).front().commands, IsEmpty());
+  health.settings.Set(settings::kPaused, {.number = 1});
+  EXPECT_EQ(FindProblems(health).front().commands.size(), 3u);
 }
 
 TEST(Problems, ACertificatesUrgencyDependsOnItsLifetime) {

@@ -4,6 +4,7 @@
 #include <chrono>
 
 #include "base/utf8.h"
+#include "fmt/format.h"
 #include "node/health/problems.h"
 #include "node/health/summary.h"
 #include "store/settings/quota_rules.h"
@@ -78,6 +79,8 @@ void Encode(const Vitals& vitals, kvorumpb::Vitals& encoded) {
   encoded.set_older_clients_idle(vitals.older_clients_idle);
   encoded.set_compresses(vitals.compresses);
   encoded.set_is_archive_failing(vitals.is_archive_failing);
+  encoded.set_awaits_base_backup(vitals.awaits_base_backup);
+  for (const std::string& side : vitals.rejected_tls_files) encoded.add_rejected_tls_files(side);
   encoded.set_is_archive_cut_short(vitals.is_archive_cut_short);
   encoded.set_lacks_archive(vitals.lacks_archive);
   encoded.set_is_peer_issuer_valid(vitals.is_peer_issuer_valid);
@@ -109,6 +112,7 @@ Vitals Decode(const kvorumpb::Vitals& encoded) {
                 .older_clients_idle = encoded.older_clients_idle(),
                 .compresses = encoded.compresses(),
                 .is_archive_failing = encoded.is_archive_failing(),
+                .awaits_base_backup = encoded.awaits_base_backup(),
                 .is_archive_cut_short = encoded.is_archive_cut_short(),
                 .lacks_archive = encoded.lacks_archive(),
                 .archive_lag = encoded.archive_lag(),
@@ -117,6 +121,7 @@ Vitals Decode(const kvorumpb::Vitals& encoded) {
                 .fullest_prefix_percent = encoded.fullest_prefix_percent()};
   for (const auto& certificate : encoded.certificates())
     vitals.certificates[certificate.kind()] = {certificate.seconds_left(), certificate.lifetime_seconds()};
+  vitals.rejected_tls_files = {encoded.rejected_tls_files().begin(), encoded.rejected_tls_files().end()};
   return vitals;
 }
 
@@ -189,6 +194,17 @@ void AddReport(const kvorumpb::MemberReport& encoded, MemberHealth& member) {
 
 }  // namespace
 
+std::vector<std::string> Abridged(std::vector<std::string> ignored_settings) {
+  constexpr size_t kMaxSettings = 8;
+  constexpr size_t kMaxBytes = 200;
+  if (const size_t count = ignored_settings.size(); count > kMaxSettings) {
+    ignored_settings.resize(kMaxSettings);
+    ignored_settings.back() = fmt::format("{} more settings", count - kMaxSettings + 1);
+  }
+  for (std::string& setting : ignored_settings) setting.resize(std::min(setting.size(), kMaxBytes));
+  return ignored_settings;
+}
+
 kvorumpb::Profile EncodeProfile(const Profile& profile) {
   kvorumpb::Profile encoded;
   for (const std::string& url : profile.peer_urls) encoded.add_peer_urls(ToUtf8(url));
@@ -206,25 +222,28 @@ kvorumpb::Profile EncodeProfile(const Profile& profile) {
   for (const std::string& name : profile.absent_flags) encoded.add_absent_flags(name);
   encoded.set_config_file(ToUtf8(profile.config_file));
   encoded.set_enforces_prefix_quotas(profile.enforces_prefix_quotas);
+  for (const std::string& setting : profile.ignored_settings) encoded.add_ignored_settings(ToUtf8(setting));
   return encoded;
 }
 
 Profile DecodeProfile(const kvorumpb::Profile& encoded) {
-  return {.peer_urls = {encoded.peer_urls().begin(), encoded.peer_urls().end()},
-          .zone = encoded.zone(),
-          .leader_priority = encoded.leader_priority(),
-          .is_replica = encoded.is_replica(),
-          .voters = encoded.voters(),
-          .maintains_space = encoded.maintains_space(),
-          .are_voters_given = encoded.are_voters_given(),
-          .retention = encoded.has_retention() && encoded.retention() == 0 ? settings::kUnknownRetention
-                                                                           : encoded.retention(),
-          .quota_bytes = encoded.quota_bytes(),
-          .is_after_0_2 = encoded.is_after_0_2(),
-          .absent_flags = {encoded.absent_flags().begin(), encoded.absent_flags().end()},
-          .config_file = encoded.config_file(),
-          .enforces_prefix_quotas = encoded.enforces_prefix_quotas(),
-          .is_shadow = encoded.is_shadow()};
+  return {
+      .peer_urls = {encoded.peer_urls().begin(), encoded.peer_urls().end()},
+      .zone = encoded.zone(),
+      .leader_priority = encoded.leader_priority(),
+      .is_replica = encoded.is_replica(),
+      .voters = encoded.voters(),
+      .maintains_space = encoded.maintains_space(),
+      .are_voters_given = encoded.are_voters_given(),
+      .retention = encoded.has_retention() && encoded.retention() == 0 ? settings::kUnknownRetention
+                                                                       : encoded.retention(),
+      .quota_bytes = encoded.quota_bytes(),
+      .is_after_0_2 = encoded.is_after_0_2(),
+      .absent_flags = {encoded.absent_flags().begin(), encoded.absent_flags().end()},
+      .config_file = encoded.config_file(),
+      .enforces_prefix_quotas = encoded.enforces_prefix_quotas(),
+      .ignored_settings = Abridged({encoded.ignored_settings().begin(), encoded.ignored_settings().end()}),
+      .is_shadow = encoded.is_shadow()};
 }
 
 kvorumpb::MemberReport EncodeReport(const MemberHealth& member) {

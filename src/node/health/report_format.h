@@ -16,6 +16,9 @@ inline constexpr int64_t kEndOfTime = int64_t{1} << 60;
 /// The result has no measurements.
 kvorumpb::MemberReport EncodeReport(const MemberHealth& member);
 Report DecodeReport(const kvorumpb::MemberReport& encoded);
+/// Bounds the number and length of Profile::ignored_settings, which travel with every report.
+std::vector<std::string> Abridged(std::vector<std::string> ignored_settings);
+
 kvorumpb::Profile EncodeProfile(const Profile& profile);
 Profile DecodeProfile(const kvorumpb::Profile& encoded);
 

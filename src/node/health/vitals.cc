@@ -20,18 +20,21 @@ constexpr std::string_view kOlderClientCalls = "kvorum_older_clients_calls_total
 constexpr std::string_view kOlderClientsIdle = "kvorum_older_clients_idle_seconds";
 constexpr std::string_view kCompresses = "kvorum_database_compresses";
 constexpr std::string_view kArchiveFailing = "kvorum_archive_failing";
+constexpr std::string_view kAwaitsBaseBackup = "kvorum_archive_awaits_base_backup";
 constexpr std::string_view kArchiveCutShort = "kvorum_archive_cut_short";
 constexpr std::string_view kArchiveLag = "kvorum_archive_lag_seconds";
 constexpr std::string_view kExpiry = "kvorum_certificate_expiry_timestamp_seconds";
 constexpr std::string_view kLifetime = "kvorum_certificate_lifetime_seconds";
+constexpr std::string_view kRejectedFiles = "kvorum_certificate_files_rejected";
 constexpr std::string_view kRefusedConnections = "kvorum_connections_refused_total";
 constexpr std::string_view kPrefixQuotaRules = "kvorum_prefix_quota_rules";
 constexpr std::string_view kFullestPrefix = "kvorum_prefix_quota_max_used_percent";
 constexpr std::string_view kAll[] = {
-    kLifetime,        kRefusedConnections, kSyncs,         kCommits,          kRefused,
-    kOpenFiles,       kMaxFiles,           kAwaitsRepair,  kV2Open,           kCompresses,
-    kArchiveFailing,  kArchiveLag,         kExpiry,        kKeepsFiles,       kImportedBytes,
-    kArchiveCutShort, kPrefixQuotaRules,   kFullestPrefix, kOlderClientCalls, kOlderClientsIdle};
+    kLifetime,         kRefusedConnections, kSyncs,         kCommits,          kRefused,
+    kOpenFiles,        kMaxFiles,           kAwaitsRepair,  kV2Open,           kCompresses,
+    kArchiveFailing,   kArchiveLag,         kExpiry,        kKeepsFiles,       kImportedBytes,
+    kArchiveCutShort,  kPrefixQuotaRules,   kFullestPrefix, kOlderClientCalls, kOlderClientsIdle,
+    kAwaitsBaseBackup, kRejectedFiles};
 
 // With fewer observations, a single slow one would decide.
 constexpr double kEnoughForMean = 5;
@@ -65,6 +68,7 @@ Vitals ReadVitals(const Samples& now, const Samples* before, WallTime time) {
                 .older_clients_idle = now.Sum(kOlderClientsIdle),
                 .compresses = now.Sum(kCompresses) > 0,
                 .is_archive_failing = now.Sum(kArchiveFailing) > 0,
+                .awaits_base_backup = now.Sum(kAwaitsBaseBackup) > 0,
                 .is_archive_cut_short = now.Sum(kArchiveCutShort) > 0,
                 .lacks_archive = !now.Has(kArchiveLag),
                 .archive_lag = now.Sum(kArchiveLag),
@@ -80,6 +84,10 @@ Vitals ReadVitals(const Samples& now, const Samples* before, WallTime time) {
     };
     vitals.certificates[kind] = {.seconds_left = read(kExpiry) - seconds,
                                  .lifetime_seconds = read(kLifetime)};
+  }
+  for (const std::string& side : now.LabelsOf(kRejectedFiles, "certificate")) {
+    if (now.Sum(fmt::format(R"({}{{certificate="{}"}})", kRejectedFiles, side)) > 0)
+      vitals.rejected_tls_files.push_back(side);
   }
   return vitals;
 }

@@ -4,10 +4,12 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "base/config/time_text.h"
+#include "base/piped_input.h"
 #include "base/status.h"
 #include "fmt/format.h"
 #include "operations/archive/format/catalog.h"
 #include "operations/archive/format/condition.h"
+#include "operations/archive/format/encryption.h"
 #include "operations/restore/restore.h"
 
 namespace kvorum::restore {
@@ -87,6 +89,14 @@ void WarnOfUnusedArchive(const config::Config& config, const Ports& ports) {
 }
 
 }  // namespace
+
+absl::Status CheckRestoreFlags(const config::Config& config, const Ports& ports) {
+  KVORUM_RETURN_IF_ERROR(GoalOf(config, {}, ports.clock).status());
+  if (!config.restore_key_file.empty() && !absl::EqualsIgnoreCase(config.restore_key_file, "none"))
+    KVORUM_RETURN_IF_ERROR(
+        archive::ReadKeys(ports.env, Rereadable(config.restore_key_file), "--restore-key-file").status());
+  return archive::ParseLocation(config.restore_from).status();
+}
 
 absl::Status RestoreAtStart(const config::Config& config, const Ports& ports, const bootstrap::Place& place) {
   WarnOfUnusedArchive(config, ports);

@@ -36,6 +36,7 @@ MOVED_ELSEWHERE = {
     "src/node/peer/snapshot_test.cc": "etcd_network_snapshot_receive_failures etcd_network_snapshot_send_failures",
     "tests/e2e/autopilot/autopilot_test.py": "kvorum_live_data_bytes",
     "tests/e2e/backup/restore_choices_test.py": "kvorum_database_compresses",
+    "tests/e2e/backup/write_check_test.py": "kvorum_archive_awaits_base_backup",
     "tests/e2e/observability/status_test.py": "kvorum_cluster_paused",
     "tests/e2e/observability/tracing_test.py": "kvorum_tracing_dropped_spans_total kvorum_tracing_sent_spans_total",
     "tests/e2e/overload/memory_test.py": "kvorum_client_memory_limit_bytes kvorum_memory_budget_bytes",
@@ -279,7 +280,7 @@ def a_migration_with_a_corrupt_member(new_cluster, scraper):
     scraper.wait(members.members)
 
 
-@moves("kvorum_certificate_expiry_timestamp_seconds kvorum_certificate_lifetime_seconds")
+@moves("kvorum_certificate_expiry_timestamp_seconds kvorum_certificate_files_rejected kvorum_certificate_lifetime_seconds")
 def a_renewed_certificate(new_cluster, scraper):
     members = new_cluster(["kvorum"])
     (member,) = members.members
@@ -289,6 +290,8 @@ def a_renewed_certificate(new_cluster, scraper):
     members.start(extra=[f"--peer-cert-file={certificate}", f"--peer-key-file={key}"])
     scraper.scrape(member)
     authority.make("peer", "IP:127.0.0.1", days=6)
+    scraper.wait([member], "kvorum_certificate_lifetime_seconds")
+    Path(certificate).write_text("not PEM")
     scraper.wait([member])
 
 

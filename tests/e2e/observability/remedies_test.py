@@ -85,7 +85,7 @@ class Site(contextlib.ExitStack):
         found = json.loads(said)["findings"] if said else None
         print([(one["code"], one["what"]) for one in found or []], flush=True)
         for one in found if found and self.is_packaged else ():
-            text = re.sub(r"`kvorum(ctl|utl) [^`]*`", "", one["what"] + one["advice"])
+            text = re.sub(r"`kvorum(ctl|utl| --check-config) [^`]*`", "", one["what"] + one["advice"])
             assert "set them as keys in" in text or not set(re.findall(r"--[a-z-]+", text)) - {"--endpoints"}, f"the members would ignore this flag: {one}"
         return found
 
@@ -462,6 +462,37 @@ def an_old_certificate(site):
     site.start()
     yield
     authority.make("peer", "IP:127.0.0.1", days=6)
+
+
+@row("tls-files-rejected")
+def a_broken_certificate_file(site):
+    (member,) = site.make("k", peer_tls=False)
+    authority = Authority(site.cluster.folder, "own-ca")
+    certificate, key = authority.make("peer", "IP:127.0.0.1")
+    member.peer_scheme = "https"
+    member.flags += [f"--peer-cert-file={certificate}", f"--peer-key-file={key}"]
+    site.start()
+    Path(certificate).write_text("not PEM")
+    yield
+    authority.make("peer", "IP:127.0.0.1")
+
+
+@row("setting-ignored")
+def a_misspelled_setting(site):
+    (member,) = site.make("k")
+    member.flags += ["--snapshot-cuont=5"] * site.is_packaged
+    member.environment = {"ETCD_SNAPSHOT_CUONT": "5"}
+    site.start()
+    yield
+    member.flags, member.environment = [flag for flag in member.flags if "cuont" not in flag], {}
+    site.restart(member)
+
+
+@row("no-backup")
+def no_archive(site):
+    (member,) = site.start("k")
+    yield
+    site.restart(member, f"--archive={site.cluster.folder}/archive")
 
 
 def archiving(site):

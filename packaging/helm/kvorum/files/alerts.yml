@@ -270,7 +270,7 @@ groups:
         labels: { severity: warning, source: problems }
         annotations:
           summary: "The archive of {{ $labels.instance }} is failing"
-          description: "The member cannot reach the archive, or the archive has no usable base backup. `kvorumctl doctor` says why."
+          description: "The member cannot read or write the archive, or the archive has no usable base backup. `kvorumctl doctor` says why."
           docs: the-archive-is-behind
           manual: See "The archive is behind" in share/doc/kvorum/manual/guide/troubleshooting.md
 
@@ -295,7 +295,7 @@ groups:
           manual: See "The archive is behind" in share/doc/kvorum/manual/guide/troubleshooting.md
 
       - alert: KvorumProblem
-        expr: kvorum_problem_severity{code=~"few-voters|flag-differs|plaintext-peers|members-apart|member-starting|member-not-voting|database-fragmented|v2-open|files-kept"} >= 2
+        expr: kvorum_problem_severity{code=~"few-voters|flag-differs|plaintext-peers|members-apart|member-starting|member-not-voting|database-fragmented|v2-open|files-kept|setting-ignored|tls-files-rejected"} >= 2
         for: 1h
         labels: { severity: warning, source: problems }
         annotations:
@@ -450,6 +450,6 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The archive of {{ $labels.instance }} is failing"
-          description: "The member cannot reach the archive, or the archive has no usable base backup. `kvorumctl doctor` says why."
+          description: "The member cannot read or write the archive, or the archive has no usable base backup. `kvorumctl doctor` says why."
           docs: the-archive-is-behind
           manual: See "The archive is behind" in share/doc/kvorum/manual/guide/troubleshooting.md

@@ -276,6 +276,7 @@ SslContext::Loaded SslContext::Current() const {
                {"key-file", options_.key_file}, {"trusted-ca-file", options_.trusted_ca_file},
                {"crl-file", options_.crl_file});
   } else {
+    current_.is_outdated = true;
     KVORUM_LOG(*options_.logger, kWarn, "failed to read changed TLS files; still using the previous ones",
                {"error", std::string(loaded.status().message())});
   }

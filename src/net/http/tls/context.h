@@ -48,6 +48,7 @@ class SslContext final : public TlsContext {
   }
   Side side() const { return side_; }
   Expiry expiry() const { return Current().expiry; }
+  bool has_rejected_files() const { return Current().is_outdated; }
 
   /// ALPN in its wire format, by preference.
   std::string_view protocols() const {
@@ -60,6 +61,7 @@ class SslContext final : public TlsContext {
     std::shared_ptr<SSL_CTX> context;
     std::shared_ptr<const RevokedSerials> revoked;
     Expiry expiry;
+    bool is_outdated = false;  ///< the files have changed since, and cannot be loaded
   };
 
   /// File metadata, for detecting changes.

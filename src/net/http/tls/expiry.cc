@@ -41,6 +41,10 @@ bool HasSigned(const X509* ca, X509* certificate) {
 
 }  // namespace
 
+bool HasRejectedFiles(const TlsContext& context) {
+  return static_cast<const SslContext&>(context).has_rejected_files();
+}
+
 Expiry ExpiryOf(const TlsContext& context) { return static_cast<const SslContext&>(context).expiry(); }
 
 ExpiryTime Earlier(ExpiryTime a, ExpiryTime b) { return a && b ? std::min(a, b) : std::max(a, b); }

@@ -26,6 +26,8 @@ struct Expiry {
 
 /// Reloads changed files, so that the result applies to the next connection.
 Expiry ExpiryOf(const TlsContext& context);
+/// Whether the context keeps using earlier files, because the present ones cannot be loaded.
+bool HasRejectedFiles(const TlsContext& context);
 
 ExpiryTime Earlier(ExpiryTime a, ExpiryTime b);
 /// Either may be null.

@@ -1,0 +1,271 @@
+#include "cmd/kvorum/check_config.h"
+
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <cstring>
+#include <filesystem>
+#include <iostream>
+#include <set>
+
+#include "absl/strings/ascii.h"
+#include "base/config/flag_table.h"
+#include "base/config/join.h"
+#include "base/config/log_stream.h"
+#include "base/counted.h"
+#include "base/piped_input.h"
+#include "base/plain_log_line.h"
+#include "base/standard_streams.h"
+#include "base/status.h"
+#include "cmd/kvorum/command_errors.h"
+#include "cmd/kvorum/process.h"
+#include "cmd/kvorum/proxy_mode.h"
+#include "cmd/kvorum/startup_log.h"
+#include "consensus/wal/wal.h"
+#include "net/dns/resolver.h"
+#include "node/health/problems.h"
+#include "operations/archive/format/encryption.h"
+#include "operations/archive/target/target.h"
+#include "operations/bootstrap/config_check.h"
+#include "operations/restore/at_start.h"
+#include "server/certificate_metrics.h"
+#include "server/initial_cluster.h"
+#include "server/joining.h"
+#include "server/login.h"
+#include "server/root_account.h"
+#include "server/routes.h"
+#include "server/settings.h"
+
+namespace kvorum::cmd {
+namespace {
+
+/// Replaces each flag in `text` with its key in the configuration file.
+std::string WithKeys(std::string text) {
+  for (size_t at = text.find("--"); at != std::string::npos; at = text.find("--", at + 1)) {
+    const size_t end =
+        std::min(text.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-", at), text.size());
+    const config::Flag* const flag = config::FindFlag(std::string_view(text).substr(at + 2, end - at - 2));
+    const bool starts_word = at == 0 || text[at - 1] == ' ' || text[at - 1] == '(';
+    if (starts_word && flag != nullptr && !flag->file_key.empty()) text.replace(at, end - at, flag->file_key);
+  }
+  return text;
+}
+
+std::string WithoutControls(std::string_view text) {
+  std::string line;
+  for (const char byte : text) {
+    line +=
+        absl::ascii_iscntrl(byte) ? fmt::format("\\x{:02x}", static_cast<int>(byte)) : std::string(1, byte);
+  }
+  return line;
+}
+
+/// Prints each finding once. The warnings that a start would log are findings too.
+class Findings final : public Logger {
+ public:
+  explicit Findings(bool has_file) : has_file_(has_file) {}
+
+  void Error(const std::string& text) { errors_ += Print("error", InOwnTerms(text)) ? 1 : 0; }
+  void Warn(const std::string& text) { Print("warning", InOwnTerms(text)); }
+  void Check(const absl::Status& status) {
+    if (!status.ok()) Error(std::string(status.message()));
+  }
+  size_t errors() const { return errors_; }
+
+  bool Enabled(LogLevel level) const override { return level >= LogLevel::kWarn; }
+  void Write(LogLevel level, const char* /*file*/, int /*line*/, std::string_view message,
+             std::initializer_list<LogField> fields) override {
+    const std::string line = PlainLogLine(InOwnTerms(std::string(message)), fields);
+    if (Print(level == LogLevel::kWarn ? "warning" : "error", line) && level != LogLevel::kWarn) ++errors_;
+  }
+
+ private:
+  std::string InOwnTerms(const std::string& text) const { return has_file_ ? WithKeys(text) : text; }
+  bool Print(std::string_view kind, const std::string& text) {
+    if (!printed_.insert(text).second) return false;
+    PrintError(fmt::format("{}: {}\n", kind, WithoutControls(text)));
+    return true;
+  }
+
+  const bool has_file_;
+  size_t errors_ = 0;
+  std::set<std::string> printed_;
+};
+
+absl::Status PathError(std::string_view flag, const std::string& path, int error) {
+  return absl::FailedPreconditionError(
+      fmt::format("--{}: cannot write to {}: {}", flag, path, std::strerror(error)));
+}
+
+enum class IfMissing : uint8_t { kFail, kCreate };
+
+absl::Status CheckWritableFolder(std::string_view flag, const std::string& path, IfMissing if_missing) {
+  struct stat status {};
+  if (stat(path.c_str(), &status) != 0) {
+    const int error = errno;
+    const std::string parent = ParentDirectory(path);
+    // A dangling symbolic link cannot be replaced with a folder.
+    if (error != ENOENT || if_missing == IfMissing::kFail || parent == path ||
+        lstat(path.c_str(), &status) == 0)
+      return PathError(flag, path, error);
+    return CheckWritableFolder(flag, parent, if_missing);
+  }
+  if (!S_ISDIR(status.st_mode)) return PathError(flag, path, ENOTDIR);
+  return access(path.c_str(), W_OK | X_OK) == 0 ? absl::OkStatus() : PathError(flag, path, errno);
+}
+
+absl::Status CheckWritableFile(std::string_view flag, const std::string& path,
+                               IfMissing if_folder_is_missing) {
+  struct stat status {};
+  if (stat(path.c_str(), &status) != 0)
+    return CheckWritableFolder(flag, ParentDirectory(path), if_folder_is_missing);
+  if (S_ISDIR(status.st_mode)) return PathError(flag, path, EISDIR);
+  return access(path.c_str(), W_OK) == 0 ? absl::OkStatus() : PathError(flag, path, errno);
+}
+
+/// Calls the functions with which a start reads its files, and predicts the steps that would change
+/// something.
+class FileChecks {
+ public:
+  FileChecks(const config::Config& config, Findings* findings) : config_(config), findings_(*findings) {}
+
+  /// `is_valid`: the settings have no error, so those that follow from others can be trusted.
+  void Run(bool is_valid) {
+    const bool is_proxy = IsProxyMode(config_, PosixEnv(), findings_).value_or(false);
+    Folders();
+    Tls(is_proxy);
+    findings_.Check(server::ReadJoinSecrets(config_).status());
+    findings_.Check(server::ReadRootPassword(config_).status());
+    findings_.Check(server::ReadLogin(config_, findings_).status());
+    findings_.Check(server::CheckCapabilities(config_));
+    findings_.Check(Archive());
+    if (const absl::Status names = dns::Resolver::Create({.server = config_.dns_server}).status();
+        !names.ok())
+      findings_.Error(fmt::format("--dns-server: {}", std::string(names.message())));
+    if (!is_valid) return;
+    Ports();
+    // A member with a WAL ignores the settings for its first start.
+    if (!is_proxy && !wal::Exists(PosixEnv(), config_.WalDirectory()).value_or(true)) FirstStart();
+  }
+
+ private:
+  void Folders() {
+    findings_.Check(CheckWritableFolder("data-dir", config_.data_dir, IfMissing::kCreate));
+    // A copy by another user often leaves only the inner folders unusable.
+    if (PosixEnv().Exists(config_.data_dir + "/member").value_or(false))
+      findings_.Check(CheckWritableFolder("data-dir", config_.data_dir + "/member", IfMissing::kFail));
+    if (!config_.wal_dir.empty())
+      findings_.Check(CheckWritableFolder("wal-dir", config_.wal_dir, IfMissing::kCreate));
+    for (const std::string& output : config_.log_outputs) {
+      if (config::IsLogStream(output)) continue;
+      findings_.Check(CheckWritableFile("log-outputs", output,
+                                        config_.enable_log_rotation ? IfMissing::kCreate : IfMissing::kFail));
+    }
+    if (config_.audit_log != "off" && !config_.audit_log_file.empty())
+      findings_.Check(CheckWritableFile("audit-log-file", config_.audit_log_file, IfMissing::kCreate));
+    struct stat data {};
+    if (geteuid() == 0 && stat(config_.data_dir.c_str(), &data) == 0 && data.st_uid != 0) {
+      findings_.Warn(
+          fmt::format("root can open every file; to check the permissions, run this command as the "
+                      "owner of {}, with sudo -u",
+                      config_.data_dir));
+    }
+  }
+
+  void Tls(bool is_proxy) {
+    std::vector<absl::Status> errors;
+    const server::ProcessTls tls = server::CheckProcessTls(config_, is_proxy, &findings_, errors);
+    for (const absl::Status& error : errors) findings_.Check(error);
+    server::WarnOfPlainUrls(config_, tls, findings_);
+    server::WarnOfUnguardedPeerPort(config_, findings_);
+    const auto now = std::chrono::floor<std::chrono::seconds>(SystemClock().WallNow().time_since_epoch());
+    for (const auto& [kind, validity] : server::CertificatesInUse(tls)) {
+      const int64_t seconds_left = (validity.end.time_since_epoch() - now).count();
+      const std::optional<health::Problem> problem =
+          health::FindCertificateProblem(kind, {seconds_left, validity.lifetime.count()}, "this member");
+      if (!problem) continue;
+      // A bundle may still hold a CA that is no longer used.
+      seconds_left < 0 && !kind.ends_with("ca") ? findings_.Error(problem->what)
+                                                : findings_.Warn(problem->what);
+    }
+  }
+
+  absl::Status Archive() {
+    if (!config_.archive_key_file.empty())
+      findings_.Check(
+          archive::ReadKeys(PosixEnv(), Rereadable(config_.archive_key_file), "--archive-key-file").status());
+    KVORUM_RETURN_IF_ERROR(server::OpenArchiveTarget(config_).status());
+    if (config_.archive.empty()) return absl::OkStatus();
+    KVORUM_ASSIGN_OR_RETURN(const archive::Location location, archive::ParseLocation(config_.archive));
+    if (!location.bucket.empty()) {
+      findings_.Warn(
+          "the archive's bucket was not contacted; `kvorumctl doctor` checks it once the member runs");
+      return absl::OkStatus();
+    }
+    KVORUM_RETURN_IF_ERROR(CheckWritableFolder("archive", location.path, IfMissing::kCreate));
+    if (!PosixEnv().Exists(location.path).value_or(true))
+      findings_.Warn(
+          fmt::format("--archive: {} does not exist yet; check that its volume is mounted", location.path));
+    return absl::OkStatus();
+  }
+
+  void Ports() {
+    const std::pair<std::string_view, const std::vector<config::Url>*> listeners[] = {
+        {"listen-peer-urls", &config_.listen_peer_urls},
+        {"listen-client-urls", &config_.listen_client_urls},
+        {"listen-client-http-urls", &config_.listen_client_http_urls},
+        {"listen-metrics-urls", &config_.listen_metrics_urls}};
+    std::map<std::string, std::string_view> taken;  // flags by address
+    for (const auto& [flag, urls] : listeners) {
+      for (const config::Url& url : *urls) {
+        if (url.IsSocket()) continue;
+        if (!config::IsWildcard(url) && !server::IsLocalHost(url.Hostname()))
+          findings_.Error(fmt::format("--{}: {} is not an address of this machine", flag, url.Hostname()));
+        const std::string_view first = taken.try_emplace(url.host, flag).first->second;
+        if (first != flag && url.Port() != "0")
+          findings_.Error(fmt::format("--{} and --{} both use {}", first, flag, url.host));
+      }
+    }
+  }
+
+  void FirstStart() {
+    if (!config_.restore_from.empty())
+      findings_.Check(restore::CheckRestoreFlags(config_, {.env = PosixEnv(), .logger = findings_}));
+    findings_.Check(server::DiscoveryTls(config_).status());
+    // With discovery-srv, the members come from DNS.
+    if (!config_.join.empty() || !config_.discovery_srv.empty()) return;
+    bootstrap::Options options = server::BootstrapOptions(config_, &findings_, nullptr);
+    options.resolve = &ResolveHost;
+    const absl::Status members = server::SetFirstMembers(config_, nullptr, &findings_, &options);
+    findings_.Check(members.ok() ? bootstrap::CheckConfiguration(options) : members);
+  }
+
+  const config::Config& config_;
+  Findings& findings_;
+};
+
+}  // namespace
+
+int CheckConfig(const config::Loaded& loaded) {
+  const std::string& file = loaded.config.config_file;
+  Findings findings(!file.empty());
+  for (const config::Note& note : loaded.notes)
+    note.mistake.empty() ? WriteNote(note, findings) : findings.Error(note.mistake);
+  for (const absl::Status& error : loaded.errors) {
+    // A fatal note has said the same, with details.
+    if (std::ranges::count(loaded.notes, std::string(error.message()), &config::Note::message) == 0)
+      findings.Check(error);
+  }
+  if (loaded.is_read) FileChecks(loaded.config, &findings).Run(loaded.errors.empty());
+  const std::string subject = file.empty() ? "the flags and the environment" : WithoutControls(file);
+  if (findings.errors() == 0) {
+    std::cout << fmt::format("No errors found in {}.\n", subject);
+    return 0;
+  }
+  PrintError(fmt::format("{} found in {}.\n", Counted(findings.errors(), "error"), subject));
+  return kExitFailure;
+}
+
+}  // namespace kvorum::cmd

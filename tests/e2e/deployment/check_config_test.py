@@ -1,0 +1,132 @@
+"""`kvorum --check-config` finds what a start would refuse or ignore, and changes nothing."""
+
+import json
+import os
+import socket
+import subprocess
+import time
+from pathlib import Path
+
+import pytest
+from certificates import Authority
+from tool import Tool
+
+import cluster
+from cluster import wait_until
+
+SECRET = "hunter2-hunter2-hunter2-hunter2-hunter2"
+
+
+def check(folder, *flags, **variables):
+    """The error lines and the whole output. The exit status must agree with the lines."""
+    before = sorted(Path(folder).rglob("*"))
+    done = subprocess.run([cluster.KVORUM, "--check-config", *flags], cwd=folder, env={"PATH": os.environ["PATH"], **variables},
+                          capture_output=True, text=True, timeout=cluster.PATIENCE, check=False)
+    said = done.stdout + done.stderr
+    errors = [line for line in said.splitlines() if line.startswith("error: ")]
+    assert done.returncode == (1 if errors else 0) and ("No errors found" in said) != bool(errors), said
+    assert sorted(Path(folder).rglob("*")) == before
+    assert "hunter2" not in said and "\x1b" not in said, said
+    return errors, said
+
+
+def check_file(folder, text, *flags):
+    Path(folder, "kvorum.yaml").write_text(text if isinstance(text, str) else json.dumps(text, indent=1), encoding="utf-8")
+    return check(folder, "--config-file=kvorum.yaml", *flags)
+
+
+def assert_each_once(errors, *texts):
+    assert len(errors) == len(texts) and all(any(text in error for error in errors) for text in texts), errors
+
+
+@pytest.fixture
+def secured(tmp_path):
+    authority = Authority(str(tmp_path))
+    certificate, key = authority.make("server", "IP:127.0.0.1")
+    for name in ("join.secret", "root.password", "archive.key"):
+        (tmp_path / name).write_text(SECRET)
+    return {"data-dir": "data/m1", "join": "127.0.0.1", "join-secret-file": "join.secret", "root-password-file": "root.password",
+            "listen-client-urls": "https://127.0.0.1:2379", "archive": "volume/archive", "archive-key-file": "archive.key", "audit-log": "all",
+            "log-outputs": ["kvorum.log"],
+            "client-transport-security": {"cert-file": certificate, "key-file": key, "trusted-ca-file": authority.file, "crl-file": authority.crl}}
+
+
+def test_a_correct_file_passes(tmp_path, secured):
+    errors, said = check_file(tmp_path, secured | {"experimental-snapshot-catch-up-entries": 5, "enable-pprof": True}, "--election-timeout=1")
+    assert not errors and "ignoring flags" in said and "volume/archive does not exist yet" in said
+
+
+def test_the_samples_of_etcd_and_of_the_package_have_no_unknown_key(tmp_path):
+    for sample in ("src/base/config/testdata/sample.yml", "packaging/kvorum.yaml"):
+        assert "unknown" not in check(tmp_path, f"--config-file={Path(__file__).resolve().parents[3] / sample}")[1]
+
+
+def test_every_bad_file_is_named(tmp_path, secured):
+    for name in ("join.secret", "archive.key"):
+        (tmp_path / name).write_text("hunter2")
+    (tmp_path / "root.password").write_text(f"{SECRET}\n{SECRET[:9]}")
+    for name in ("server.key", "ca.pem", "ca.crl", "volume", "data"):
+        (tmp_path / name).write_text(SECRET)
+    errors, _ = check_file(tmp_path, secured | {"log-outputs": ["logs/kvorum.log"], "auth-token": "jwt,sign-method=HS256,priv-key=jwt.key"})
+    assert_each_once(errors, "join-secret-file join.secret", "archive-key-file archive.key", "root-password-file root.password", "server.key", "ca.pem",
+                     "ca.crl", "archive: cannot write to", "data-dir: cannot write to data", "log-outputs: cannot write to logs", "jwt.key")
+
+
+def test_an_expired_certificate_fails(tmp_path):
+    certificate, key = Authority(str(tmp_path)).make("peer", "IP:127.0.0.1", age_days=9, until=time.time() - 3600)
+    assert_each_once(check(tmp_path, f"--peer-cert-file={certificate}", f"--peer-key-file={key}")[0], "the peer certificate of this member has expired")
+
+
+def test_all_mistakes_of_a_file_are_reported_at_once(tmp_path):
+    errors, said = check_file(tmp_path, """peer-cert-allowed-cn: member
+snapshot-cuont: 5
+max-wals: many
+heartbeat-interval: 900
+log-level: loud
+client-transport-security: {cert-fiel: a}
+discovery-config: {client: {auth: {password:hunter2}}}
+"\\e[2J": 1
+""")
+    assert_each_once(errors, '"peer-cert-allowed-cn" in line 1: did you mean allowed-cn under peer-transport-security?', "did you mean snapshot-count?",
+                     "max-wals", "election-timeout[1000ms]", '"loud"', "did you mean cert-file?", '"password:..." in line 7', "in line 8")
+    assert said.endswith("8 errors found in kvorum.yaml.\n")
+
+
+@pytest.mark.parametrize("text", ["name: [", "discovery-config:\n client:\n  auth:\n   password: *hunter2"], ids=["syntax", "password"])
+def test_a_file_that_is_not_yaml_gives_one_error(tmp_path, text):
+    assert_each_once(check_file(tmp_path, text)[0], "yaml: line")
+
+
+def test_flags_and_variables_are_checked(tmp_path):
+    errors, _ = check(tmp_path, "--name=a", ETCD_NAME="b", ETCD_DATADIR="d", ETCD_ROOT_PASSWORD=SECRET, ETCD_MAX_WALS="many")
+    assert_each_once(errors, "ETCD_NAME=b", "did you mean ETCD_DATA_DIR?", '"ETCD_ROOT_PASSWORD"', "ETCD_MAX_WALS")
+    assert_each_once(check(tmp_path, "--name=a", "--initial-cluster=b=http://127.0.0.1:2380")[0], 'couldn\'t find local name "a"')
+    assert_each_once(check(tmp_path, "--listen-metrics-urls=http://localhost:2379,http://192.0.2.1:2381")[0], "both use", "192.0.2.1 is not an address")
+
+
+def test_automatic_tls_generates_nothing(tmp_path):
+    url = "https://localhost:2379"
+    assert not check(tmp_path, "--auto-tls", "--peer-auto-tls", f"--listen-client-urls={url}", f"--advertise-client-urls={url}")[0]
+
+
+def test_a_running_member_passes_and_names_what_it_ignores(new_cluster, tmp_path):
+    members = new_cluster(["kvorum"])
+    (member,) = members.members
+    misspelled = ["ETCD_SNAPSHOT_COUNT" + "S" * count for count in (1, 2, 3)] + [f"ETCD_ELECTION_TIMEOUT{digit}" for digit in range(9)]
+    member.environment = dict.fromkeys([*misspelled, "ETCD_SERVICE_HOST"], SECRET)
+    members.start()
+    assert not check(tmp_path, *member.process.args[1:])[0]
+    said = Tool([member], members.folder).run("doctor", status=1)
+    assert 'm1 ignores unknown variable "ETCD_SNAPSHOT_COUNTS": did you mean ETCD_SNAPSHOT_COUNT?' in said and "ignores 5 more settings" in said
+    assert "ETCD_SERVICE_HOST" not in said and SECRET not in said
+    wait_until(member.serves, "the member still serves")
+
+
+def test_scripts_run_names_a_port_that_is_in_use(tmp_path):
+    script = (Path(__file__).resolve().parents[3] / "scripts/run").read_text()
+    with socket.create_server(("127.0.0.1", 0)) as taken:
+        port = taken.getsockname()[1]
+        (tmp_path / "scripts").mkdir()
+        (tmp_path / "scripts/run").write_text(script.replace("127.0.0.1:2379", f"127.0.0.1:{port}"))
+        done = subprocess.run(["sh", tmp_path / "scripts/run", "--cluster"], capture_output=True, text=True, check=False)
+    assert done.returncode == 1 and f"port {port} is in use" in done.stderr
