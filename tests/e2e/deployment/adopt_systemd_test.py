@@ -100,7 +100,8 @@ def test_adopt_finds_the_settings_that_systemd_passes(tmp_path):
 
 def test_adopt_refuses_files_that_differ_from_the_running_service():
     run_script("""
-apt install etcd-server etcd-client ./kvorum_*.deb
+apt install etcd-server etcd-client
+apt install ./kvorum_*.deb
 kvorum adopt --yes --service etcd.service | grep "turns on older-clients"
 etcdctl put greeting hello
 cp /etc/default/etcd original
