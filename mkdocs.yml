@@ -34,7 +34,7 @@ nav:
       - Learn: [guide/tutorial.md, guide/concepts.md]
       - Use the store: [guide/clients.md, guide/console.md]
       - Deploy: [guide/install.md, guide/cluster.md, guide/security.md, guide/production.md, guide/kubernetes.md, guide/helm.md]
-      - Change: [guide/migration.md, guide/upgrade.md, guide/members.md]
+      - Change: [guide/shadow.md, guide/migration.md, guide/upgrade.md, guide/members.md]
       - Operate: [guide/monitoring.md, guide/quotas.md, guide/backup.md]
       - Fix a problem: [guide/troubleshooting.md, guide/disaster-recovery.md]
   - Reference:

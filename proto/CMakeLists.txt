@@ -46,7 +46,7 @@ if(KVORUM_CLIENT_ONLY)
 endif()
 
 kvorum_proto_library(kvorum_proto
-  archive auth console health history join kv lease membership record reflection_v1 reflection_v1alpha rpc v3election v3lock)
+  archive auth console health history join kv lease membership record reflection_v1 reflection_v1alpha rpc shadow v3election v3lock)
 target_precompile_headers(kvorum_proto PRIVATE
   <algorithm> <limits> <string>
   <google/protobuf/descriptor.h> <google/protobuf/generated_message_reflection.h> <google/protobuf/map.h>

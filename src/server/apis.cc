@@ -73,6 +73,8 @@ void Apis::AddGrpc() {
                                parts_.metrics);
     options.v2_open = [this] { return open_keys_warning_->applies(); };
   }
+  if (config_.is_shadow())
+    options.shadow_record = [this] { return parts_.assembly->self_repair().EncodeShadowRecord(); };
   options.report_members = [this](int64_t since, absl::AnyInvocable<void(std::string)> done) {
     reporter_->Report(since, std::move(done));
   };

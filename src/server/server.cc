@@ -170,7 +170,7 @@ void Server::Start(absl::AnyInvocable<void()> ready) {
                                              [this] { WarnOfPeerUrls(); });
   // The clients of a new cluster wait for their connection, as with etcd.
   const std::optional<cluster::Member> self = member().cluster().Find(member().id());
-  const bool has_served = self && !self->client_urls.empty();
+  const bool has_served = self && !(config_.is_shadow() ? self->name.empty() : self->client_urls.empty());
   if (has_served) platform_.threads().maintenance->Post([this] { AwaitLeader(0); });
   auto serve = [this, ready = std::move(ready)]() mutable {
     WarnOfPeerUrls();

@@ -47,13 +47,14 @@ member::MemberOptions MemberOptions(const config::Config& config) {
   options.profile = {.peer_urls = config::Texts(config.initial_advertise_peer_urls),
                      .zone = config.zone,
                      .leader_priority = static_cast<uint32_t>(config.leader_priority),
-                     .is_replica = config.role == "replica",
+                     .is_replica = config.role == "replica" || config.is_shadow(),
                      .voters = VotersOf(config),
                      .maintains_space = config.auto_maintenance,
                      .are_voters_given = config.voters_given,
                      .absent_flags = config.absent_settings,
                      .config_file = config.config_file,
-                     .ignored_settings = health::Abridged(config.ignored_settings)};
+                     .ignored_settings = health::Abridged(config.ignored_settings),
+                     .is_shadow = config.is_shadow()};
   std::ranges::sort(options.profile.peer_urls);
   options.serves_as_learner = options.profile.is_replica || !config.join.empty();
   // Converting a compressed WAL at each stop would drop the segments that the archive still needs.

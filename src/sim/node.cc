@@ -233,7 +233,7 @@ absl::Status Node::Open(bootstrap::Prepared prepared) {
                                   .archive_keep = options_.archive_keep,
                                   .archive_in_zstd = options_.name.back() % 2 == 0};
   parts.repair.save_interval = std::chrono::seconds(1);
-  parts.member.advertise_client_urls = {"http://" + options_.name + ":2379"};
+  if (!profile().is_shadow) parts.member.advertise_client_urls = {"http://" + options_.name + ":2379"};
   assembly_ = std::make_unique<server::Assembly>(
       std::move(parts), static_cast<Platform*>(this),
       server::Assembly::Owner{.logger = &logger_,

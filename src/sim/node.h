@@ -109,6 +109,12 @@ class Node final : server::Platform {
   /// The release that the process says it is of, from the next start on.
   void SetRelease(std::string release) { options_.member.release = std::move(release); }
   const std::string& release() const { return options_.member.release; }
+  /// --role shadow, from the next start on.
+  void MakeShadow() {
+    options_.member.profile.is_shadow = options_.member.profile.is_replica = true;
+    options_.member.profile.leader_priority = 0;
+    options_.member.serves_as_learner = true;
+  }
   void SetAbilities(cluster::Abilities abilities) { options_.member.abilities = std::move(abilities); }
   /// Whether the next value that applying an entry reads has a wrong checksum. REQUIRES: up()
   void DamageNextValue(bool damage) { database_->DamageNextValue(damage); }

@@ -13,8 +13,10 @@ foreach(bug ${bugs})
                   COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/hunt.py ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} ${bug})
 endforeach()
 
+kvorum_pytest_tests()
+
 # The programs that the detecting tests run.
 file(READ hunters.txt text)
 string(REGEX MATCHALL "kvorum-[a-z]+|[a-z0-9_]+_test" programs "${text}")
 add_custom_target(hunters)
-add_dependencies(hunters ${programs})
+add_dependencies(hunters ${programs} kvorum kvorumctl)

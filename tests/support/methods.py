@@ -80,6 +80,7 @@ METHODS = {
     "kvorumpb.Console/Pause": (ROOT, "console/pause", *EMPTY),
     "kvorumpb.Console/Settings": (ROOT, "console/settings", *EMPTY),
     "kvorumpb.Console/Quotas": (ROOT, "console/quotas", *EMPTY),
+    "kvorumpb.Shadow/Evidence": (USERS, "shadow/evidence", *EMPTY),
     "grpc.health.v1.Health/Check": (ANYBODY, "", *EMPTY),
     "grpc.health.v1.Health/List": (ANYBODY, "", *EMPTY),
     "grpc.health.v1.Health/Watch": (ANYBODY, "", *EMPTY),

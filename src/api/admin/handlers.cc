@@ -9,6 +9,7 @@
 #include "fmt/format.h"
 #include "net/http/path.h"
 #include "net/http/redirect.h"
+#include "node/member/observation.h"
 #include "store/cluster/members_json.h"
 
 namespace kvorum::api_admin {
@@ -223,7 +224,7 @@ class PeerHandler final : public PagesHandler {
                                          member.id().value(), cluster::ToJson(member.options().abilities));
     pages_.Add("/version",
                AtOnce([&member, kind](const http::Request& request, http::ResponseWriter& writer) {
-                 ServeVersion(member, member.options().release, kind, request, writer);
+                 ServeVersion(member, member::VersionsOf(member).server, kind, request, writer);
                }));
   }
 };

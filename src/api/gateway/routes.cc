@@ -8,6 +8,7 @@
 #include "proto/console.pb.h"
 #include "proto/history.pb.h"
 #include "proto/rpc.pb.h"
+#include "proto/shadow.pb.h"
 #include "proto/v3election.pb.h"
 #include "proto/v3lock.pb.h"
 
@@ -26,6 +27,7 @@ Table* MakeTable() {
   (void)v3electionpb::LeaderRequest::descriptor();
   (void)kvorumpb::AtRequest::descriptor();
   (void)kvorumpb::SessionRequest::descriptor();
+  (void)kvorumpb::EvidenceRequest::descriptor();
   auto* table = new Table;
   for (const api_methods::Method& method : api_methods::AllMethods()) {
     for (const std::string_view path : method.routes) {

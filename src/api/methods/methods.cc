@@ -66,7 +66,8 @@ constexpr Method kMethods[] = {
      {.only_reads = &AlarmOnlyReads, .duration_label = "Alarm"}},
     {"/etcdserverpb.Maintenance/Status", kUserLocally, kRead, kRelayed, {"maintenance/status"},
      {.is_exempt_from_overload = true, .runs_on_learner = true}},
-    {"/etcdserverpb.Maintenance/Defragment", kRootLocally, kWrite, kRelayed, {"maintenance/defragment"}},
+    {"/etcdserverpb.Maintenance/Defragment", kRootLocally, kWrite, kRelayed, {"maintenance/defragment"},
+     {.runs_on_shadow = true}},
     {"/etcdserverpb.Maintenance/Hash", kRootLocally, kRead, kRelayed, {"maintenance/hash"}},
     {"/etcdserverpb.Maintenance/HashKV", kRootLocally, kRead, kRelayed, {"maintenance/hashkv"}},
     {"/etcdserverpb.Maintenance/Snapshot", kRootLocally, kRead, kRefused, {"maintenance/snapshot"},
@@ -134,6 +135,8 @@ constexpr Method kMethods[] = {
      {.only_reads = &SettingsOnlyReads, .runs_on_learner = true}},
     {"/kvorumpb.Console/Quotas", kRoot, kWrite, kRefused, {"console/quotas"},
      {.only_reads = &QuotasOnlyReads, .runs_on_learner = true, .may_take_long = true}},
+
+    {"/kvorumpb.Shadow/Evidence", kUserLocally, kRead, kRelayed, {"shadow/evidence"}},
 
     {"/grpc.health.v1.Health/Check", kOpen, kRead, kServed, {}, {.is_exempt_from_overload = true}},
     {"/grpc.health.v1.Health/List", kOpen, kRead, kServed},

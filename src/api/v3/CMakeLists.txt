@@ -33,6 +33,7 @@ kvorum_library(api_v3
     reserved_source.cc
     root_check.cc
     settings_service.cc
+    shadow_service.cc
     snapshot_service.cc
     stream.cc
     txn_check.cc

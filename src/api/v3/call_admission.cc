@@ -5,6 +5,7 @@
 #include "base/status.h"
 #include "base/utf8.h"
 #include "base/version.h"
+#include "node/member/errors.h"
 #include "store/cluster/version.h"
 
 namespace kvorum::api_v3 {
@@ -26,6 +27,13 @@ absl::Status CheckMemory(const grpc::CallInfo& info, grpc::MethodKind kind) {
   return kind == grpc::MethodKind::kBidiStream ? StreamOverloadError() : admission::OverloadError();
 }
 
+/// Some of these methods act without a proposal, through the leader. The proposer refuses the other writes.
+bool AlwaysAffectsCluster(const api_methods::Method& method) {
+  return method.effect == api_methods::Effect::kRenewal ||
+         (method.effect == api_methods::Effect::kWrite && method.traits.only_reads == nullptr &&
+          !method.traits.runs_on_shadow);
+}
+
 }  // namespace
 
 bool CallAdmission::Capable() {
@@ -45,6 +53,8 @@ absl::Status CallAdmission::Admit(const grpc::CallInfo& info, grpc::MethodKind k
   if (!Capable()) return NotCapableError();
   if (!traits.is_exempt_from_overload) KVORUM_RETURN_IF_ERROR(CheckMemory(info, kind));
   if (!traits.runs_on_learner && !member_.serves()) return NotSupportedForLearnerError();
+  if (member_.is_shadow() && stats != nullptr && AlwaysAffectsCluster(*stats->method))
+    return member::ShadowError();
   const std::string_view* version = info.Find("client-api-version");
   if (version != nullptr && !IsUtf8(*version)) return InvalidClientApiVersionError();
   metrics_.CountRequest(kind, version);

@@ -6,6 +6,7 @@
 #include "proto/console.pb.h"
 #include "proto/history.pb.h"
 #include "proto/rpc.pb.h"
+#include "proto/shadow.pb.h"
 #include "proto/v3election.pb.h"
 #include "proto/v3lock.pb.h"
 
@@ -134,7 +135,7 @@ void CallMetrics::AddMethods(const ServicesOptions& options) {
   for (const auto* file :
        {etcdserverpb::RangeRequest::descriptor()->file(), v3lockpb::LockRequest::descriptor()->file(),
         v3electionpb::LeaderRequest::descriptor()->file(), kvorumpb::AtRequest::descriptor()->file(),
-        kvorumpb::SessionRequest::descriptor()->file()}) {
+        kvorumpb::SessionRequest::descriptor()->file(), kvorumpb::EvidenceRequest::descriptor()->file()}) {
     for (int s = 0; s < file->service_count(); ++s) {
       const auto* service = file->service(s);
       for (int m = 0; m < service->method_count(); ++m) {

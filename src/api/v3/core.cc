@@ -66,6 +66,7 @@ void Services::Register(grpc::Server* server) {
   RegisterConsole(core_.get(), server);
   RegisterSettings(core_.get(), server);
   RegisterQuotas(core_.get(), server);
+  RegisterShadow(core_.get(), server);
 }
 
 }  // namespace kvorum::api_v3

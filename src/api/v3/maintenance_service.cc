@@ -49,6 +49,20 @@ void Status(Call call) {
   ReplyNow(std::move(call), status.term, response);
 }
 
+/// A shadow lists the alarms without an entry. The access rule has confirmed a linearizable read.
+void ListAlarmsLocally(Call call, etcdserverpb::AlarmType type) {
+  etcdserverpb::AlarmResponse response;
+  for (const apply::Alarm& alarm : call.member().alarms()) {
+    const auto raised = static_cast<etcdserverpb::AlarmType>(alarm.type);
+    if (type != etcdserverpb::NONE && type != raised) continue;
+    etcdserverpb::AlarmMember& listed = *response.add_alarms();
+    listed.set_memberid(alarm.member.value());
+    listed.set_alarm(raised);
+  }
+  const uint64_t term = call.member().status().term;
+  ReplyNow(std::move(call), term, response);
+}
+
 void Alarm(Call call) {
   etcdserverpb::AlarmRequest request;
   if (!Parse(call.request(), &request)) return call.FailWith(MalformedRequestError());
@@ -59,6 +73,8 @@ void Alarm(Call call) {
              !why.empty()) {
     // This call is how `endpoint health` finds out whether a member can write.
     return call.FailWith(absl::FailedPreconditionError(why));
+  } else if (call.member().is_shadow()) {
+    return ListAlarmsLocally(std::move(call), request.alarm());
   }
   request.DiscardUnknownFields();
   const std::string encoded = request.SerializeAsString();

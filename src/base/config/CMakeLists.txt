@@ -8,6 +8,7 @@ kvorum_library(config COLD
     go_text.cc
     join.cc
     quantities.cc
+    shadow.cc
     suggestion.cc
     time_text.cc
     url.cc

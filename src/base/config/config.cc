@@ -11,6 +11,7 @@
 #include "base/config/flag_table.h"
 #include "base/config/go_text.h"
 #include "base/config/join.h"
+#include "base/config/shadow.h"
 #include "base/config/suggestion.h"
 #include "base/go_json_reader.h"
 #include "base/status.h"
@@ -443,6 +444,7 @@ absl::Status Build(const CommandLine& command_line, const Sources& sources, Load
                          !config.discovery_endpoints.empty() || !config.discovery_token.empty();
   if (discovery && !given("initial-cluster")) config.initial_cluster.clear();
   FillEmpty(!file.empty(), &config);
+  Collect(SettleShadow(given, config, out->notes), out);
   if (absl::Status joined = SettleJoin(sources, given, config); !joined.ok()) {
     Collect(std::move(joined), out);
     // A valid --join would have derived these URLs, so their absence is no second error.

@@ -177,8 +177,9 @@ FlagSection AutopilotSection() {
           {"leader-priority", Kind::kUint32, "1", "leader-priority", &Config::leader_priority,
            "The voter with the highest priority becomes leader (0: an arbiter, which transfers leadership "
            "within seconds if elected)."},
-          Choice("role", "member", &Config::role, "member|replica",
-                 "'member' or 'replica'. A replica serves all requests, but never votes."),
+          Choice("role", "member", &Config::role, "member|replica|shadow",
+                 "'member', 'replica' or 'shadow'. A replica serves all requests, but never votes. A shadow "
+                 "compares its data with the voters', and changes nothing."),
           {"auto-maintenance", Kind::kBool, "false", "auto-maintenance", &Config::auto_maintenance,
            "Compact, defragment and clear the NOSPACE alarm as needed to stay within the quota. On by "
            "default with --join. A cluster setting: most members need the same value."},
@@ -465,7 +466,8 @@ FlagSection FeatureSection() {
            &Config::bootstrap_defrag_threshold_megabytes,
            "Defragment the database at startup if this frees at least this many megabytes (0: never)."},
           {"corrupt-check-time", Kind::kDuration, "0s", "corrupt-check-time", &Config::corrupt_check_time,
-           "Time between checks that all members have the same data (0: never)."},
+           "Time between checks that all members have the same data (0: never, but 5m on a shadow and on a "
+           "learner beside etcd)."},
           {"compact-hash-check-time", Kind::kDuration, "1m0s", "compact-hash-check-time",
            &Config::compact_hash_check_time,
            "Time between comparisons of the members' hashes after compactions. Needs the feature gate "

@@ -247,7 +247,8 @@ absl::Status CheckClusterState(const Config& config) {
 }
 
 absl::Status CheckAdvertisesClientUrls(const Config& config) {
-  if (config.listen_client_urls.empty() || !config.advertise_client_urls.empty() || MayBecomeProxy(config))
+  if (config.listen_client_urls.empty() || !config.advertise_client_urls.empty() || MayBecomeProxy(config) ||
+      config.is_shadow())
     return absl::OkStatus();
   return Invalid("--advertise-client-urls is required when --listen-client-urls is set explicitly");
 }

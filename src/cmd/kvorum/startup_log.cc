@@ -92,7 +92,8 @@ void LogStarting(const config::Config& config, bool initialized, Logger& logger)
 std::string ConsoleUrl(const config::Config& config, bool is_auth_enabled) {
   if (!config.console || !config.enable_grpc_gateway) return "";
   if (!config.console_given && !is_auth_enabled && server::ServesOthersPlainly(config)) return "";
-  const std::vector<config::Url>& advertised = config.advertise_client_urls;
+  const std::vector<config::Url>& advertised =
+      config.is_shadow() ? config.listen_client_urls : config.advertise_client_urls;
   // With --listen-client-http-urls, the client URLs serve only gRPC.
   const auto& urls = config.listen_client_http_urls.empty() ? advertised : config.listen_client_http_urls;
   const auto url = std::ranges::find(urls, false, &config::Url::IsSocket);

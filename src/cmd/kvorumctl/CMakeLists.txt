@@ -49,6 +49,8 @@ kvorum_library(cmd_kvorumctl UNSANITIZED COLD
     role_commands.cc
     session.cc
     settings_command.cc
+    shadow_command.cc
+    shadow_report.cc
     snapshot_command.cc
     space_findings.cc
     top_command.cc

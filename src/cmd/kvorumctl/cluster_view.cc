@@ -30,11 +30,11 @@ ClusterHealth ViewOfEtcd(Session& session, cli::Connection& connection,
   view.local.id = MemberId(list.header().member_id());
   view.local.report.cluster = ClusterId(list.header().cluster_id());
   if (std::ranges::all_of(view.members, &health::MemberHealth::answers)) return view;
-  // The peer metrics cover members whose client URL leads to another member. They are not used for
-  // unreachable members, because etcd keeps counting a powered-off peer as active.
+  // The peer metrics cover shadows, and members whose client URL leads to another member. They are not used
+  // for unreachable members, because etcd keeps counting a powered-off peer as active.
   const absl::StatusOr<Metrics> metrics = ReadMetrics(connection.settings());
   for (size_t i = 0; i < probes.size(); ++i) {
-    if (!probes[i].is_wrong_member) continue;
+    if (!probes[i].is_wrong_member && !LooksLikeShadow(probes[i].member)) continue;
     health::MemberHealth& member = view.members[i];
     const std::string series = fmt::format(R"(etcd_network_active_peers{{Local="{:x}",Remote="{:x}"}})",
                                            view.local.id.value(), member.id.value());

@@ -60,6 +60,7 @@ std::vector<Command> ContextCommands();
 std::vector<Command> AutopilotCommands();
 std::vector<Command> SettingsCommands();
 std::vector<Command> QuotaCommands();
+std::vector<Command> ShadowCommands();
 std::vector<Command> PodCommands();
 
 }  // namespace kvorum::ctl

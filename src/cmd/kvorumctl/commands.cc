@@ -167,7 +167,7 @@ const std::vector<Command>& Commands() {
           &HistoryCommands,     &AutopilotCommands, &SettingsCommands, &MemberCommands, &EndpointCommands,
           &MaintenanceCommands, &SnapshotCommands,  &DoctorCommands,   &TopCommands,    &LockCommands,
           &UserCommands,        &RoleCommands,      &CheckCommands,    &MirrorCommands, &ContextCommands,
-          &PodCommands,         &QuotaCommands,     &BuiltinCommands}) {
+          &PodCommands,         &QuotaCommands,     &ShadowCommands,   &BuiltinCommands}) {
       std::ranges::move(list(), std::back_inserter(all));
     }
     return all;

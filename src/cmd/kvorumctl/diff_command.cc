@@ -34,6 +34,25 @@ void PrintDifference(Session& session, const mvccpb::KeyValue* before, const mvc
   }
 }
 
+std::string MetadataOf(const mvccpb::KeyValue& pair) {
+  return fmt::format("create_revision {}, mod_revision {}, version {}, lease {:x}", pair.create_revision(),
+                     pair.mod_revision(), pair.version(), pair.lease());
+}
+
+/// Compares and prints the metadata of two pairs that have the same value.
+bool PrintMetadataDifference(Session& session, const mvccpb::KeyValue& before,
+                             const mvccpb::KeyValue& after) {
+  const std::string old_text = MetadataOf(before);
+  const std::string new_text = MetadataOf(after);
+  if (old_text == new_text) return false;
+  session.PrintResult(fmt::format("~ {}: {} -> {}", cli::ReadableKey(before.key()), old_text, new_text),
+                      cli::JsonObject()
+                          .Text("key", before.key())
+                          .Text("metadata_before", old_text)
+                          .Text("metadata_after", new_text));
+  return true;
+}
+
 /// `with`: a context, or endpoints that are reached like the first cluster.
 absl::StatusOr<cli::Settings> SettingsOfOther(const std::string& with, cli::Settings first) {
   cli::Environment environment = cli::ProcessEnvironment();
@@ -70,12 +89,15 @@ absl::Status Diff(Session& session) {
   client::PairReader new_pairs = second.ReadPairs(range);
 
   const bool by_line = session.arguments().IsGiven("lines") ? session.IsOn("lines") : cli::IsTerminal(1);
+  const bool with_metadata = session.IsOn("metadata");
   bool differs = false;
   KVORUM_RETURN_IF_ERROR(
       client::ForEachOfBoth(old_pairs, new_pairs, [&](const auto* before, const auto* after) {
         if (before == nullptr || after == nullptr || before->value() != after->value()) {
           differs = true;
           PrintDifference(session, before, after, by_line);
+        } else if (with_metadata && PrintMetadataDifference(session, *before, *after)) {
+          differs = true;
         }
         return absl::OkStatus();
       }));
@@ -94,6 +116,7 @@ std::vector<Command> DiffCommands() {
            .flags = {{"from", "0", "Earlier revision, or a time: 10:30, 15m ago"},
                      {"to", "0", "Later revision or time (0: now)"},
                      {"with", "", "Endpoints or context of the other cluster"},
+                     {"metadata", "false", "Also compare revisions, versions and leases", true},
                      {"lines", "false",
                       "Show only the lines of a value that differ; the default on a terminal", true}},
            .is_long = true,

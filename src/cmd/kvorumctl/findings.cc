@@ -30,7 +30,9 @@ health::Report ReportOf(const MemberProbe& probe) {
           .database_bytes_in_use = status.dbsizeinuse(),
           .quota_bytes = by_metric
                              ? static_cast<int64_t>(probe.metrics->Sum("etcd_server_quota_backend_bytes"))
-                             : status.dbsizequota()};
+                             : status.dbsizequota(),
+          .integrity = {.differs_from_voter =
+                            probe.metrics && probe.metrics->Sum("kvorum_server_differs_from_voter") > 0}};
 }
 
 /// Adds the problems that a probe of one member's client URL reveals.
@@ -61,6 +63,11 @@ class ProbeFindings {
   }
 
   void Unreached(const health::MemberHealth& seen, bool are_others_reached) {
+    if (seen.profile().is_shadow) {
+      return Add(Code::kNotChecked, Severity::kNote,
+                 fmt::format("{} is a shadow, and advertises no client URL", seen.label()),
+                 "Run `kvorumctl shadow report` at the shadow's own client URL.");
+    }
     if (probe_.error.find("not supported for learner") != std::string::npos) {
       return Add(Code::kNotChecked, Severity::kNote,
                  fmt::format("{} is a learner, and accepts no login with a password", NameOf(probe_)),
@@ -140,6 +147,10 @@ std::string NameOf(const MemberProbe& probe) {
                                      : fmt::format("{} ({})", probe.member.name(), probe.endpoint);
 }
 
+bool LooksLikeShadow(const etcdserverpb::Member& member) {
+  return member.islearner() && !member.name().empty() && member.clienturls().empty();
+}
+
 health::ClusterHealth HealthOf(const std::vector<MemberProbe>& probes) {
   health::ClusterHealth health;
   for (const MemberProbe& probe : probes) {
@@ -148,6 +159,9 @@ health::ClusterHealth HealthOf(const std::vector<MemberProbe>& probes) {
     member.name = probe.member.name();
     member.client_urls = {probe.member.clienturls().begin(), probe.member.clienturls().end()};
     member.role = probe.member.islearner() ? cluster::Role::kLearner : cluster::Role::kVoter;
+    if (LooksLikeShadow(probe.member))
+      member.last_profile =
+          health::Profile{.peer_urls = {}, .zone = "", .is_replica = true, .is_shadow = true};
     member.error = probe.error;
     member.answers = probe.error.empty();
     if (!member.answers) continue;

@@ -51,10 +51,13 @@ std::vector<MemberProbe> ProbeMembers(Session& session, const etcdserverpb::Memb
                                       const std::string& endpoint) {
   const std::vector<etcdserverpb::Member> members(list.members().begin(), list.members().end());
   return CallEach<MemberProbe>(members, [&](const etcdserverpb::Member& member) {
+    if (member.clienturls().empty() && member.id() == list.header().member_id())
+      return ProbeMember(session, member, endpoint);  // a shadow
     if (member.clienturls().empty())
       return MemberProbe{.member = member,
                          .endpoint = fmt::format("member {:x}", member.id()),
-                         .error = "the member was added but never started"};
+                         .error = member.name().empty() ? "the member was added but never started"
+                                                        : "the member has no client URL"};
     MemberProbe probe = ProbeMember(session, member, member.clienturls(0));
     const bool has_fallback = member.id() == list.header().member_id() && endpoint != probe.endpoint;
     return !probe.error.empty() && has_fallback ? ProbeMember(session, member, endpoint) : probe;

@@ -19,7 +19,8 @@ bool IsFresh(const MemberHealth& member) { return member.answers && !member.is_o
 bool HasRun(const MemberHealth& member) { return !member.client_urls.empty() || member.answers; }
 
 bool MayVote(const ClusterHealth& health, const MemberHealth& member) {
-  return member.votes() || (health.runs_itself() && !member.profile().is_replica);
+  return (member.votes() && !member.profile().is_shadow) ||
+         (health.runs_itself() && !member.profile().is_replica);
 }
 
 /// The flags that a member follows while the members do not agree.

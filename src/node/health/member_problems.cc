@@ -52,6 +52,13 @@ class MemberProblems {
   void Find() {
     State();
     Links();
+    if (member_.votes() && member_.profile().is_shadow) {
+      Add(Code::kShadowPromoted, Severity::kCritical,
+          fmt::format("the shadow {} has been promoted: it counts towards the quorum, but serves no client",
+                      name_),
+          fmt::format("Run `kvorumctl member remove {:x}` at another voter's client URL.",
+                      member_.id.value()));
+    }
     if (!member_.report) return;
     const Report& report = *member_.report;
     for (Problem& problem : FindServingProblems(report, name_)) {
@@ -116,7 +123,8 @@ class MemberProblems {
   }
 
   void Replication() {
-    if (!member_.votes() && !member_.profile().is_replica && !health_.runs_itself()) {
+    const bool differs = member_.report && member_.report->integrity.differs_from_voter;
+    if (!member_.votes() && !member_.profile().is_replica && !health_.runs_itself() && !differs) {
       Add(Code::kMemberNotVoting, Severity::kNote, fmt::format("{} is a learner and does not vote", name_),
           "Let the learner catch up.", {fmt::format("kvorumctl member promote {:x}", member_.id.value())});
     }
@@ -144,6 +152,15 @@ class MemberProblems {
   }
 
   void Data(const Report& report) {
+    if (report.integrity.differs_from_voter) {
+      Add(Code::kHashMismatch, Severity::kCritical,
+          fmt::format("{} has found a hash mismatch: its keys differ from a voter's", name_),
+          report.profile.is_shadow
+              ? "Do not migrate. `kvorumctl shadow report` has the details."
+              : "Do not promote the member. `kvorumctl diff --with` finds the keys that differ. If the "
+                "voters "
+                "agree with each other, remove the member, and add it again with an empty data directory.");
+    }
     for (const std::string& conflict : report.conflicts) {
       Add(Code::kHistoryConflict, Severity::kCritical, fmt::format("{} reports a {}", name_, conflict),
           AdviceOnConflict());

@@ -146,7 +146,9 @@ class ClusterProblems {
     const bool is_agreed = usual.has_value();
     for (const MemberHealth& member : health_.members) {
       const std::optional<int64_t> flag = FlagOf(health_, member, name);
-      if (HasAssumedFlag(member, name) || FollowsEtcdQuota(health_, member, name)) continue;
+      if (member.profile().is_shadow || HasAssumedFlag(member, name) ||
+          FollowsEtcdQuota(health_, member, name))
+        continue;
       // Members without --voters accept any number.
       if (!flag || (is_for_autopilot && (flag == 0 || !health_.runs_itself()))) continue;
       if (!usual) usual = flag;

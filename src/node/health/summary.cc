@@ -124,6 +124,7 @@ std::string DetailOf(const ClusterHealth& health, const MemberHealth& member) {
   for (const MemberHealth& other : health.members) {
     if (member.IsPartitionedFrom(other)) return "cannot reach " + other.label();
   }
+  if (member.report && member.report->integrity.differs_from_voter) return "hash mismatch with a voter";
   if (member.report && member.report->integrity.has_hash_mismatch) {
     return member.report->integrity.is_copy
                ? "hash mismatch with another voter; this member's data is an unconfirmed copy"
@@ -150,6 +151,7 @@ std::vector<const MemberHealth*> ByName(const ClusterHealth& health) {
 
 std::string_view RoleOf(const ClusterHealth& health, const MemberHealth& member) {
   if (&member == health.leader() && member.answers) return "leader";
+  if (member.profile().is_shadow) return "shadow";
   if (member.votes()) return member.profile().leader_priority == 0 ? "arbiter" : "voter";
   return member.profile().is_replica ? "replica" : health.runs_itself() ? "standby" : "learner";
 }

@@ -71,6 +71,15 @@ health::ClusterHealth::Local ObserveLocal(Member& member, MonotonicTime now) {
           .leading_for = status.is_leader ? std::optional(now - status.elected_at) : std::nullopt};
 }
 
+/// A downgrade ends when all members report the target release, so a shadow reports that release once the
+/// cluster version has fallen. Earlier, a low release would block the downgrade, or start one under etcd 3.5.
+std::string ReleaseToReport(const Member& member) {
+  if (!member.is_shadow() || !member.status().ready) return member.options().release;
+  const cluster::Downgrade downgrade = member.cluster().downgrade();
+  const bool has_fallen = downgrade.enabled && downgrade.target_version == member.cluster().version();
+  return has_fallen ? downgrade.target_version : member.options().release;
+}
+
 }  // namespace
 
 health::ClusterHealth Observe(Member& member, const PeerTransport* transport, const Clock& clock) {
@@ -111,7 +120,7 @@ health::ClusterHealth Observe(Member& member, const PeerTransport* transport, co
 
 PeerVersions VersionsOf(const Member& member) {
   const std::string version = member.cluster().version();
-  return {.server = member.options().release,
+  return {.server = ReleaseToReport(member),
           .cluster = version.empty() ? "not_decided" : version,
           .kvorum = std::string(kKvorumVersion),
           .member = member.id(),

@@ -1,12 +1,15 @@
 #include "node/member/proposer.h"
 
 #include <algorithm>
+#include <array>
 #include <utility>
 
 #include "absl/container/inlined_vector.h"
+#include "base/planted_bug.h"
 #include "base/status.h"
 #include "base/wire.h"
 #include "node/member/errors.h"
+#include "store/apply/auth_requests.h"
 #include "store/apply/entry_view.h"
 #include "store/apply/errors.h"
 
@@ -29,6 +32,23 @@ bool IsLogin(const Proposal& proposal) {
   const std::optional<apply::EntryView> entry =
       proposal.is_v2 ? std::nullopt : apply::ParseEntry(proposal.entry.view());
   return entry && entry->kind == static_cast<uint32_t>(apply::RequestKind::kAuthenticate);
+}
+
+/// A shadow's answer to a request. Logins and queries of users and roles change no replicated state, and
+/// their methods have confirmed a linearizable read, so they need no entry. REQUIRES: on the apply executor
+absl::StatusOr<std::string> AnswerWithoutLog(apply::State& state, const Bytes& data) {
+  using enum apply::RequestKind;
+  const std::optional<apply::EntryView> entry =
+      data.is_null() ? std::nullopt : apply::ParseEntry(data.view());
+  const auto is_kind = [&entry](apply::RequestKind kind) {
+    return entry && entry->kind == apply::KindNumber(kind);
+  };
+  if (!entry ||
+      std::ranges::none_of(
+          std::array{kAuthenticate, kAuthUserGet, kAuthUserList, kAuthRoleGet, kAuthRoleList}, is_kind))
+    return ShadowError();
+  KVORUM_RETURN_IF_ERROR(apply::WritePermissions(state.auth(), state.lessor()).CheckKind(*entry));
+  return apply::ApplyAuthRequest(state.auth(), state.tokens(), *entry, state.backend().applied().index);
 }
 
 }  // namespace
@@ -68,6 +88,29 @@ absl::Status Proposer::CheckLimits(const Proposal& proposal) const {
   return CheckBacklog(priority ? kMaxPriorityApplyLag : kMaxApplyLag);
 }
 
+bool Proposer::Register(PendingRequest request, Content content) {
+  if (!options_.profile.is_shadow || content == Content::kOwnAttributes ||
+      IsPlanted(PlantedBug::kShadowProposes)) {
+    requests_.Add(std::move(request));
+    return true;
+  }
+  const apply::RequestId id = request.id;
+  // A pending entry would be proposed again after a change of leader.
+  Bytes entry = std::exchange(request.entry, Bytes());
+  requests_.Add(std::move(request));
+  ports_.apply_executor->Post([this, id, entry = std::move(entry)] {
+    PendingRequest pending = requests_.Take(id);
+    if (!pending.done) return;
+    const absl::StatusOr<std::string> body = AnswerWithoutLog(state_, entry);
+    pending.done({.status = body.status(),
+                  .revision = state_.store().current_revision(),
+                  .term = shared_.term.load(std::memory_order_acquire),
+                  .body = body.value_or(""),
+                  .index = body.ok() ? state_.backend().applied().index : 0});
+  });
+  return false;
+}
+
 void Proposer::ProposeAll(std::span<Proposal> proposals) {
   const MonotonicTime now = ports_.clock->Now();
   const MonotonicTime latest = now + options_.request_timeout();
@@ -78,13 +121,14 @@ void Proposer::ProposeAll(std::span<Proposal> proposals) {
       continue;
     }
     const MonotonicTime deadline = std::min(proposal.deadline, latest);
-    requests_.Add({.id = proposal.id,
+    if (!Register({.id = proposal.id,
                    .start = now,
                    .deadline = deadline,
                    .bytes = proposal.entry.size(),
                    .entry = proposal.entry,
                    .done = std::move(proposal.done),
-                   .late = std::move(proposal.late)});
+                   .late = std::move(proposal.late)}))
+      continue;
     compression::SharedValues compressed =
         proposal.is_v2 ? nullptr : compressor_.Compress(proposal.entry.view());
     entries.push_back({.id = replication::ProposalId(proposal.id.value()),
@@ -105,11 +149,23 @@ void Proposer::Refuse(absl::Status why, apply::Done done) {
       [why = std::move(why), done = std::move(done)]() mutable { done({.status = std::move(why)}); });
 }
 
+auth::Caller Proposer::OwnCaller() const {
+  if (!state_.auth().enabled()) return {};
+  return {.user = auth::kRoot, .revision = state_.auth().revision()};
+}
+
 void Proposer::ProposeOwn(const apply::Request& request, Leader leader, apply::Done done) {
   const apply::RequestId id = NextRequestId();
-  auth::Caller caller;
-  if (state_.auth().enabled()) caller = {.user = auth::kRoot, .revision = state_.auth().revision()};
-  ProposeEntry(id, apply::BuildEntry(request.kind, request.body, id, caller), std::move(done), leader);
+  ProposeEntry(id, apply::BuildEntry(request.kind, request.body, id, OwnCaller()), std::move(done), leader);
+}
+
+void Proposer::ProposeAttributes(MembershipForm form, std::string_view attributes, apply::Done done) {
+  const apply::RequestId id = NextRequestId();
+  Bytes entry =
+      form == MembershipForm::kLegacy
+          ? apply::BuildLegacyPut(apply::LegacyAttributesPath(state_.cluster().local()), attributes, id)
+          : apply::BuildEntry(apply::RequestKind::kClusterMemberAttrSet, attributes, id, OwnCaller());
+  ProposeEntry(id, std::move(entry), std::move(done), Leader::kAny, Content::kOwnAttributes);
 }
 
 void Proposer::ProposeLegacyPut(std::string_view path, std::string_view value, apply::Done done) {
@@ -123,15 +179,18 @@ void Proposer::ProposeOwnV2(v2store::Request request) {
   ProposeEntry(id, v2store::Encode(request), [](const apply::Result&) {});
 }
 
-void Proposer::ProposeEntry(apply::RequestId id, Bytes entry, apply::Done done, Leader leader) {
+void Proposer::ProposeEntry(apply::RequestId id, Bytes entry, apply::Done done, Leader leader,
+                            Content content) {
   const MonotonicTime now = ports_.clock->Now();
   const MonotonicTime deadline = now + options_.request_timeout();
-  requests_.Add({.id = id,
+  if (!Register({.id = id,
                  .start = now,
                  .deadline = deadline,
                  .entry = leader == Leader::kThisMember ? Bytes() : entry,
                  .is_own = true,
-                 .done = std::move(done)});
+                 .done = std::move(done)},
+                content))
+    return;
   replication::Proposal proposal{
       .id = replication::ProposalId(id.value()), .entry = std::move(entry), .deadline = deadline};
   // Not the core's term: the applier, which has decided this, may be elections behind it.
@@ -142,7 +201,8 @@ void Proposer::ProposeEntry(apply::RequestId id, Bytes entry, apply::Done done, 
 void Proposer::ProposeConfChange(raft::ConfChange change, MonotonicTime deadline, apply::Done done) {
   const apply::RequestId id = NextRequestId();
   change.id = id.value();
-  requests_.Add({.id = id, .start = ports_.clock->Now(), .deadline = deadline, .done = std::move(done)});
+  if (!Register({.id = id, .start = ports_.clock->Now(), .deadline = deadline, .done = std::move(done)}))
+    return;
   if (change.type == raft::ConfChangeType::kRemoveNode &&
       change.node_id.value() == state_.cluster().local().value())
     own_removal_.store(id);
@@ -160,7 +220,7 @@ void Proposer::ProposeDecision(raft::ConfChangeType type, cluster::Member member
   const apply::RequestId id = NextRequestId();
   const MonotonicTime now = ports_.clock->Now();
   const MonotonicTime deadline = now + options_.request_timeout();
-  requests_.Add({.id = id, .start = now, .deadline = deadline, .done = std::move(done)});
+  if (!Register({.id = id, .start = now, .deadline = deadline, .done = std::move(done)})) return;
   // The first form of a change cannot demote, limits the learners, and refuses a URL that another member had.
   raft::ConfChangeV2 change{.changes = {{.type = type, .node_id = raft::NodeId(member.id.value())}}};
   change.context = Bytes::Copy(

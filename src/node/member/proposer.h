@@ -7,6 +7,7 @@
 
 #include "consensus/replication/raft_loop.h"
 #include "node/member/member.h"
+#include "node/member/member_versions.h"
 #include "node/member/pending_requests.h"
 #include "node/member/value_compressor.h"
 #include "store/apply/request.h"
@@ -29,6 +30,9 @@ class Proposer final : public Writes {
   void ProposeOwn(const apply::Request& request, Leader leader, apply::Done done) override;
   void ProposeLegacyPut(std::string_view path, std::string_view value, apply::Done done) override;
 
+  /// Proposes this member's own name and client URLs, as the body of a kClusterMemberAttrSet or, in the
+  /// legacy form, as JSON. A shadow proposes nothing else.
+  void ProposeAttributes(MembershipForm form, std::string_view attributes, apply::Done done);
   /// A request of the v2 API that nobody waits for.
   void ProposeOwnV2(v2store::Request request);
   void ProposeConfChange(raft::ConfChange change, MonotonicTime deadline, apply::Done done);
@@ -40,11 +44,18 @@ class Proposer final : public Writes {
   void OnRemoved();
 
  private:
+  enum class Content : uint8_t { kOwnAttributes, kOther };
+
+  /// Every proposal passes here before it reaches the Raft loop. Returns false if the request must not be
+  /// proposed, because this member is a shadow; the request is then answered locally.
+  [[nodiscard]] bool Register(PendingRequest request, Content content = Content::kOther);
+  auth::Caller OwnCaller() const;
   absl::Status CheckLimits(const Proposal& proposal) const;
   absl::Status CheckBacklog(uint64_t max_lag) const;
   /// Says why a request is not proposed.
   void Refuse(absl::Status why, apply::Done done);
-  void ProposeEntry(apply::RequestId id, Bytes entry, apply::Done done, Leader leader = Leader::kAny);
+  void ProposeEntry(apply::RequestId id, Bytes entry, apply::Done done, Leader leader = Leader::kAny,
+                    Content content = Content::kOther);
 
   const MemberOptions options_;
   const Ports ports_;

@@ -46,12 +46,12 @@ void Publisher::ChooseForm() {
 void Publisher::Propose(MembershipForm form) {
   auto done = [this](const apply::Result& result) { OnProposed(result.status); };
   if (form == MembershipForm::kLegacy) {
-    proposer_->ProposeLegacyPut(apply::LegacyAttributesPath(cluster_->local()),
-                                cluster::AttributesToJson({.name = options_.name,
-                                                           .client_urls = options_.advertise_client_urls,
-                                                           .is_kvorum = true,
-                                                           .abilities = options_.abilities}),
-                                std::move(done));
+    proposer_->ProposeAttributes(form,
+                                 cluster::AttributesToJson({.name = options_.name,
+                                                            .client_urls = options_.advertise_client_urls,
+                                                            .is_kvorum = true,
+                                                            .abilities = options_.abilities}),
+                                 std::move(done));
     return;
   }
   std::string attributes;
@@ -64,7 +64,7 @@ void Publisher::Propose(MembershipForm form) {
   wire::AppendUint(request, apply::kSaysKvorumField, 1);
   apply::AppendAbilities(request, options_.abilities);
   if (options_.allows_compression) wire::AppendUint(request, apply::kWantsCompressionField, 1);
-  proposer_->ProposeOwn({apply::RequestKind::kClusterMemberAttrSet, request}, Leader::kAny, std::move(done));
+  proposer_->ProposeAttributes(form, request, std::move(done));
 }
 
 void Publisher::OnProposed(const absl::Status& status) {

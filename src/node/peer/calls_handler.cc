@@ -83,9 +83,12 @@ class CallsHandler final : public http::Handler {
         measurements_(std::move(measurements)),
         stop_turn_(stop_turn),
         cluster_id_(cluster::IdText(member->cluster_id().value())) {
-    routes_.Add("/members", {"GET", &CallsHandler::Members});
+    // etcd would act on a shadow's wrong hash, and a joining member on a shadow's stale list.
+    const bool is_shadow = member->is_shadow();
+    routes_.Add("/members", {"GET", is_shadow ? &CallsHandler::RefuseAsShadow : &CallsHandler::Members});
+    routes_.Add("/members/hashkv",
+                {"GET", is_shadow ? &CallsHandler::RefuseAsShadow : &CallsHandler::HashKv});
     routes_.Add(fmt::format("{}*", kPromotePrefix), {"POST", &CallsHandler::Promote});
-    routes_.Add("/members/hashkv", {"GET", &CallsHandler::HashKv});
     routes_.Add("/leases", {"POST", &CallsHandler::Renew});
     routes_.Add(std::string(kRenewalsPath), {"POST", &CallsHandler::RenewBatch});
     routes_.Add("/leases/internal", {"POST", &CallsHandler::TimeToLive});
@@ -130,6 +133,10 @@ class CallsHandler final : public http::Handler {
 
   void Members(const http::Request&, const std::string&, const WayBack& back) {
     back.Send(Json(cluster::MembersToJson(member_.cluster().members())));
+  }
+
+  void RefuseAsShadow(const http::Request&, const std::string&, const WayBack& back) {
+    back.Send(WithClusterId(Error(503, "this member is a Kvorum shadow; ask a voter")));
   }
 
   MonotonicTime Deadline(const WayBack& back) const {

@@ -56,7 +56,9 @@ KvVerdict JudgeKvHashes(const health::ClusterHealth& health, const std::map<Memb
   return {.is_undecided = !hashes.empty()};
 }
 
-bool TakesPartInComparison(const MemberHealth& member) { return member.profile().is_after_0_2; }
+bool TakesPartInComparison(const MemberHealth& member) {
+  return member.profile().is_after_0_2 && !member.profile().is_shadow;
+}
 
 bool RepairsItself(const health::ClusterHealth& health, MemberId id) {
   const MemberHealth* const wrong = health.Find(id);

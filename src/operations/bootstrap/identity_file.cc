@@ -287,6 +287,17 @@ absl::Status IdentityFile::Update(absl::FunctionRef<void(IdentityRecord&)> chang
   return absl::OkStatus();
 }
 
+absl::StatusOr<std::string> ReadSealedFile(Env& env, const std::string& path) {
+  KVORUM_ASSIGN_OR_RETURN(const std::string content, env.ReadFile(path));
+  std::optional<std::string> data = Unseal(content);
+  if (!data) return absl::DataLossError("the checksum does not match");
+  return *std::move(data);
+}
+
+absl::Status WriteSealedFile(Env& env, const std::string& path, std::string_view data) {
+  return Replace(env, path, Seal(data));
+}
+
 absl::StatusOr<std::string> ReadOrigin(Env& env, const std::string& member_dir) {
   KVORUM_ASSIGN_OR_RETURN(const auto content, ReadSmallFile(env, member_dir + "/origin"));
   return Unseal(content.value_or("")).value_or("");

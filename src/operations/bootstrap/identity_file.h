@@ -49,6 +49,11 @@ std::string EncodeIdentity(const IdentityRecord& record);
 /// Returns nothing if `content` is corrupt.
 std::optional<IdentityRecord> DecodeIdentity(std::string_view content);
 
+/// Small files with a checksum, replaced atomically. Errors: NotFound; DataLoss if the checksum does not
+/// match.
+absl::StatusOr<std::string> ReadSealedFile(Env& env, const std::string& path);
+absl::Status WriteSealedFile(Env& env, const std::string& path, std::string_view data);
+
 /// Describes the point that this member was restored from; empty if there was no restore, or the file is
 /// corrupt.
 absl::StatusOr<std::string> ReadOrigin(Env& env, const std::string& member_dir);

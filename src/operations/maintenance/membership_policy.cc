@@ -19,6 +19,8 @@ using Kind = Step::Kind;
 
 /// A member must be steady for this multiple of Options::promote_after before it receives the leadership.
 constexpr int kQuietTime = 3;
+/// An arbiter or a shadow leads for this long, so that the previous leader sees its transfer succeed.
+constexpr std::chrono::nanoseconds kArbiterWait = std::chrono::milliseconds(500);
 
 int64_t Seconds(std::chrono::nanoseconds time) { return time / std::chrono::seconds(1); }
 
@@ -236,6 +238,21 @@ class MembershipPolicy {
   Members catching_up_;  // the other standbys
 };
 
+/// etcd members send no reports, so this takes the voter that has confirmed the Raft log most recently.
+std::optional<Step> DecideSuccessorOfShadow(const health::ClusterHealth& health) {
+  const MemberHealth* best = nullptr;
+  std::chrono::nanoseconds least_lag = std::chrono::nanoseconds::max();
+  for (const MemberHealth& member : health.members) {
+    if (!member.votes() || member.profile().is_shadow || !member.connected_for || !member.is_healthy() ||
+        !member.progress || member.progress->behind_for >= least_lag)
+      continue;
+    best = &member;
+    least_lag = member.progress->behind_for;
+  }
+  if (best == nullptr || health.local.leading_for < kArbiterWait) return std::nullopt;
+  return Take(Kind::kTransferLeadership, *best, "the current leader is a shadow").step;
+}
+
 }  // namespace
 
 std::string Describe(const Step& step) {
@@ -285,10 +302,10 @@ Decision DecideMembership(const Situation& situation) {
 
 std::optional<Step> DecideLeader(const Situation& situation) {
   const health::ClusterHealth& health = situation.health;
+  if (health.local.report.profile.is_shadow) return DecideSuccessorOfShadow(health);
   const uint32_t own = health.local.report.profile.leader_priority;
-  // An arbiter (priority 0) waits briefly, so that the previous leader sees its transfer succeed.
   const std::chrono::nanoseconds quiet =
-      own == 0 ? std::chrono::milliseconds(500) : kQuietTime * situation.options.promote_after;
+      own == 0 ? kArbiterWait : kQuietTime * situation.options.promote_after;
   const MemberHealth* best = nullptr;
   for (const MemberHealth& member : health.members) {
     const bool is_better =

@@ -136,14 +136,14 @@ void Comparison::Judge(const health::ClusterHealth& health, const health::Digest
     return member.id != member_.id() && recovery::HashAt(member, own.index);
   };
   const auto other_could = [this](const health::MemberHealth& member) {
-    return member.id != member_.id() && member.answers && member.profile().is_after_0_2;
+    return member.id != member_.id() && member.answers && recovery::TakesPartInComparison(member);
   };
   round_.is_inconclusive = std::ranges::none_of(health.members, other_has_hashed) &&
                            std::ranges::any_of(health.members, other_could);
   for (const health::MemberHealth& member : health.members) {
     const std::optional<uint32_t> hash = recovery::HashAt(member, own.index);
     if (hash == own.hash) mismatched_voters_.erase(member.id);
-    if (hash != own.hash && member.profile().is_after_0_2) agreed_index_ = 0;
+    if (hash != own.hash && recovery::TakesPartInComparison(member)) agreed_index_ = 0;
     if (hash.value_or(own.hash) == own.hash) continue;
     if (member.votes()) mismatched_voters_[member.id] = member.report->repair.count;
     KVORUM_LOG(*parts_.logger, kError, "hash mismatch: another member's data differs from this member's",

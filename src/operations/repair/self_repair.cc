@@ -5,6 +5,7 @@
 
 #include "base/status.h"
 #include "consensus/replication/errors.h"
+#include "operations/repair/shadow_evidence.h"
 #include "store/backend/scrub.h"
 
 namespace kvorum::repair {
@@ -20,17 +21,24 @@ SelfRepair::SelfRepair(const Options& options, const bootstrap::Options* bootstr
       is_being_repaired_(prepared.is_being_repaired),
       owner_(std::move(owner)) {}
 
-void SelfRepair::Watch(const Parts& parts) {
+SelfRepair::~SelfRepair() = default;
+
+absl::Status SelfRepair::Watch(const Parts& parts) {
   const absl::MutexLock lock(&mutex_);
   parts_ = parts;
   copied_at_ = record_->Get().copied_at;
   parts.Publish(&health::Integrity::is_copy, copied_at_ != 0);
   peer_memory_ = std::make_unique<PeerMemory>(parts, record_.get(), options_.save_interval);
-  comparison_ = std::make_unique<Comparison>(
-      options_, parts,
-      Comparison::Outcomes{.on_outvoted = std::bind_front(&SelfRepair::ReportLater, this, Cause::kDatabase),
-                           .on_confirmed = std::bind_front(&SelfRepair::ConfirmCopy, this)});
-  kv_comparison_ = std::make_unique<KvComparison>(options_, parts);
+  if (parts.member->is_shadow()) {
+    KVORUM_ASSIGN_OR_RETURN(evidence_, ShadowEvidence::Open(parts, bootstrap_.data_dir));
+  } else {
+    comparison_ = std::make_unique<Comparison>(
+        options_, parts,
+        Comparison::Outcomes{.on_outvoted = std::bind_front(&SelfRepair::ReportLater, this, Cause::kDatabase),
+                             .on_confirmed = std::bind_front(&SelfRepair::ConfirmCopy, this)});
+    kv_comparison_ = std::make_unique<KvComparison>(options_, parts);
+  }
+  learner_comparison_ = std::make_unique<LearnerComparison>(options_, parts, evidence_.get());
   files_ = std::make_unique<FileWatch>(options_, parts, layout_, first_snapshot_,
                                        std::bind_front(&SelfRepair::ReportLater, this, Cause::kLog));
   const auto database = [scrub = std::make_shared<backend::Scrub>(parts.backend)](size_t bytes) {
@@ -46,15 +54,25 @@ void SelfRepair::Watch(const Parts& parts) {
                       .executor = parts.background,
                       .steps = {database, std::bind_front(&FileWatch::ScrubLog, files_.get()), small_files},
                       .scheduler_executor = parts.executor,
-                      .after_round = [this] { comparison_->AfterScrub(); },
+                      .after_round =
+                          [this] {
+                            if (comparison_ != nullptr) comparison_->AfterScrub();
+                          },
                       .metrics = parts.metrics});
+  return absl::OkStatus();
+}
+
+std::string SelfRepair::EncodeShadowRecord() const { return evidence_->record().SerializeAsString(); }
+
+void SelfRepair::SaveEvidence() {
+  if (evidence_ != nullptr) evidence_->SaveSoon();
 }
 
 void SelfRepair::Start(absl::AnyInvocable<void()> ready) {
   peer_memory_->Update();
   if (is_being_repaired_) AwaitResync(0);
   scrubber_->Start();
-  if (!options_.initial_corrupt_check || !is_restart_) return ready();
+  if (!options_.initial_corrupt_check || !is_restart_ || evidence_ != nullptr) return ready();
   kv_comparison_->BeforeServing([this, ready = std::move(ready)](const absl::Status& status) mutable {
     if (!parts_.scheduler->is_running()) return;
     status.ok() ? comparison_->BeforeServing(std::move(ready)) : owner_.on_fatal(status);
@@ -80,6 +98,7 @@ void SelfRepair::ReportLater(Cause cause, const absl::Status& corruption) {
 }
 
 absl::Status SelfRepair::RecordCopy(uint64_t index) {
+  if (evidence_ != nullptr) KVORUM_RETURN_IF_ERROR(evidence_->AddSnapshot(index));
   const absl::MutexLock lock(&mutex_);
   return SetCopy(std::max(index, copied_at_));
 }

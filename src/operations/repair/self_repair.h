@@ -9,6 +9,7 @@
 #include "operations/repair/comparison.h"
 #include "operations/repair/file_watch.h"
 #include "operations/repair/kv_comparison.h"
+#include "operations/repair/learner_comparison.h"
 #include "operations/repair/options.h"
 #include "operations/repair/peer_memory.h"
 
@@ -27,8 +28,11 @@ class SelfRepair {
   /// Borrows `bootstrap`. Only Report may be called before Watch.
   SelfRepair(const Options& options, const bootstrap::Options* bootstrap, const bootstrap::Prepared& prepared,
              Owner owner);
-  /// Creates the detectors. Call this once the member exists.
-  void Watch(const Parts& parts);
+  ~SelfRepair();
+  /// Creates the detectors. Call this once the member exists. Errors: see ShadowEvidence::Open.
+  absl::Status Watch(const Parts& parts);
+  /// Returns an encoded kvorumpb.ShadowRecord. Thread-safe. REQUIRES: the member is a shadow
+  std::string EncodeShadowRecord() const;
 
   // Thread-safe; these wait for the disk.
 
@@ -40,6 +44,8 @@ class SelfRepair {
 
   /// Call this when the member has caught up. `ready` runs when clients may be served.
   void Start(absl::AnyInvocable<void()> ready);
+  /// Does nothing unless the member is a shadow.
+  void SaveEvidence();
   PeerMemory& peer_memory() { return *peer_memory_; }
 
  private:
@@ -64,8 +70,11 @@ class SelfRepair {
   // Constant after Watch.
   Parts parts_;
   std::unique_ptr<PeerMemory> peer_memory_;
+  std::unique_ptr<ShadowEvidence> evidence_;  // only on a shadow
+  // Null on a shadow, which must neither raise an alarm nor stop for a mismatch.
   std::unique_ptr<Comparison> comparison_;
   std::unique_ptr<KvComparison> kv_comparison_;
+  std::unique_ptr<LearnerComparison> learner_comparison_;
   std::unique_ptr<FileWatch> files_;
   std::unique_ptr<Scrubber> scrubber_;
 };

@@ -20,6 +20,19 @@ namespace kvorum::server {
 
 using Cause = recovery::Repair::Cause;
 
+namespace {
+
+/// The leader writes the archive. Among voters that all run etcd, a shadow does.
+bool LeadsArchive(const member::Member& member) {
+  const auto is_kvorum_voter = [&member](const cluster::Member& other) {
+    return other.id != member.id() && other.votes() && other.is_kvorum;
+  };
+  return member.status().is_leader ||
+         (member.is_shadow() && std::ranges::none_of(member.cluster().members(), is_kvorum_voter));
+}
+
+}  // namespace
+
 absl::Status Assembly::Open(const bootstrap::Options& bootstrap, bootstrap::Prepared prepared) {
   bootstrap_ = bootstrap;
   bootstrap_.calls = nullptr;  // valid only during the start
@@ -198,15 +211,15 @@ absl::Status Assembly::OpenParts(bootstrap::Prepared prepared) {
                             .on_served_beside = std::bind_front(&Assembly::OnServedBeside, this),
                             .served_beside = record_->Get().served_beside},
           .on_fatal = owner_.on_fatal});
-  repair_->Watch({.member = member_.get(),
-                  .backend = ports.backend,
-                  .scheduler = &maintenance_->scheduler(),
-                  .executor = threads.maintenance,
-                  .background = threads.background,
-                  .env = &platform_.env(),
-                  .logger = owner_.logger,
-                  .metrics = owner_.metrics,
-                  .calls = network.calls});
+  KVORUM_RETURN_IF_ERROR(repair_->Watch({.member = member_.get(),
+                                         .backend = ports.backend,
+                                         .scheduler = &maintenance_->scheduler(),
+                                         .executor = threads.maintenance,
+                                         .background = threads.background,
+                                         .env = &platform_.env(),
+                                         .logger = owner_.logger,
+                                         .metrics = owner_.metrics,
+                                         .calls = network.calls}));
   if (bootstrap_.free_bytes) WatchFreeDisk();
   return absl::OkStatus();
 }
@@ -272,7 +285,7 @@ void Assembly::OpenRecorder(const bootstrap::Prepared& prepared, std::unique_ptr
       .logger = owner_.logger,
       .metrics = owner_.metrics,
       .free_bytes = [this] { return FreeWalBytes(); },
-      .is_leader = [this] { return member_->status().is_leader; },
+      .is_leader = [this] { return LeadsArchive(*member_); },
       .is_alone =
           [this] {
             return member_->cluster().members().size() == 1 && member_->cluster().Find(member_->id());
@@ -313,6 +326,7 @@ void Assembly::StopServing(absl::AnyInvocable<void()> done) {
   maintenance_->Stop([this, done = std::move(done)]() mutable {
     repair_->peer_memory().Update();
     repair_->peer_memory().Flush();
+    repair_->SaveEvidence();
     done();
   });
 }

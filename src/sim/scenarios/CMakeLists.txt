@@ -16,5 +16,6 @@ kvorum_library(sim_scenarios SLOW
     quota_scenario_test.cc
     read_scenario_test.cc
     repair_scenario_test.cc
+    shadow_scenario_test.cc
     start_scenario_test.cc
     watch_scenario_test.cc)

@@ -43,6 +43,10 @@ MOVED_ELSEWHERE = {
     "tests/e2e/security/older_clients_test.py": "kvorum_older_clients_calls_total kvorum_older_clients_idle_seconds",
     "tests/e2e/storage/corruption_test.py": "kvorum_server_awaits_repair",
     "tests/e2e/storage/history_test.py": "kvorum_history_conflicts",
+    "tests/interop/shadow_test.py": "kvorum_server_differs_from_voter kvorum_shadow_comparisons_skipped_total kvorum_shadow_differences_total "
+                                    "kvorum_shadow_entries_applied_total kvorum_shadow_etcd_database_bytes kvorum_shadow_etcd_quota_bytes "
+                                    "kvorum_shadow_etcd_resident_memory_bytes kvorum_shadow_observed_seconds_total",
+    "tests/support/shadows.py": "kvorum_shadow_comparisons_total",
 }
 SCENARIOS = {}
 

@@ -388,6 +388,19 @@ def a_learner(site):
     yield
 
 
+@row("shadow-promoted")
+def a_promoted_shadow(site):
+    voters = list(site.start("eee"))
+    shadow = site.cluster.add("kvorum", learner=True, flags=["--role=shadow"])
+    site.asked = voters
+    number = f"{shadow.id():x}"
+    site.do("member", "promote", number)
+    site.asked = [shadow]
+    yield
+    site.asked = voters
+    site.do("member", "remove", number)
+
+
 @row("member-stalled", *STABLE_LEADER, also=A_FAILED_VOTER)
 @row("member-hung", also=A_FAILED_VOTER)
 def a_hanging_disk(site, *flags):

@@ -1,0 +1,35 @@
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "node/health/cluster_health.h"
+#include "proto/shadow.pb.h"
+
+namespace kvorum::ctl {
+
+/// What `shadow report` has read from a shadow.
+struct ShadowFacts {
+  kvorumpb::ShadowRecord record;
+  health::ClusterHealth health;
+  std::string endpoint;
+  bool has_authentication = false;
+  std::optional<int64_t> memory_bytes{};  ///< the shadow's resident memory
+
+  /// Whether comparisons were made, and none differed.
+  bool has_passed() const { return record.comparisons() > 0 && record.differences() == 0; }
+};
+
+struct Remark {
+  std::string topic;  ///< stable, for scripts
+  std::string text;
+};
+/// What the operator has to settle before migrating.
+std::vector<Remark> ToSettle(const ShadowFacts& facts);
+
+std::string ShadowReportText(const ShadowFacts& facts);
+std::string ShadowReportJson(const ShadowFacts& facts);
+
+}  // namespace kvorum::ctl
