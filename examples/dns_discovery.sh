@@ -24,13 +24,13 @@ ETCDCTL_ENDPOINTS=127.0.0.31:2379,127.0.0.32:2379,127.0.0.33:2379 retry kvorumct
 # prints:  is healthy
 
 # With TLS, each member needs a certificate for its own host name.
-create_ca ca
+kvorumutl setup --out ca s{1,2,3}.example.test > /dev/null
 serve_dns 127.0.0.54 _etcd-server-ssl s 127.0.0.4
 for i in 1 2 3; do
-  issue ca "s$i" "DNS:s$i.example.test,DNS:localhost"
   start "s$i" "127.0.0.4$i" --discovery-srv example.test --dns-server 127.0.0.54:5353 \
     --listen-peer-urls "https://127.0.0.4$i:2380" --initial-advertise-peer-urls "https://s$i.example.test:2380" \
-    --peer-cert-file "s$i.pem" --peer-key-file "s$i.key" --peer-client-cert-auth --peer-trusted-ca-file ca.pem
+    --peer-cert-file "ca/machines/s$i.example.test.pem" --peer-key-file "ca/machines/s$i.example.test.key" \
+    --peer-client-cert-auth --peer-trusted-ca-file ca/ca.pem
 done
 ETCDCTL_ENDPOINTS=127.0.0.41:2379,127.0.0.42:2379,127.0.0.43:2379 retry kvorumctl endpoint health
 # prints:  is healthy

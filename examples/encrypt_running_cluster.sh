@@ -5,14 +5,17 @@
 source "$(dirname "$0")/functions.sh"
 begin_example
 
-issue_for_three
+# Two CAs, one for each port, with a certificate for each member.
+kvorumutl setup --out ca --client client 127.0.0.{1,2,3} > /dev/null
+kvorumutl setup --out peer-ca 127.0.0.{1,2,3} > /dev/null
 start_three
 
 # restart NUMBER FLAGS: restarts one member with its certificates, and waits until all members are healthy.
 restart() {
   stop "m$1"
-  start "m$1" "127.0.0.$1" "${@:2}" --cert-file "m$1-server.pem" --key-file "m$1-server.key" --trusted-ca-file ca.pem \
-    --peer-cert-file "m$1-peer.pem" --peer-key-file "m$1-peer.key" --peer-client-cert-auth --peer-trusted-ca-file peer-ca.pem
+  start "m$1" "127.0.0.$1" "${@:2}" --cert-file "ca/machines/127.0.0.$1.pem" --key-file "ca/machines/127.0.0.$1.key" --trusted-ca-file ca/ca.pem \
+    --peer-cert-file "peer-ca/machines/127.0.0.$1.pem" --peer-key-file "peer-ca/machines/127.0.0.$1.key" \
+    --peer-client-cert-auth --peer-trusted-ca-file peer-ca/ca.pem
   retry kvorumctl endpoint health
 }
 
@@ -26,7 +29,7 @@ done
 for i in 1 2 3; do kvorumctl member update "m$i" --peer-urls "https://127.0.0.$i:2380"; done
 
 # 3. Move the clients to TLS.
-export ETCDCTL_CACERT=ca.pem ETCDCTL_CERT=client.pem ETCDCTL_KEY=client.key
+export ETCDCTL_CACERT=ca/ca.pem ETCDCTL_CERT=ca/clients/client.pem ETCDCTL_KEY=ca/clients/client.key
 export ETCDCTL_ENDPOINTS=https://127.0.0.1:2379,https://127.0.0.2:2379,https://127.0.0.3:2379
 
 # 4. Listen with TLS only.

@@ -1,12 +1,14 @@
 #!/bin/bash
 # Starts a cluster with mutual TLS, and shows which connections the members refuse.
-# See docs/guide/security.md, "Secure a cluster".
+# See docs/guide/security.md, "Use your own CA".
 # shellcheck source=examples/functions.sh
 source "$(dirname "$0")/functions.sh"
 begin_example
 
-issue_for_three
-export ETCDCTL_CACERT=ca.pem ETCDCTL_CERT=client.pem ETCDCTL_KEY=client.key
+# Two CAs, one for each port, with a certificate for each member.
+kvorumutl setup --out ca --client client,stolen 127.0.0.{1,2,3} > /dev/null
+kvorumutl setup --out peer-ca 127.0.0.{1,2,3} > /dev/null
+export ETCDCTL_CACERT=ca/ca.pem ETCDCTL_CERT=ca/clients/client.pem ETCDCTL_KEY=ca/clients/client.key
 export ETCDCTL_ENDPOINTS=https://127.0.0.1:2379,https://127.0.0.2:2379,https://127.0.0.3:2379
 
 # start_with_tls FLAGS: starts three members that require certificates on both ports.
@@ -16,8 +18,9 @@ start_with_tls() {
     start "m$i" "127.0.0.$i" "$@" \
       --listen-client-urls "https://127.0.0.$i:2379" --advertise-client-urls "https://127.0.0.$i:2379" \
       --listen-peer-urls "https://127.0.0.$i:2380" --initial-advertise-peer-urls "https://127.0.0.$i:2380" \
-      --cert-file "m$i-server.pem" --key-file "m$i-server.key" --client-cert-auth --trusted-ca-file ca.pem \
-      --peer-cert-file "m$i-peer.pem" --peer-key-file "m$i-peer.key" --peer-client-cert-auth --peer-trusted-ca-file peer-ca.pem
+      --cert-file "ca/machines/127.0.0.$i.pem" --key-file "ca/machines/127.0.0.$i.key" --client-cert-auth --trusted-ca-file ca/ca.pem \
+      --peer-cert-file "peer-ca/machines/127.0.0.$i.pem" --peer-key-file "peer-ca/machines/127.0.0.$i.key" \
+      --peer-client-cert-auth --peer-trusted-ca-file peer-ca/ca.pem
   done
 }
 
@@ -30,11 +33,10 @@ retry kvorumctl endpoint health
 destroy m1 m2 m3
 
 # The same cluster with static bootstrap, and with a revoked client certificate.
-issue ca stolen
 printf '[ca]\ndefault_ca = this\n[this]\ndatabase = revoked.txt\ndefault_md = sha256\n' > crl.cnf
 touch revoked.txt
-openssl ca -config crl.cnf -cert ca.pem -keyfile ca.key -revoke stolen.pem
-openssl ca -config crl.cnf -cert ca.pem -keyfile ca.key -gencrl -crldays 365 -out crl.pem
+openssl ca -config crl.cnf -cert ca/ca.pem -keyfile ca/ca.key -revoke ca/clients/stolen.pem
+openssl ca -config crl.cnf -cert ca/ca.pem -keyfile ca/ca.key -gencrl -crldays 365 -out crl.pem
 start_with_tls --client-crl-file crl.pem \
   --initial-cluster m1=https://127.0.0.1:2380,m2=https://127.0.0.2:2380,m3=https://127.0.0.3:2380
 retry kvorumctl endpoint health
@@ -42,12 +44,12 @@ retry kvorumctl endpoint health
 # prints:  is healthy
 # prints:  is healthy
 
-curl -sw '\n' --cacert ca.pem --cert client.pem --key client.key https://127.0.0.1:2379/health
+curl -sw '\n' --cacert ca/ca.pem --cert ca/clients/client.pem --key ca/clients/client.key https://127.0.0.1:2379/health
 # prints: {"health":"true"
-curl -s --cacert ca.pem https://127.0.0.1:2379/health || echo "refused: no certificate"
+curl -s --cacert ca/ca.pem https://127.0.0.1:2379/health || echo "refused: no certificate"
 # prints: refused: no certificate
-curl -s --cacert ca.pem --cert stolen.pem --key stolen.key https://127.0.0.1:2379/health || echo "refused: revoked"
+curl -s --cacert ca/ca.pem --cert ca/clients/stolen.pem --key ca/clients/stolen.key https://127.0.0.1:2379/health || echo "refused: revoked"
 # prints: refused: revoked
-curl -s --cacert peer-ca.pem --cert client.pem --key client.key https://127.0.0.1:2380/version ||
+curl -s --cacert peer-ca/ca.pem --cert ca/clients/client.pem --key ca/clients/client.key https://127.0.0.1:2380/version ||
   echo "refused: a client is not a peer"
 # prints: refused: a client is not a peer

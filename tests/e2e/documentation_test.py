@@ -12,7 +12,7 @@ A comment before a block of the page marks the block's purpose:
 Commands in a comment of their own, `<!-- prepare` to `-->`, are run and not shown: they set up the page's scenario.
 
 FILE may also be a shell script of examples/. A comment `# prints: TEXT` in the script names a part of a line of the expected output.
-Pages and scripts run beside copies of those scripts and of scripts/run.
+Pages and scripts run beside copies of those scripts and of scripts/run. SUPPORT names the folder tests/support.
 
 Loopback addresses and 10.0.0.x become addresses of this run's own, and /var/lib/kvorum a temporary directory.
 
@@ -98,7 +98,7 @@ def main() -> None:
         page = in_network(source, network)
         if os.environ.get("KVORUM_PACKAGED"):
             with (folder / "examples/functions.sh").open("a") as functions:
-                functions.write(f"SUPPORT={ROOT}/tests/support\n{in_network(ROOT / 'tests/support/packaged_functions.sh', network)}")
+                functions.write(in_network(ROOT / "tests/support/packaged_functions.sh", network))
             page = page.replace(f"http://{network}", f"https://{network}")
         if source.suffix == ".sh":
             wanted = [documented_output.Line(f"…{text}…") for text in re.findall(r"^# prints: +(.*)", page, re.MULTILINE)]
@@ -109,7 +109,7 @@ def main() -> None:
         script = MEMBER_IN_THE_BACKGROUND.sub(rf"\1>>{name}/members.log 2>&1 &", script)
         # In a file, so that pgrep -f finds no command but the members'.
         (folder / ".script").write_text(f"exec 9> {name}/.commands; BASH_XTRACEFD=9; set -x\n{script}", encoding="utf-8")
-        environment = dict(os.environ, PATH=f"{PROGRAMS}:{os.environ['PATH']}")
+        environment = dict(os.environ, PATH=f"{PROGRAMS}:{os.environ['PATH']}", SUPPORT=f"{ROOT}/tests/support")
         # Into a file: members that go on running would hold a pipe open.
         with (folder / ".output").open("w") as file, \
                 subprocess.Popen(["bash", folder / ".script"], cwd=folder, env=environment, stdin=subprocess.DEVNULL,
@@ -127,4 +127,5 @@ def main() -> None:
             sys.exit(f"exit status {process.returncode}, not printed: {missing}\n{output}\n{ends(folder)}")
 
 
-main()
+if __name__ == "__main__":
+    main()

@@ -53,10 +53,12 @@ def mount_commands() -> list[str]:
 
 
 class Group:
-    def __init__(self, name: str) -> None:
+    def __init__(self, name: str, *, for_systemd: bool = False) -> None:
         """Creates the group. The name `a/b` is that of a child of the group `a`."""
         self.name = name
         self.folders = {controllers: parent / name for controllers, parent in parents().items()}
+        if for_systemd and (MOUNT / "unified").is_dir():  # beside version 1, systemd tracks its services there
+            self.folders[""] = MOUNT / "unified" / name
         for folder in self.folders.values():
             if IS_VERSION_2:
                 subprocess.run(["sh", "-ec", DELEGATE], cwd=folder.parent, check=True)
@@ -109,10 +111,10 @@ class Group:
 
 
 @contextlib.contextmanager
-def temporary(name: str) -> Iterator[Group]:
+def temporary(name: str, *, for_systemd: bool = False) -> Iterator[Group]:
     """A new group, whose processes must exit before the context ends."""
     assert are_available(), "this needs root, and control groups with the controllers memory and cpu"
-    group = Group(f"kvorum-test-{os.getpid()}-{name}")
+    group = Group(f"kvorum-test-{os.getpid()}-{name}", for_systemd=for_systemd)
     try:
         yield group
     finally:

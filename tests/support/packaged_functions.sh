@@ -1,6 +1,32 @@
 #!/bin/bash
-# Replaces two functions of examples/functions.sh, so that a page runs in the set-up of the security guide: a configuration
-# file, mutual TLS and a password. documentation_test.py sets SUPPORT to this folder.
+# Replaces two functions of examples/functions.sh, so that a page runs with its own CAs: a configuration
+# file, mutual TLS on both ports and a password. documentation_test.py sets SUPPORT to this folder.
+
+# create_ca NAME: writes NAME.pem and NAME.key.
+create_ca() {
+  openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout "$1.key" -out "$1.pem" \
+    -subj "/CN=$1" -days 3650
+}
+
+# issue CA NAME [SANS]: writes NAME.pem and NAME.key. A member checks that each peer connects from an address in the peer's
+# certificate. On one machine all connections come from localhost, so peer certificates need DNS:localhost.
+issue() {
+  openssl req -new -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout "$2.key" -out "$2.csr" \
+    -subj "/CN=$2" ${3:+-addext "subjectAltName=$3"}
+  openssl x509 -req -in "$2.csr" -CA "$1.pem" -CAkey "$1.key" -CAcreateserial -copy_extensions copy -days 90 -out "$2.pem"
+}
+
+# issue_for_three: creates two CAs, the server and peer certificates of m1, m2 and m3, and a client certificate.
+issue_for_three() {
+  local i
+  create_ca ca
+  create_ca peer-ca
+  for i in 1 2 3; do
+    issue ca "m$i-server" "IP:127.0.0.$i"
+    issue peer-ca "m$i-peer" "IP:127.0.0.$i,DNS:localhost"
+  done
+  issue ca client
+}
 
 start() {
   PYTHONPATH=$SUPPORT python3 -Bc 'import sys, packaged; print(packaged.configuration_of(sys.argv[1:]))' \

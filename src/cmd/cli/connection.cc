@@ -1,6 +1,7 @@
 #include "cmd/cli/connection.h"
 
 #include "absl/strings/str_join.h"
+#include "base/env.h"
 #include "base/status.h"
 #include "base/thread_executor.h"
 #include "cmd/cli/ending.h"
@@ -11,6 +12,9 @@
 
 namespace kvorum::cli {
 namespace {
+
+/// Exists on a machine where the script of `kvorumutl setup` has run.
+constexpr const char* kFileOfSetup = "/etc/kvorum/.kvorum.yaml.setup";
 
 /// Covers only the codes that the client itself produces.
 std::string_view NameOf(absl::StatusCode code) {
@@ -118,6 +122,10 @@ absl::Status Connection::Explain(const absl::Status& status) const {
   if (is_unreachable || absl::IsDeadlineExceeded(status)) {
     advice = fmt::format("{} did not answer in time{}", absl::StrJoin(settings_.cluster.endpoints, ", "),
                          text == "context deadline exceeded" ? "" : ": " + text);
+    if (settings_.cluster.tls == nullptr &&
+        settings_.cluster.endpoints == client::ClusterOptions().endpoints &&
+        PosixEnv().Exists(kFileOfSetup).value_or(false))
+      advice += "\nThe member on this machine needs TLS and a login. Run `sudo kvorumctl`, which has both.";
   }
   if (text == "etcdserver: unhealthy cluster") {
     advice =

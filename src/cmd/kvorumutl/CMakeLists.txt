@@ -8,7 +8,7 @@ kvorum_library(cmd_kvorumutl COLD
     run.cc
     reading.cc
     scratch_directory.cc
-  USES base settings config cmd_cli snap backend bbolt mvcc cluster archive bootstrap restore
+  USES base settings config cmd_cli cmd_setup snap backend bbolt mvcc cluster archive bootstrap restore
   TESTS
     commands_test.cc
   TEST_LIBS kvorum_base_testing)

@@ -26,6 +26,7 @@
 #include "cmd/kvorumutl/file_owner.h"
 #include "cmd/kvorumutl/loss_report.h"
 #include "cmd/kvorumutl/reading.h"
+#include "cmd/setup/instructions.h"
 #include "fmt/format.h"
 #include "operations/bootstrap/migrate.h"
 #include "operations/restore/restore.h"
@@ -378,6 +379,16 @@ int MigrateCommand(const Arguments& arguments, const Context& with) {
   return WhenFree(arguments, with, [&] { return migrate(options, with.env, with.logger); });
 }
 
+int SetupCommand(const Arguments& arguments, const Context& with) {
+  const absl::StatusOr<setup::Request> request = setup::ParseRequest(arguments);
+  if (!request.ok()) return Fail(with, request.status(), cli::kExitBadArguments);
+  const absl::StatusOr<setup::Outcome> outcome =
+      setup::SetUp(*request, with.env, cli::Contexts(cli::ProcessEnvironment()));
+  if (!outcome.ok()) return Fail(with, outcome.status());
+  with.out << setup::Instructions(*request, *outcome);
+  return 0;
+}
+
 int VersionCommand(const Arguments& /*arguments*/, const Context& with) {
   with.out << "etcdutl version: " << kApiVersion << '\n'
            << "API version: " << kApiVersion.substr(0, kApiVersion.rfind('.')) << '\n'
@@ -433,6 +444,12 @@ std::vector<CommandFlag> PointFlags(std::vector<CommandFlag> flags = {}) {
 
 const std::vector<Command>& Commands() {
   static const auto& commands = *new std::vector<Command>{
+      {{"setup"},
+       "--out {folder} [--archive {location}] [machine...]",
+       "Writes the certificates, secrets and configuration of a secure cluster. Run again, renews the "
+       "certificates and adds the given machines",
+       setup::Flags(),
+       &SetupCommand},
       {{"snapshot", "status"},
        "<filename>",
        "Shows the hash, revision, number of keys, size and storage version of a snapshot file",

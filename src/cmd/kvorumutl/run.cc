@@ -35,7 +35,9 @@ std::string Help(const Command& command) {
 }
 
 std::string Overview() {
-  std::string text = "Works on snapshots, archives and the data directories of stopped members.\n\nUsage:\n";
+  std::string text =
+      "Sets up clusters, and works on snapshots, archives and the data directories of stopped "
+      "members.\n\nUsage:\n";
   for (const Command& command : Commands()) {
     text += fmt::format("  {} {}\n          {}\n", NameOf(command), command.usage, command.summary);
   }

@@ -205,7 +205,8 @@ std::string KvorumutlPage() {
   page.Section("Description")
       .Paragraph(
           "kvorumutl works on snapshot files, archives and the data directories of stopped members. It can "
-          "also convert a data directory of Kvorum for etcd. It has all commands of etcdutl and some of its "
+          "also set up a cluster, and convert a data directory of Kvorum for etcd. It has all commands of "
+          "etcdutl and some of its "
           "own.");
   page.Section("Commands");
   for (const utl::Command& command : utl::Commands()) {

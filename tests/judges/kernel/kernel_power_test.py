@@ -181,7 +181,7 @@ def test_a_power_cut_loses_data(new_guest, settings, mount_options):
 
 
 def join_by_the_manual(guests):
-    """The steps of docs/guide/cluster.md, "With the Debian package"."""
+    """The steps of docs/guide/cluster.md, "Without setup"."""
     settings = {"join": ",".join(guest.address for guest in guests), "join-secret-file": "/etc/kvorum/join.secret"}
     secret = secrets.token_hex(32)
     for guest, file_system in zip(guests, ("ext4", "xfs", "ext4"), strict=True):

@@ -1,0 +1,292 @@
+#include "cmd/setup/setup.h"
+
+#include <algorithm>
+
+#include "absl/strings/str_join.h"
+#include "base/manual.h"
+#include "base/status.h"
+#include "cmd/cli/ca.h"
+#include "cmd/setup/certificates.h"
+#include "cmd/setup/embedded.h"
+#include "cmd/setup/folder.h"
+#include "cmd/setup/install_script.h"
+#include "cmd/setup/machine.h"
+#include "cmd/setup/member_config.h"
+#include "fmt/format.h"
+
+namespace kvorum::setup {
+namespace {
+
+using enum Folder::Access;
+
+constexpr size_t kJoinSecretBytes = 32;
+constexpr size_t kPasswordBytes = 16;
+/// No client can have this name, so the members' certificates carry no user's permissions.
+constexpr const char* kMemberCommonName = "Kvorum member";
+/// A running cluster depends on the contents of these files.
+constexpr std::string_view kIrreplaceableFiles[] = {kCaFile, kCaKeyFile, kJoinSecretFile, kPasswordFile,
+                                                    kConfigFile};
+
+constexpr std::string_view kCredentialsTemplate =
+    R"(# The members' credentials for the archive's bucket. Machines with an instance role need none.
+#AWS_ACCESS_KEY_ID=
+#AWS_SECRET_ACCESS_KEY=
+#AWS_REGION=
+#AWS_ENDPOINT_URL=
+)";
+
+constexpr std::string_view kPrometheusTemplate =
+    R"(# `kvorumutl setup` keeps targets.yml up to date, and leaves this file and alerts.yml alone.
+global:
+  scrape_interval: 15s
+
+rule_files:
+  - alerts.yml
+
+scrape_configs:
+  # The alerts and the dashboard look for "etcd" in the job's name.
+  - job_name: {}-etcd
+    file_sd_configs:
+      - files: [targets.yml]
+)";
+
+std::string MachineStem(const std::string& machine) { return fmt::format("{}/{}", kMachinesFolder, machine); }
+
+std::string ClientEndpoints(const std::vector<std::string>& machines) {
+  return absl::StrJoin(machines, ",", [](std::string* out, const std::string& machine) {
+    *out += "https://" + HostAndPort(machine, kClientPort);
+  });
+}
+
+/// Whether a cluster may depend on the folder. The first run writes the configuration after the CA and the
+/// secrets, and before any certificate. Errors: FailedPrecondition for a folder that cannot be completed.
+absl::StatusOr<bool> IsInUse(const Folder& folder) {
+  KVORUM_ASSIGN_OR_RETURN(const std::vector<std::string> names, folder.List(""));
+  const auto has = [&names](std::string_view name) { return std::ranges::count(names, name) != 0; };
+  if (has(kConfigFile) || has(kMachinesFolder)) {
+    for (const std::string_view name : kIrreplaceableFiles) {
+      if (has(name)) continue;
+      return absl::FailedPreconditionError(fmt::format(
+          "{} is missing, and a new one would not match the cluster. {}", folder.PathOf(name),
+          name == kCaKeyFile
+              ? "Restore the file from a backup, or see " + InManual("Rotate a CA", "guide/security.md")
+              : "Restore the file from a backup, or from /etc/kvorum on a member"));
+    }
+    return true;
+  }
+  for (const std::string& name : names) {
+    if (std::ranges::count(kIrreplaceableFiles, name) + std::ranges::count(kOptionalFiles, name) == 0 &&
+        name != "lost+found")
+      return absl::FailedPreconditionError(
+          fmt::format("{} already contains {}: choose a new folder for --out", folder.path(), name));
+  }
+  return false;
+}
+
+/// A machine that is not named stays, so that a shorter list can never bootstrap a second cluster.
+absl::StatusOr<std::vector<std::string>> ChangedMachines(std::vector<std::string> machines,
+                                                         const Request& request) {
+  for (const std::string& machine : request.removed) {
+    if (std::ranges::count(machines, machine) == 0)
+      return absl::InvalidArgumentError(
+          fmt::format("--remove {}: the machines are {}", machine, absl::StrJoin(machines, ", ")));
+    std::erase(machines, machine);
+  }
+  for (const std::string& machine : request.machines) {
+    if (std::ranges::count(machines, machine) == 0) machines.push_back(machine);
+  }
+  if (machines.empty()) return absl::InvalidArgumentError("--remove would leave no machine");
+  return machines;
+}
+
+absl::StatusOr<MemberConfig> PlanConfig(const Folder& folder, const Request& request, bool is_in_use) {
+  if (!is_in_use && request.machines.empty())
+    return absl::InvalidArgumentError(fmt::format(
+        "{} has no cluster yet: list the machines' addresses or host names after the flags", folder.path()));
+  const auto in_file = [&folder](const absl::Status& error) {
+    return error.ok() ? error
+                      : absl::InvalidArgumentError(
+                            fmt::format("{}: {}", folder.PathOf(kConfigFile), std::string(error.message())));
+  };
+  KVORUM_ASSIGN_OR_RETURN(const std::optional<std::string> text, folder.Find(kConfigFile));
+  absl::StatusOr<MemberConfig> config =
+      text ? MemberConfig::Parse(*text) : MemberConfig::Create(request.machines);
+  KVORUM_RETURN_IF_ERROR(in_file(config.status()));
+  KVORUM_ASSIGN_OR_RETURN(const std::vector<std::string> machines,
+                          ChangedMachines(config->machines(), request));
+  KVORUM_RETURN_IF_ERROR(in_file(config->SetMachines(machines)));
+  if (request.archive) KVORUM_RETURN_IF_ERROR(in_file(config->SetArchive(*request.archive)));
+  if (!config->archive().empty())
+    KVORUM_RETURN_IF_ERROR(in_file(ArchiveDirectory(config->archive()).status()));
+  return config;
+}
+
+/// The administrator's context, with any flags that the administrator has added. A context of this name is
+/// replaced only if its CA file is the folder's, is a copy of the folder's, or has moved away.
+absl::StatusOr<cli::Contexts::Flags> PlanContext(const Request& request, Env& env,
+                                                 const cli::Contexts& contexts) {
+  const Folder folder(&env, request.absolute_folder);
+  cli::Contexts::Flags flags;
+  if (std::ranges::count(contexts.Names(), request.name) != 0) {
+    KVORUM_ASSIGN_OR_RETURN(flags, contexts.Read(request.name));
+    const std::string& ca_file = flags["cacert"];
+    const absl::StatusOr<std::string> ca = env.ReadFile(ca_file);
+    const bool is_ours = !ca_file.empty() &&
+                         (ca.ok() ? *ca == folder.Read(kCaFile).value_or("") : absl::IsNotFound(ca.status()));
+    if (!is_ours)
+      return absl::FailedPreconditionError(
+          fmt::format("the context {0} belongs to another cluster: choose a folder with another name, or run "
+                      "`kvorumctl context delete {0}`",
+                      request.name));
+  }
+  flags["cacert"] = folder.PathOf(kCaFile);
+  flags["cert"] = folder.PathOf(kRootStem) + ".pem";
+  flags["key"] = folder.PathOf(kRootStem) + ".key";
+  return flags;
+}
+
+absl::Status CreateSecrets(const Folder& folder) {
+  KVORUM_ASSIGN_OR_RETURN(const std::string join_secret, cli::GenerateSecret(kJoinSecretBytes));
+  KVORUM_RETURN_IF_ERROR(folder.WriteIfMissing(kJoinSecretFile, join_secret + "\n", kPrivate));
+  KVORUM_ASSIGN_OR_RETURN(const std::string password, cli::GenerateSecret(kPasswordBytes));
+  return folder.WriteIfMissing(kPasswordFile, password + "\n", kPrivate);
+}
+
+/// Reads a file that the members get. Only an optional file may be empty.
+absl::StatusOr<std::string> ReadText(const Folder& folder, std::string_view name) {
+  KVORUM_ASSIGN_OR_RETURN(std::string text, folder.Read(name));
+  if (text.starts_with("\xef\xbb\xbf")) text.erase(0, 3);
+  if (text.find('\0') != std::string::npos)
+    return absl::FailedPreconditionError(fmt::format("{} must be text in UTF-8", folder.PathOf(name)));
+  if (text.find_first_not_of(" \t\r\n") == std::string::npos && std::ranges::count(kOptionalFiles, name) == 0)
+    return absl::FailedPreconditionError(fmt::format("{} is empty", folder.PathOf(name)));
+  return text;
+}
+
+/// What all machines get.
+absl::StatusOr<Installation> CommonInstallation(const Folder& folder, const MemberConfig& config,
+                                                const Ca& ca) {
+  Installation common{.config = config.text(), .trusted_cas = ca.trusted};
+  if (!config.archive().empty()) {
+    KVORUM_ASSIGN_OR_RETURN(common.archive_directory, ArchiveDirectory(config.archive()));
+  }
+  KVORUM_ASSIGN_OR_RETURN(common.join_secret, ReadText(folder, kJoinSecretFile));
+  KVORUM_ASSIGN_OR_RETURN(std::string password, ReadText(folder, kPasswordFile));
+  common.other_files.emplace_back(kPasswordFile, password);
+  for (const std::string_view name : kOptionalFiles) {
+    KVORUM_ASSIGN_OR_RETURN(const std::optional<std::string> present, folder.Find(name));
+    if (!present) continue;
+    KVORUM_ASSIGN_OR_RETURN(std::string text, ReadText(folder, name));
+    common.other_files.emplace_back(name, std::move(text));
+  }
+  // A member has the password anyway. Unlike a certificate for root, the password is easy to change.
+  password.erase(password.find_last_not_of("\r\n") + 1);
+  const cli::Contexts::Flags context = {{"endpoints", ClientEndpoints(config.machines())},
+                                        {"cacert", "/etc/kvorum/ca.pem"},
+                                        {"cert", "/etc/kvorum/server.pem"},
+                                        {"key", "/etc/kvorum/server.key"},
+                                        {"user", "root"},
+                                        {"password", password}};
+  KVORUM_ASSIGN_OR_RETURN(common.context, cli::Contexts::FileText(context));
+  return common;
+}
+
+absl::Status WriteMachine(const Folder& folder, const Ca& ca, const std::string& machine,
+                          Installation installation) {
+  // The loopback names serve a browser behind an SSH tunnel.
+  std::vector<std::string> hosts = {"localhost", "127.0.0.1", "::1"};
+  std::erase(hosts, machine);
+  hosts.insert(hosts.begin(), machine);
+  KVORUM_ASSIGN_OR_RETURN(const http::PemPair pair,
+                          Issue(folder, ca, MachineStem(machine), kMemberCommonName, hosts));
+  installation.machine = machine;
+  installation.other_files.emplace_back("server.key", pair.key);
+  installation.other_files.emplace_back("server.pem", pair.certificate);
+  return folder.Write(MachineStem(machine) + ".sh", InstallScript(installation), kPrivate);
+}
+
+absl::Status IssueForClients(const Folder& folder, const Ca& ca, const std::vector<std::string>& clients) {
+  for (const std::string& client : clients)
+    KVORUM_RETURN_IF_ERROR(
+        Issue(folder, ca, fmt::format("{}/{}", kClientsFolder, client), client, {}).status());
+  return absl::OkStatus();
+}
+
+/// `clients`, and all clients that have a certificate.
+absl::StatusOr<std::vector<std::string>> AllClients(const Folder& folder, std::vector<std::string> clients) {
+  constexpr std::string_view kExtension = ".pem";
+  KVORUM_ASSIGN_OR_RETURN(std::vector<std::string> files, folder.List(kClientsFolder));
+  for (std::string& name : files) {
+    if (!name.ends_with(kExtension)) continue;
+    name.resize(name.size() - kExtension.size());
+    if (IsClientName(name) && std::ranges::count(clients, name) == 0) clients.push_back(name);
+  }
+  return clients;
+}
+
+absl::Status WritePrometheus(const Folder& folder, const std::string& name,
+                             const std::vector<std::string>& machines) {
+  std::string targets = "- targets:\n";
+  for (const std::string& machine : machines)
+    targets += fmt::format("    - \"{}\"\n", HostAndPort(machine, kMetricsPort));
+  KVORUM_RETURN_IF_ERROR(folder.Write("prometheus/targets.yml", targets, kPublic));
+  KVORUM_RETURN_IF_ERROR(folder.WriteIfMissing("prometheus/alerts.yml", AlertRules(), kPublic));
+  return folder.WriteIfMissing(kPrometheusFile, fmt::format(kPrometheusTemplate, name), kPublic);
+}
+
+/// Writes everything that follows from the CA, the secrets and `config`.
+absl::Status WriteFiles(const Folder& folder, const Request& request, const MemberConfig& config,
+                        const Ca& ca, Outcome& outcome) {
+  KVORUM_ASSIGN_OR_RETURN(const Installation common, CommonInstallation(folder, config, ca));
+  // Before the configuration changes, so that an interrupted removal can be repeated.
+  for (const std::string& machine : request.removed) {
+    for (const char* const extension : {".sh", ".pem", ".key"})
+      KVORUM_RETURN_IF_ERROR(folder.Remove(MachineStem(machine) + extension));
+  }
+  KVORUM_RETURN_IF_ERROR(folder.Write(kConfigFile, config.text(), kPrivate));
+  for (const std::string& machine : config.machines())
+    KVORUM_RETURN_IF_ERROR(WriteMachine(folder, ca, machine, common));
+  KVORUM_RETURN_IF_ERROR(Issue(folder, ca, std::string(kRootStem), "root", {}).status());
+  KVORUM_ASSIGN_OR_RETURN(const std::vector<std::string> clients, AllClients(folder, request.clients));
+  KVORUM_RETURN_IF_ERROR(IssueForClients(folder, ca, clients));
+  outcome.machines = config.machines();
+  outcome.has_clients = !clients.empty();
+  outcome.has_archive = !config.archive().empty();
+  KVORUM_ASSIGN_OR_RETURN(const std::optional<std::string> credentials, folder.Find(kCredentialsFile));
+  outcome.needs_credentials = request.archive && common.archive_directory.empty() && !credentials;
+  if (outcome.needs_credentials)
+    KVORUM_RETURN_IF_ERROR(folder.Write(kCredentialsFile, kCredentialsTemplate, kPrivate));
+  KVORUM_ASSIGN_OR_RETURN(const std::optional<std::string> job, folder.Find(kPrometheusFile));
+  outcome.is_new = !job;
+  return WritePrometheus(folder, request.name, config.machines());
+}
+
+}  // namespace
+
+absl::StatusOr<Outcome> SetUp(const Request& request, Env& env, const cli::Contexts& contexts) {
+  Folder folder(&env, request.folder);
+  // These checks come before the lock, so that a mistyped --out creates nothing.
+  KVORUM_ASSIGN_OR_RETURN(bool is_in_use, IsInUse(folder));
+  KVORUM_RETURN_IF_ERROR(PlanConfig(folder, request, is_in_use).status());
+  KVORUM_ASSIGN_OR_RETURN(cli::Contexts::Flags context, PlanContext(request, env, contexts));
+
+  KVORUM_RETURN_IF_ERROR(folder.Lock());
+  KVORUM_ASSIGN_OR_RETURN(is_in_use, IsInUse(folder));
+  KVORUM_ASSIGN_OR_RETURN(const MemberConfig config, PlanConfig(folder, request, is_in_use));
+  if (!is_in_use) KVORUM_RETURN_IF_ERROR(CreateCaIfMissing(folder));
+  KVORUM_ASSIGN_OR_RETURN(const Ca ca, LoadCa(folder));
+  if (!is_in_use) KVORUM_RETURN_IF_ERROR(CreateSecrets(folder));
+  Outcome outcome{.is_context_in_use = contexts.Current().value_or("") == request.name,
+                  .expiry = Now() + kCertificateLifetime,
+                  .ca_expiry = ca.expiry};
+  if (!request.clients.empty() && request.machines.empty() && request.removed.empty() && !request.archive) {
+    KVORUM_RETURN_IF_ERROR(IssueForClients(folder, ca, request.clients));
+    return outcome;
+  }
+  KVORUM_RETURN_IF_ERROR(WriteFiles(folder, request, config, ca, outcome));
+  context["endpoints"] = ClientEndpoints(config.machines());
+  KVORUM_RETURN_IF_ERROR(contexts.Write(request.name, context));
+  return outcome;
+}
+
+}  // namespace kvorum::setup

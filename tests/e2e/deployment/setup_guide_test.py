@@ -1,0 +1,236 @@
+"""`kvorumutl setup` on machines with the Debian package, systemd, sshd and a network of their own. The administrator is not root."""
+
+import concurrent.futures
+import re
+import shutil
+import tempfile
+from pathlib import Path
+
+import cgroups
+import daemons
+import documentation_test
+import documented_output
+import machine
+import pytest
+from install_test import PRELUDE, ROOT, bare_system, packages
+
+TIMEOUT_SECONDS = 540
+pytestmark = [pytest.mark.part("containers-packages"), pytest.mark.no_tsan, pytest.mark.needs("bare_system"), pytest.mark.busy,
+              pytest.mark.time_limit(TIMEOUT_SECONDS + 60)]
+
+ADMINISTRATOR = 2
+EVERY_MACHINE = """
+echo "127.0.1.1 $HOSTNAME" >> /etc/hosts
+for n in 11 12 13; do echo "10.0.0.$n m$n.example.test" >> /etc/hosts; done
+useradd --create-home --shell /bin/bash admin
+"""
+MEMBER = """
+for n in $(seq 11 $number); do useradd --system "other$n"; done  # so that the package chooses another UID on each machine
+apt install ./kvorum_*.deb > /dev/null
+echo 'admin ALL=(ALL) NOPASSWD: ALL' > /etc/sudoers.d/admin
+until [ -e /shared/key.pub ] || [ -e /shared/done ]; do sleep 0.2; done
+install -D -m 644 /shared/key.pub ~admin/.ssh/authorized_keys
+systemctl start systemd-user-sessions ssh
+touch "/shared/ready$number"
+until [ -e /shared/done ]; do sleep 0.2; done
+journalctl --unit kvorum --unit ssh --output cat | grep -v -e '"level":"info"' -e pam_ -e "user admin" -e publickey -e "Received disconnect" | tail
+"""
+WORKSTATION = """
+dpkg-deb --extract kvorum_*.deb /opt/kvorum
+ln -s /opt/kvorum/usr/bin/* /shared/prometheus /usr/local/bin
+runuser -u admin -- sh -ec 'mkdir ~/.ssh; ssh-keygen -q -t ed25519 -N "" -f ~/.ssh/id_ed25519
+                            printf "StrictHostKeyChecking accept-new\\nLogLevel ERROR\\n" > ~/.ssh/config'
+cp ~admin/.ssh/id_ed25519.pub /shared/key && mv /shared/key /shared/key.pub
+for n in $numbers; do until [ -e "/shared/ready$n" ]; do sleep 0.2; done; done
+cd ~admin
+runuser -u admin -- bash /shared/commands || { tail -n 15 .commands .answer; exit 1; }
+"""
+FUNCTIONS = """
+set -euo pipefail
+exec 9> .commands; BASH_XTRACEFD=9; set -x
+trap 'kill $(jobs -p) 2> /dev/null || true' EXIT
+eventually() { local end=$((SECONDS + 90)); until "$@" > .answer 2>&1; do ((SECONDS < end)) || return 1; sleep 0.3; done; cat .answer; }
+fails() { if "$@" > .answer 2>&1; then return 1; fi; }
+fails_with() { fails "${@:2}"; grep -F -- "$1" .answer; }
+is_clean() { kvorumctl doctor | tee .doctor && grep -x 'No problems found.' .doctor && grep 'allows a point-in-time restore' .doctor; }
+make_writes() { for n in 1 2 3 4 5 6; do kvorumctl put written "$n" > /dev/null; done; }
+"""
+
+
+def on_machines(commands, numbers=(11, 12, 13)):
+    """Runs the administrator's commands, and returns their output. The members share /srv."""
+    if reason := machine.refusal():
+        machine.skip(f"services need a system of their own: {reason}")
+    daemons.add_to_path()
+    system, files = bare_system(), packages()
+    with tempfile.TemporaryDirectory() as folder, machine.switched_network([ADMINISTRATOR, *numbers]) as networks, \
+            concurrent.futures.ThreadPoolExecutor(len(networks)) as pool:
+        shared = Path(folder, "shared")
+        shared.mkdir()
+        Path(folder, "srv").mkdir()
+        shutil.copy(shutil.which("prometheus"), shared)
+        (shared / "commands").write_text(FUNCTIONS + commands, encoding="utf-8")
+
+        def boot(number, script, network, *flags):
+            # In one control group, each machine's service would contain the other machines' members.
+            with cgroups.temporary(f"machine{number}", for_systemd=True) as group:
+                return machine.run_script(system, f"{PRELUDE}{EVERY_MACHINE}number={number}\n{script}", files, network,
+                                          flags=[f"--bind={shared}:/shared", *flags], launcher=group.launcher(),
+                                          timeout_seconds=TIMEOUT_SECONDS)
+
+        members = [pool.submit(boot, number, MEMBER, network, f"--bind={folder}/srv:/srv")
+                   for number, network in zip(numbers, networks[1:], strict=True)]
+        try:
+            return boot(ADMINISTRATOR, f"numbers='{' '.join(map(str, numbers))}'\n{WORKSTATION}", networks[0])
+        finally:
+            (shared / "done").touch()
+            for member in members:
+                print(member.exception() or member.result())
+
+
+def sections(page, *headings):
+    """The text under each of these headings, up to the next heading."""
+    text = Path(ROOT, "docs/guide", page).read_text(encoding="utf-8")
+    found = [re.search(rf"^#+ {re.escape(heading)}\n.*?(?=^#+ [A-Z]|\Z)", text, re.DOTALL | re.MULTILINE) for heading in headings]
+    assert all(found), (page, headings)
+    return "".join(section[0] for section in found).replace("<!-- run on machines -->", "<!-- run -->")
+
+
+def as_read(text):
+    """Without the scenario that the page prepares for a test without machines."""
+    return re.sub(r"<!-- prepare\n.*?^-->", "", text, flags=re.DOTALL | re.MULTILINE)
+
+
+def check(commands):
+    """Commands of the test, in the form of a page."""
+    return f"<!-- prepare\n{commands}-->\n"
+
+
+def follow(text, numbers):
+    output = on_machines(documentation_test.commands(text), numbers)
+    missing = documented_output.first_missing(documented_output.lines_of(text), output)
+    assert not missing, f"not printed: {missing}\n{output}"
+    return output
+
+
+RESULT = """
+make_writes
+eventually is_clean
+fails curl -sf http://10.0.0.11:2379/health
+fails curl -sf --cacert site/ca.pem https://10.0.0.11:2379/health
+[ "$(curl -so /dev/null -w '%{http_code}' http://10.0.0.11:2380/version)" = 401 ]
+fails curl -sfk --cert site/root.pem --key site/root.key https://10.0.0.11:2380/version
+kvorumctl auth status | grep -x 'Authentication Status: true'
+ETCDCTL_PASSWORD=$(< site/root.password) kvorumctl --user root user list
+ETCDCTL_PASSWORD=wrong fails_with 'authentication failed' kvorumctl --user root user list
+fails_with 'permission denied' kvorumctl --cert site/machines/10.0.0.11.pem --key site/machines/10.0.0.11.key get written
+
+is_archived() { [ "$(ssh "$1" sudo kvorumutl get /srv/archive leader)" = "$1" ]; }
+for m in 10.0.0.11 10.0.0.12 10.0.0.13; do
+  eventually kvorumctl move-leader "$m"
+  kvorumctl put leader "$m"
+  eventually is_archived "$m"
+  ssh "$m" sudo kvorumctl status | grep 'tolerates 1 failure'
+  [ -z "$(ssh "$m" sudo find /etc/kvorum /root/.config/kvorum -type f -perm /o=rwx ! -name '*.before-setup')" ]
+  fails ssh "$m" sudo grep -rqF -e "$(sed -n 3p site/ca.key)" -e "$(sed -n 3p site/root.key)" /etc/kvorum
+done
+ssh 10.0.0.11 sudo kvorumutl verify /srv/archive
+fails_with 'sudo kvorumctl' ssh 10.0.0.11 kvorumctl status
+
+has_answer() { curl -sf "http://127.0.0.1:9090/api/v1/$1" "${@:3}" | grep -F -- "$2" > /dev/null; }
+eventually has_answer query '"3"]' --data-urlencode 'query=sum(etcd_server_has_leader{job=~".*etcd.*"})'
+has_answer rules '"type":"alerting"'
+"""
+# Each kvorumctl opens new connections, and so meets the certificates of every moment. The watch keeps one connection.
+START_LOAD = """
+write() { for ((n = 0; ; n++)); do [ ! -e stop ] || break; kvorumctl "${@:2}" put "shop/$1" "$n" || echo failed; done; }
+kvorumctl watch shop/root > watched 2>&1 &
+write root > by-root 2>&1 & writers=$!
+write web --cert site/clients/web.pem --key site/clients/web.key > by-web 2>&1 & writers="$writers $!"
+eventually grep -q PUT watched
+eventually test -s by-web
+cp -r site before
+processes() { for m in 10.0.0.11 10.0.0.12 10.0.0.13; do ssh "$m" sudo systemctl show --property MainPID kvorum; done; }
+processes > processes
+"""
+END_LOAD = """
+for file in root.pem clients/web.pem machines/10.0.0.1{1,2,3}.pem; do fails_with differ cmp "before/$file" "site/$file"; done
+for m in 10.0.0.11 10.0.0.12 10.0.0.13; do
+  openssl s_client -connect "$m:2379" -cert site/root.pem -key site/root.key < /dev/null 2> /dev/null > presented
+  openssl x509 -in presented | cmp - "site/machines/$m.pem"
+done
+touch stop; wait $writers
+[ "$(sort -u by-root by-web)" = OK ] && [ "$(wc -l < by-root)" -gt 10 ]
+eventually grep -qx "$(($(wc -l < by-root) - 1))" watched
+processes | cmp - processes
+"""
+
+
+def test_the_guide_gives_a_secure_monitored_cluster_with_a_backup():
+    guide = as_read(sections("cluster.md", "Make a cluster"))
+    commands = [line for _, _, block in documentation_test.blocks(guide) for line in block.splitlines()]
+    assert guide.count("```\n") == 2 * len(documentation_test.blocks(guide)) + guide.count("```output"), "a block is not run"
+    assert len(commands) <= 10
+    output = follow(guide + check(RESULT) + as_read(sections("security.md", "Add an application")) + check(START_LOAD)
+                    + sections("security.md", "Renew certificates") + check(END_LOAD)
+                    + sections("security.md", "Rotate a CA", "Revoke a certificate")
+                    + sections("cluster.md", "Reboot a machine", "Change a setting", "Replace a dead member")
+                    + check("eventually kvorumctl status 10.0.0.14\nmake_writes\neventually is_clean\n"), (11, 12, 13, 14))
+    assert re.findall(r"^  (.*)", output.partition("10.0.0.11: started")[0], re.MULTILINE) == commands[1:]
+
+
+def test_names_and_ipv6_and_machines_that_are_not_new():
+    on_machines("""
+deliver() { ssh "$1" sudo sh < "my site/machines/$1.sh"; }
+machines='m11.example.test fd00::12 10.0.0.13'
+ssh 10.0.0.11 sudo sed -i 's/^10.0.0.11/127.0.1.1/' /etc/hosts  # as Debian's installer does
+kvorumutl setup --out 'my site' M11.Example.Test '[FD00:0::12]' 10.0.0.13 > printed
+
+ssh 10.0.0.13 kvorumctl put precious data
+fails_with 'data of another cluster' deliver 10.0.0.13
+ssh 10.0.0.13 kvorumctl get precious | grep data
+ssh 10.0.0.13 sudo systemctl stop kvorum
+fails_with 'data of another cluster' deliver 10.0.0.13
+ssh 10.0.0.13 sudo rm -r /var/lib/kvorum/member
+ssh fd00::12 sudo systemctl stop kvorum
+ssh fd00::12 sudo systemctl mask kvorum
+head -c -3 'my site/machines/fd00::12.sh' | fails ssh fd00::12 sudo sh
+ssh fd00::12 test ! -e /etc/kvorum/join.secret
+
+eval "$(grep -E '^  (for|kvorumctl context)' printed)"
+eventually kvorumctl status fd00::12
+for m in $machines; do eventually kvorumctl status "$m"; ssh "$m" sudo kvorumctl put written "$m"; done
+
+kvorumutl setup --out other 10.0.0.13
+fails_with 'data of another cluster' ssh 10.0.0.13 sudo sh < other/machines/10.0.0.13.sh
+
+archive='/srv/50% of it'
+kvorumutl setup --out 'my site' --archive "$archive"
+fails_with 'stop the service' deliver 10.0.0.13
+for m in $machines; do
+  eventually kvorumctl status "$m"
+  ssh "$m" sudo systemctl stop kvorum
+  deliver "$m"
+  ssh "$m" sudo systemctl start kvorum
+done
+make_writes
+eventually is_clean
+eventually ssh 10.0.0.13 "sudo kvorumutl get '$archive' written"
+
+echo 'log-levle: warn' >> 'my site/kvorum.yaml'
+kvorumutl setup --out 'my site'
+fails_with 'did you mean log-level' deliver 10.0.0.13
+fails ssh 10.0.0.13 sudo grep levle /etc/kvorum/kvorum.yaml
+sed -i /levle/d 'my site/kvorum.yaml'
+kvorumutl setup --out 'my site'
+
+ssh 10.0.0.13 "echo 'zone: b' | sudo tee -a /etc/kvorum/kvorum.yaml"
+[ "$(deliver 10.0.0.13)" = '10.0.0.13: updated' ]
+echo 'log-level: warn' >> 'my site/kvorum.yaml'
+echo 'AWS_REGION=mars-1' > 'my site/archive.env'
+kvorumutl setup --out 'my site'
+deliver 10.0.0.13 | grep 'was edited on this machine'
+ssh 10.0.0.13 sudo grep zone /etc/kvorum/kvorum.yaml
+ssh 10.0.0.13 "sudo mv '$archive' /srv/away && sudo systemctl restart kvorum"
+ssh 10.0.0.13 'sudo grep -a AWS_REGION=mars-1 /proc/$(sudo systemctl show --property MainPID --value kvorum)/environ' > /dev/null
+""")
