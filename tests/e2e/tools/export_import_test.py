@@ -71,11 +71,11 @@ def test_leases_are_carried_or_named():
         lease = tool.run("lease", "grant", "600").split()[1]
         tool.run("put", "node", "weight=1", "--lease", lease)
         exported, dumped = tool.run("export"), tool.run("get", "node", "-w", "json")
-        assert "keep their existing lease" in tool.run("import", "-", text=lines([("node", "weight=2")]))
+        assert "1 key keeps its existing lease" in tool.run("import", "-", text=lines([("node", "weight=2")]))
         tool.run("lease", "revoke", lease)
         assert not stored(tool)
         assert "--ignore-leases" in tool.run("import", "-", text=dumped, status=3)
-        assert "1 are left out" in tool.run("import", "-", text=tool.run("export", "--rev", "2")) and not stored(tool)
+        assert "1 is left out" in tool.run("import", "-", text=tool.run("export", "--rev", "2")) and not stored(tool)
         assert "1 lease was granted" in tool.run("import", "-", text=exported) and tool.run("export") == exported
         tool.run("import", "-", "--ignore-leases", text=dumped)
         assert "lease" not in tool.run("export")

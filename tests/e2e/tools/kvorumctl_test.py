@@ -126,7 +126,7 @@ def test_a_doctor_sees_the_certificates_of_peers_and_authorities() -> None:
             file.write(subprocess.check_output(
                 ["faketime", "-f", "-360d", "openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-keyout", "/dev/null", "-subj", "/CN=old",
                  "-days", "362"], text=True, stderr=subprocess.DEVNULL))
-        cluster.wait_until(lambda: re.search(r"a peer CA certificate of m1 expires in [12] days",
+        cluster.wait_until(lambda: re.search(r"a peer CA certificate of m1 expires in (1 day|2 days)",
                                              tool.run("doctor", *shown, status=1)), "a changed file is seen")
         assert "a CA certificate of --cacert expires" in tool.run("doctor", *shown, status=1)
 
