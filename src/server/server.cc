@@ -54,7 +54,8 @@ Server::Server(const config::Config& config, ProcessTls tls, peer::JoinSecrets s
                  .client_tls = tls_.clients.client,
                  .logger = host_.logger,
                  .metrics = &metrics_,
-                 .join_secrets = secrets_}) {}
+                 .join_secrets = secrets_,
+                 .on_fatal = host_.on_fatal}) {}
 
 Server::~Server() { platform_.StopThreads(); }
 

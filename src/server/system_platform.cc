@@ -146,6 +146,8 @@ Platform::Network SystemPlatform::OpenNetwork(const bootstrap::Prepared& prepare
   options.loop = parts_.peer_loop;
   options.logger = parts_.logger;
   options.metrics = parts_.metrics;
+  // The leader would send its whole database again and again.
+  if (config_.is_shadow()) options.on_disk_full = parts_.on_fatal;
   transport_ = peer::Transport::Create(options);
   std::vector<http::Client*> for_client_urls;
   for (http::Client& client : metrics_clients_) for_client_urls.push_back(&client);

@@ -28,6 +28,7 @@ class SystemPlatform final : public Platform {
     Logger* logger = nullptr;
     metrics::Registry* metrics = nullptr;
     peer::JoinSecrets join_secrets{};
+    std::function<void(absl::Status)> on_fatal = nullptr;  ///< stops the process
   };
   explicit SystemPlatform(Parts parts);
 

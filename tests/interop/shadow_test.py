@@ -206,6 +206,18 @@ def test_a_resync_keeps_the_record(new_cluster):
 
 
 @IN_PART
+@pytest.mark.etcd("3.7")
+def test_a_snapshot_that_does_not_fit_is_not_sent_for_ever(new_cluster):
+    members = plain_etcd(new_cluster, flags=["--snapshot-count=5", "--snapshot-catchup-entries=5"])
+    for number in range(40):
+        members.any_client().put(f"large/{number}", cluster.noise(1_000_000), cluster.PATIENCE)
+    shadow = members.add("kvorum", learner=True, flags=SHADOW, start=False)
+    with small_disk(shadow, 95):
+        shadow.start(members.initial_cluster(), "existing")
+        assert shadow.wait() == 1 and "the disk has no space for the leader's snapshot" in shadow.log()
+
+
+@IN_PART
 @pytest.mark.etcd("3.5")
 def test_the_report_compares_with_etcd_and_names_what_to_settle(new_cluster):
     members = plain_etcd(new_cluster, flags=["--quota-backend-bytes=5000000000"])

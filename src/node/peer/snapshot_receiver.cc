@@ -133,6 +133,10 @@ class SnapshotSink::Upload final : public std::enable_shared_from_this<Upload> {
                {"error", Text(status_)});
     ReplyPlain(*answer_, 500, core_->identity().cluster_header(),
                fmt::format("failed to save KV snapshot ({})", Text(status_)));
+    if (absl::IsResourceExhausted(status_) && core_->options().on_disk_full) {
+      core_->options().on_disk_full(absl::ResourceExhaustedError(
+          fmt::format("the disk has no space for the leader's snapshot: {}", Text(status_))));
+    }
   }
 
   const std::shared_ptr<TransportCore> core_;

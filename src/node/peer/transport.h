@@ -44,6 +44,8 @@ struct TransportOptions {
   StartWorker start_worker = &StartThread;  ///< for reading and writing databases
   /// Takes the records of a database that is received, in place of a file in `snap_dir`; may be null.
   std::function<std::unique_ptr<RecordSink>(backend::AppliedPosition)> new_database = nullptr;
+  /// Called on any thread if a received database cannot be saved for lack of space; may be null.
+  std::function<void(absl::Status)> on_disk_full = nullptr;
 };
 
 /// The wire between members (docs/internals/etcd/peer-protocol.md): to each peer two streams, a pipeline,
