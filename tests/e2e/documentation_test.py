@@ -105,7 +105,8 @@ def main() -> None:
             script = f"export SHELLOPTS BASH_XTRACEFD TMPDIR={name}; examples/{source.name}"
         else:
             wanted = documented_output.lines_of(page)
-            script = commands(page).replace("/var/lib/kvorum", name)
+            # site_functions.sh gives each machine a data directory of its own.
+            script = commands(page) if "site_functions.sh" in page else commands(page).replace("/var/lib/kvorum", name)
         script = MEMBER_IN_THE_BACKGROUND.sub(rf"\1>>{name}/members.log 2>&1 &", script)
         # In a file, so that pgrep -f finds no command but the members'.
         (folder / ".script").write_text(f"exec 9> {name}/.commands; BASH_XTRACEFD=9; set -x\n{script}", encoding="utf-8")
