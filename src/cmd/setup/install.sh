@@ -42,8 +42,15 @@ find_data() {
   data=${data:-$default_data}
 }
 
+has_default_config() { grep -qsxF 'initial-cluster: default=http://127.0.0.1:2380' "$etc/kvorum.yaml"; }
+
+# A purge of the package leaves the secret and the CA behind. A rotation changes only one of the two at a time.
+belongs_to_this_cluster() {
+  ! has_default_config && { has_content "$etc/join.secret" "$join_secret" || has_content "$etc/ca.pem" "$trusted_cas"; }
+}
+
 is_unused_default_member() {
-  grep -qxF 'initial-cluster: default=http://127.0.0.1:2380' "$etc/kvorum.yaml" || return 1
+  has_default_config || return 1
   if [ "$(service_state)" = active ]; then
     keys=$(kvorumctl --endpoints 127.0.0.1:2379 get '' --prefix --keys-only --limit 1) && [ -z "$keys" ]
   else
@@ -139,8 +146,7 @@ main() {
   if ! command -v kvorum > /dev/null || ! id -u kvorum > /dev/null 2>&1 || [ ! -d "$etc" ]; then fail "install the package kvorum first."; fi
   needs_restart=""
   find_data
-  # A rotation changes only one of the two at a time.
-  has_content "$etc/join.secret" "$join_secret" || has_content "$etc/ca.pem" "$trusted_cas" || claim_machine
+  belongs_to_this_cluster || claim_machine
   [ -z "$archive" ] || prepare_archive
   install_file ca.pem "$trusted_cas"
   install_file join.secret "$join_secret"

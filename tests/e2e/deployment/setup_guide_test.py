@@ -217,6 +217,10 @@ make_writes
 eventually is_clean
 eventually ssh 10.0.0.13 "sudo kvorumutl get '$archive' written"
 
+ssh 10.0.0.13 'sudo dpkg --purge kvorum && sudo dpkg --install /tmp/kvorum_*.deb'
+[ "$(deliver 10.0.0.13)" = '10.0.0.13: started' ]
+eventually kvorumctl status fd00::12
+
 echo 'log-levle: warn' >> 'my site/kvorum.yaml'
 kvorumutl setup --out 'my site'
 fails_with 'did you mean log-level' deliver 10.0.0.13
