@@ -179,6 +179,38 @@ def test_the_guide_gives_a_secure_monitored_cluster_with_a_backup():
     assert re.findall(r"^  (.*)", output.partition("10.0.0.11: started")[0], re.MULTILINE) == commands[1:]
 
 
+def recover_from_quorum_loss():
+    """Runs the page's commands on their machines. The survivor is 10.0.0.11."""
+    page = Path(ROOT, "docs/guide/disaster-recovery.md").read_text(encoding="utf-8")
+    copy, move, force, start = re.findall(r"^```\n(sudo .*?)\n```", page, re.DOTALL | re.MULTILINE)[:4]
+    return check(f"""
+for m in 10.0.0.11 10.0.0.12 10.0.0.13; do ssh "$m" sudo systemctl stop kvorum; done
+ssh 10.0.0.11 bash -e &> forced.log <<'END' &
+{copy}
+{force}
+END
+eventually grep -q 'ready to serve client requests' forced.log
+ssh 10.0.0.11 'sudo kill -INT $(pgrep -u kvorum -x kvorum)'
+wait $! || true
+ssh 10.0.0.11 '{start}'
+for m in 10.0.0.12 10.0.0.13; do ssh "$m" '{move} && sudo systemctl start --no-block kvorum'; done
+""") + as_read(sections("disaster-recovery.md", "4. Check the result"))
+
+
+def test_the_other_pages_work_in_the_same_shell():
+    def archived(revision):
+        return check(f"eventually ssh 10.0.0.11 sudo kvorumutl get /srv/archive shop/7 --to-revision {revision}\n")
+
+    follow(as_read(sections("cluster.md", "Make a cluster") + sections("backup.md", "Undo a mistake", "Take snapshots"))
+           + archived(5) + as_read(sections("backup.md", "Keep an archive")) + check("kvorumctl put shop/7 garbage\n") + archived(6)
+           + as_read(sections("backup.md", "Point-in-time restore", "Restore at startup", "Rehearse a restore", "Recover individual keys"))
+           + check("eventually kvorumctl status 10.0.0.11\nmake_writes\neventually is_clean\n"
+                   "for key in pods/default/web pods/default/db minions/node1; do kvorumctl put /registry/$key v; done\n")
+           + as_read(sections("quotas.md", "Set a quota") + sections("upgrade.md", "Rolling upgrade")
+                     + sections("monitoring.md", "Health", "Server log") + sections("clients.md", "TLS and passwords"))
+           + recover_from_quorum_loss() + check("kvorumctl get shop/7 | grep apple\n"), (11, 12, 13))
+
+
 def test_names_and_ipv6_and_machines_that_are_not_new():
     on_machines("""
 deliver() { ssh "$1" sudo sh < "my site/machines/$1.sh"; }
