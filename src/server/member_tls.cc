@@ -112,6 +112,7 @@ absl::StatusOr<SideTls> MakeClients(const config::Config& config, bool is_proxy,
   options.trusted_ca_file = config.trusted_ca_file;
   options.crl_file = config.client_crl_file;
   options.client_cert_auth = config.client_cert_auth;
+  options.allowed_common_names = config.client_cert_allowed_cn;
   options.allowed_hostnames = config.client_cert_allowed_hostname;
   SideTls tls{.info = InfoOf(files, options), .server = nullptr, .client = nullptr};
   const bool listens = HasSecure(config.listen_client_urls) || HasSecure(config.listen_client_http_urls) ||
@@ -124,6 +125,7 @@ absl::StatusOr<SideTls> MakeClients(const config::Config& config, bool is_proxy,
     if (!listens && !is_proxy) return tls;  // nothing of it is used, as the log says
     http::TlsOptions dialling = ForDialling(std::move(options), files);
     dialling.allowed_hostnames.clear();  // of clients
+    dialling.allowed_common_names.clear();
     KVORUM_ASSIGN_OR_RETURN(tls.client, http::TlsContext::ForClient(dialling));
   }
   return tls;

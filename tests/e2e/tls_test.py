@@ -254,6 +254,13 @@ def strangers_are_no_members():
         assert '"peerURLs"' in cluster.curl(url, certificate="address")
 
 
+def clients_may_be_limited_to_common_names():
+    with SecureCluster(["kvorum"], flags=["--client-cert-allowed-cn=other,client"]) as cluster:
+        url = f"https://{cluster.start().members[0].endpoint}/version"
+        assert "etcdserver" in cluster.curl(url)
+        assert "failed" in cluster.curl(url, certificate="peer")
+
+
 def members_may_be_limited_to_names():
     for flag, good in (("--peer-cert-allowed-cn=other,peer", "peer"), ("--peer-cert-allowed-hostname=localhost", "here")):
         with SecureCluster(KVORUM3, peer_tls=(*SecureCluster.PEER_TLS, flag)) as cluster:
@@ -498,6 +505,7 @@ def half_done_handshakes_harm_nobody():
 TESTS = [
     clients_must_show_a_certificate, a_certificate_alone_lets_every_client_in,
     certificates_change_without_a_restart, a_secure_cluster_lives, strangers_are_no_members,
+    clients_may_be_limited_to_common_names,
     members_may_be_limited_to_names, certificates_of_members_change_one_after_another,
     members_dial_with_a_certificate_of_its_own, certificates_are_made, given_certificates_come_before_made_ones,
     urls_of_both_kinds, names_of_hosts_matter_without_tls_alone, versions_and_ciphers_are_kept_to, a_file_says_it_too,

@@ -135,6 +135,7 @@ struct Config {
   std::string client_key_file;
   bool client_cert_auth;
   std::string client_crl_file;
+  std::vector<std::string> client_cert_allowed_cn;
   std::vector<std::string> client_cert_allowed_hostname;
   std::string trusted_ca_file;
   bool auto_tls;

@@ -6,7 +6,6 @@
 #include <map>
 
 #include "absl/strings/ascii.h"
-#include "absl/strings/match.h"
 #include "absl/strings/str_join.h"
 #include "base/check.h"
 #include "base/config/go_text.h"
@@ -159,8 +158,6 @@ struct Correction {
 };
 
 Correction CorrectionOf(const std::string& section, const std::string& key) {
-  if (section == "client-transport-security." && absl::EqualsIgnoreCase(key, "allowed-cn"))
-    return {.advice = "Kvorum restricts clients by allowed-hostname, or by users and roles"};
   const std::string meant = SimilarKey(section, key);
   if (const Flag* const flag = FlagNamed(key); flag != nullptr && flag->file_key.empty()) {
     return {.meant = fmt::format("--{}, which cannot be set in the file", flag->name),

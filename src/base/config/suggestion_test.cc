@@ -21,7 +21,7 @@ TEST(Suggestion, PrefersTheSectionInWhichTheKeyStands) {
   EXPECT_EQ(SimilarKey("peer-transport-security.", "cert-flie"), "peer-transport-security.cert-file");
   EXPECT_EQ(SimilarKey("peer-transport-security.", "data-dir"), "data-dir");
   EXPECT_EQ(SimilarKey("", "peer-transport-securty"), "peer-transport-security");
-  EXPECT_EQ(SimilarKey("", "allowed-cn"), "peer-transport-security.allowed-cn");
+  EXPECT_EQ(SimilarKey("", "reuse-port"), "socket-options.reuse-port");
   EXPECT_EQ(SimilarKey("", "nonsense"), "");
 }
 

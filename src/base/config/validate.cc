@@ -160,6 +160,13 @@ bool HasSecure(const std::vector<Url>& urls) {
   return std::any_of(urls.begin(), urls.end(), [](const Url& url) { return url.IsSecure(); });
 }
 
+absl::Status CheckAllowedNames(const std::vector<std::string>& names, const std::vector<std::string>& hosts) {
+  if (names.empty() || hosts.empty()) return absl::OkStatus();
+  return Invalid(
+      fmt::format("AllowedCNs and AllowedHostnames are mutually exclusive (cns=[\"{}\"], hostnames=[\"{}\"])",
+                  absl::StrJoin(names, "\" \""), absl::StrJoin(hosts, "\" \"")));
+}
+
 absl::Status CheckClientTls(const Config& config) {
   const bool has_cert = !config.cert_file.empty() || !config.key_file.empty() || config.auto_tls;
   if (has_cert) return absl::OkStatus();
@@ -174,7 +181,7 @@ absl::Status CheckClientTls(const Config& config) {
           url.Text()));
     }
   }
-  return absl::OkStatus();
+  return CheckAllowedNames(config.client_cert_allowed_cn, config.client_cert_allowed_hostname);
 }
 
 absl::Status CheckPeerTls(const Config& config) {
@@ -186,11 +193,7 @@ absl::Status CheckPeerTls(const Config& config) {
   }
   const std::vector<std::string>& names = config.peer_cert_allowed_cn;
   const std::vector<std::string>& hosts = config.peer_cert_allowed_hostname;
-  if (!names.empty() && !hosts.empty()) {
-    return Invalid(fmt::format(
-        "AllowedCNs and AllowedHostnames are mutually exclusive (cns=[\"{}\"], hostnames=[\"{}\"])",
-        absl::StrJoin(names, "\" \""), absl::StrJoin(hosts, "\" \"")));
-  }
+  KVORUM_RETURN_IF_ERROR(CheckAllowedNames(names, hosts));
   if (config.peer_auto_tls && !has_files && (!names.empty() || !hosts.empty())) {
     return Invalid(fmt::format(
         "--peer-cert-allowed-{} needs certificates from a CA, and --peer-auto-tls does not use any",
