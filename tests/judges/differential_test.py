@@ -21,7 +21,8 @@ FLAGS = [*cluster.STABLE_LEADER, "--unsafe-no-fsync", "--bcrypt-cost=4", "--auth
 USERS_AND_GATEWAY = ("-users", "-gateway")
 # A run must have counted each of these, or the run has not compared what it should.
 EXPECTED_COUNTS = {
-    "-seed": ("keys compared", "events compared", "watch responses compared", "slow reads", "same error: etcdserver: key is not provided"),
+    "-seed": ("keys compared", "events compared", "watch responses compared", "slow reads", "fragments",
+              "same error: etcdserver: key is not provided"),
     "-users": ("successful calls by other users than root", "same error: etcdserver: permission denied"),
     "-gateway": ("calls through the gateway",),
 }
@@ -115,6 +116,12 @@ def test_a_member_with_other_behaviour_is_detected(program, start_members):
     done = compare(program, start_members(kvorum_flags=["--max-txn-ops=100"]))
     assert done.returncode == 1
     assert "Txn: Kvorum: rpc error: code = InvalidArgument desc = etcdserver: too many operations" in done.stdout
+
+
+@needs_program
+def test_a_member_with_other_watch_responses_is_detected(program, start_members):
+    done = compare(program, start_members(kvorum_flags=["--max-request-bytes=4000000"]), "-steps=0")
+    assert (done.returncode, "watch: a fragment of " in done.stdout) == (1, True)
 
 
 @needs_program

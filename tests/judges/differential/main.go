@@ -172,6 +172,7 @@ func (r *run) end() {
 	r.get(&pb.RangeRequest{})
 	r.beginSlowRead()
 	r.compareDivision()
+	r.compareFragments()
 	r.advanceSlowReads(true)
 	r.closeWatchStreams()
 	r.get(everything())

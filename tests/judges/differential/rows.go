@@ -36,6 +36,7 @@ var (
 	rowWatchHeader    = documented("Header revision of a response with past events")
 	rowWatchProgress  = documented("Progress request while a watch is catching up")
 	rowWatchResponses = documented("Size of a response with past events")
+	rowFragments      = documented("Fragments of a large revision")
 )
 
 func printRows() {

@@ -12,7 +12,8 @@ from robustness import FAILURES, Plan, Play
 
 import cluster
 
-pytestmark = [pytest.mark.part("judges-porcupine"), pytest.mark.busy, pytest.mark.time_limit(900)]
+pytestmark = [pytest.mark.busy, pytest.mark.time_limit(900)]
+in_the_part = pytest.mark.part("judges-porcupine")
 
 SECONDS = 20
 NEW_SEEDS = 8
@@ -68,12 +69,19 @@ def check_linearizable(program, seed, plan):
     return json.loads(text)
 
 
+def test_a_short_history_is_linearizable(program):
+    report = check_linearizable(program, 4, Plan(seconds=10, kill=3, power_cut=4, cut=3))
+    assert report["logged_bytes"] > 0
+
+
+@in_the_part
 @pytest.mark.parametrize("faults", FAULTS)
 def test_histories_are_linearizable(program, faults):
     report = check_linearizable(program, 1 + list(FAULTS).index(faults), Plan(seconds=SECONDS, **FAULTS[faults]))
     assert report["lost_writes"] > 0, "no fault has reached a client"
 
 
+@in_the_part
 def test_new_seeds_are_linearizable(program):
     """KVORUM_PORCUPINE_SEEDS="7 8" repeats the faults of these seeds."""
     for seed in map(int, os.environ.get("KVORUM_PORCUPINE_SEEDS", "").split() or random.sample(range(10**9), NEW_SEEDS)):
@@ -82,12 +90,14 @@ def test_new_seeds_are_linearizable(program):
         check_linearizable(program, seed, plan)
 
 
+@in_the_part
 def test_serializable_reads_are_detected(program, tmp_path):
     verdict, text = PorcupinePlay([program, "--serializable"], 1, Plan(seconds=6, cut=1, slow_link=1)).run(tmp_path)
     assert verdict == "SAFETY", text
     assert (tmp_path / "history.html").stat().st_size > 0
 
 
+@in_the_part
 def test_lost_writes_are_detected(program, tmp_path):
     """All disks falsely report data as synced, and then lose power."""
     verdict, text = PorcupinePlay([program], 1, Plan(seconds=9, torn=False), lies=True).run(tmp_path)
