@@ -19,5 +19,8 @@ join() {
     --initial-cluster "$(sed -n 's/^ETCD_INITIAL_CLUSTER="\(.*\)"$/\1/p' <<< "$settings")" \
     --listen-peer-urls "http://$3:2380" --initial-advertise-peer-urls "http://$3:2380" \
     --listen-client-urls "http://$3:2379" --advertise-client-urls "http://$3:2379" "${@:4}" 2> "/var/lib/$2.log" &
-  until ETCDCTL_ENDPOINTS="$3:2379" etcdctl endpoint health; do sleep 1; done
+  until ETCDCTL_ENDPOINTS="$3:2379" etcdctl endpoint health; do
+    kill -0 $! 2> /dev/null || { tail -n 1 "/var/lib/$2.log" >&2 && return 1; }
+    sleep 1
+  done
 }

@@ -73,8 +73,8 @@ absl::Status Server::OpenParts() {
   }
 
   bootstrap::Options bootstrap = BootstrapOptions(config_, host_.logger, &metrics_);
-  const std::unique_ptr<member::PeerCalls> first_calls =
-      peer::NewCalls(&platform_.client(), host_.logger, ClusterId(0), secrets_);
+  const std::unique_ptr<member::PeerCalls> first_calls = platform_.NewCalls(ClusterId(0));
+  bootstrap.needs_etcd_quota = config_.quota_backend_bytes == 0 && config_.role == "member";
   bootstrap.calls = first_calls.get();
   bootstrap.resolve = host_.resolve;
   bootstrap.election_timeout = options.member.election_timeout;

@@ -43,6 +43,12 @@ SystemPlatform::SystemPlatform(Parts parts)
   add(EncryptsBySecret(config_) ? nullptr : parts_.peer_tls);
 }
 
+std::unique_ptr<member::PeerCalls> SystemPlatform::NewCalls(ClusterId cluster) {
+  std::vector<http::Client*> for_client_urls;
+  for (http::Client& client : metrics_clients_) for_client_urls.push_back(&client);
+  return peer::NewCalls(&client_, parts_.logger, cluster, parts_.join_secrets, std::move(for_client_urls));
+}
+
 void SystemPlatform::StopClients() {
   client_.Stop();
   for (http::Client& client : metrics_clients_) client.Stop();
@@ -149,9 +155,7 @@ Platform::Network SystemPlatform::OpenNetwork(const bootstrap::Prepared& prepare
   // The leader would send its whole database again and again.
   if (config_.is_shadow()) options.on_disk_full = parts_.on_fatal;
   transport_ = peer::Transport::Create(options);
-  std::vector<http::Client*> for_client_urls;
-  for (http::Client& client : metrics_clients_) for_client_urls.push_back(&client);
-  calls_ = peer::NewCalls(&client_, parts_.logger, options.cluster, parts_.join_secrets, for_client_urls);
+  calls_ = NewCalls(options.cluster);
   return {.transport = transport_.get(), .calls = calls_.get()};
 }
 

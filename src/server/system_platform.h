@@ -45,6 +45,8 @@ class SystemPlatform final : public Platform {
 
   /// For requests to other members.
   http::Client& client() { return client_; }
+  /// See peer::NewCalls.
+  std::unique_ptr<member::PeerCalls> NewCalls(ClusterId cluster);
   /// Cancels all requests to other members.
   void StopClients();
   /// REQUIRES: OpenNetwork

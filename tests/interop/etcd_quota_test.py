@@ -7,7 +7,7 @@ import subprocess
 import pytest
 from secure import SecureCluster
 
-from cluster import KVORUM, PATIENCE, STABLE_LEADER, Cluster, noise, wait_until
+from cluster import KVORUM, PATIENCE, STABLE_LEADER, Cluster, free_port, noise, wait_until
 
 GIB = 1 << 30
 
@@ -45,8 +45,26 @@ def test_etcds_quota_is_taken_and_outlasts_etcd():
         member.terminate()
         member.start(state="existing")
         wait_until(lambda: quota_of(member) == 8 * GIB, "the quota is kept after a restart")
+        returned = cluster.add("etcd", learner=True)
+        wait_until(lambda: "stops all writes at 2GiB" in " ".join(kvorumctl(cluster, member, "doctor").split()), "doctor warns on the way back")
+        returned.kill()
+        cluster.remove(returned)
         kvorumctl(cluster, member, "settings", "reset", "quota-backend-bytes")
         wait_until(lambda: quota_of(member) == 2 * GIB, "the operator can return to the flags")
+
+
+def test_a_new_member_does_not_join_while_etcds_quota_is_unknown():
+    with Cluster([], flags=STABLE_LEADER) as cluster:
+        cluster.new_member("etcd", flags=[f"--advertise-client-urls=http://127.0.0.1:{free_port()}"])
+        cluster.start()
+        member = cluster.add("kvorum", learner=True)
+        for _ in range(2):  # as under a supervisor
+            assert member.wait() == 1
+            assert "Set --quota-backend-bytes" in member.log().splitlines()[-1]
+            member.start(cluster.initial_cluster(), state="existing")
+        member.wait()
+        member.start(cluster.initial_cluster(), state="existing", extra=["--quota-backend-bytes=2GiB"])
+        wait_until(lambda: quota_of(member) == 2 * GIB, "the member has joined")
 
 
 @pytest.mark.parametrize("is_readable", [True, False], ids=["known_quota", "unknown_quota"])

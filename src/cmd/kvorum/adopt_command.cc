@@ -111,7 +111,9 @@ class Adoption {
     }
     KVORUM_RETURN_IF_ERROR(ReadVersion(program));
     KVORUM_RETURN_IF_ERROR(ReadSettings());
-    return HasSystemd() ? CompareWithProcess() : absl::OkStatus();
+    KVORUM_ASSIGN_OR_RETURN(const bool is_confirmed, CompareWithProcess());
+    if (is_confirmed) etcd_.files.doubt = absl::OkStatus();
+    return absl::OkStatus();
   }
 
   /// Lets systemd see the latest files, as the restart will. Call this before Find.
@@ -119,7 +121,13 @@ class Adoption {
     if (HasSystemd()) RunProgram({"systemctl", "daemon-reload"});
   }
 
-  absl::Status CheckDropInWins() const {
+  /// Going back needs no such certainty, because finding the database confirms the data directory.
+  absl::Status CheckCanAdopt() const {
+    if (const absl::Status& doubt = etcd_.files.doubt; !doubt.ok()) {
+      return absl::FailedPreconditionError(
+          fmt::format("{}. Change that line, or run this command as root while the service is running",
+                      std::string(doubt.message())));
+    }
     const std::string& path = etcd_.files.command_path;
     if (path == etcd_.files.unit_path || std::filesystem::path(path).filename() < kDropInName)
       return absl::OkStatus();
@@ -175,12 +183,12 @@ class Adoption {
 
   absl::Status Adopt() {
     KVORUM_RETURN_IF_ERROR(WriteDropIn());
-    if (!HasSystemd()) {
+    Reload();
+    if (!HasSystemd() || !IsActive(StateOf(service_))) {
       std::cout << fmt::format("\nThe service {} will run Kvorum when it is next started.\n", service_);
       return absl::OkStatus();
     }
-    Reload();
-    if (RunProgram({"systemctl", "try-restart", service_}) == 0) {
+    if (RestartService(service_)) {
       std::cout << fmt::format("\nThe service {} runs Kvorum.\n", service_);
       return absl::OkStatus();
     }
@@ -190,11 +198,10 @@ class Adoption {
   }
 
   absl::Status GoBack() {
-    std::string state;
-    if (HasSystemd()) RunProgram({"systemctl", "is-active", service_}, &state);
-    // A service is also "activating" between two automatic restarts.
-    const bool active = state == "active\n" || state == "activating\n" || state == "reloading\n";
-    const bool failed = state == "failed\n";
+    KVORUM_RETURN_IF_ERROR(CheckEtcdKnowsTheFlags());
+    const std::string state = HasSystemd() ? StateOf(service_) : "";
+    const bool active = IsActive(state);
+    const bool failed = state == "failed";
     if (HasSystemd()) RunProgram({"systemctl", "stop", service_});
     if (absl::Status migrated = MigrateAsOwner(); !migrated.ok()) {
       if (active) RunProgram({"systemctl", "start", service_});
@@ -202,7 +209,7 @@ class Adoption {
     }
     KVORUM_RETURN_IF_ERROR(PosixEnv().RemoveFile(root_ + etcd_.drop_in_path));
     Reload();
-    if ((active || failed) && RunProgram({"systemctl", "restart", service_}) != 0) {
+    if ((active || failed) && !RestartService(service_)) {
       return absl::UnavailableError(fmt::format("etcd did not start: see journalctl -u {}", service_));
     }
     std::cout << fmt::format("The service {} runs etcd {}{}.\n", service_, etcd_.version,
@@ -261,17 +268,17 @@ class Adoption {
     return settings;
   }
 
-  /// The running process shows what systemd made of the files when the service last started.
-  absl::Status CompareWithProcess() const {
-    const std::optional<RunningProcess> process = InspectService(service_);
+  /// The running process shows what systemd made of the files when the service last started. Returns whether
+  /// there is a process that confirms the directories.
+  absl::StatusOr<bool> CompareWithProcess() const {
+    const std::optional<RunningProcess> process = HasSystemd() ? InspectService(service_) : std::nullopt;
     // The main process may also be a shell, or the dynamic loader of Kvorum's tarball.
     const std::string program = process ? std::filesystem::path(process->arguments.front()).filename() : "";
-    if (!process || (program != "etcd" && program != "kvorum")) return absl::OkStatus();
+    if (!process || (program != "etcd" && program != "kvorum")) return false;
     const absl::StatusOr<config::Loaded> running = Load(process->arguments, process->environment);
-    if (!running.ok()) return absl::OkStatus();
+    if (!running.ok()) return false;
     const config::Config& wanted = etcd_.settings.config;
-    if (running->config.data_dir == wanted.data_dir && running->config.wal_dir == wanted.wal_dir)
-      return absl::OkStatus();
+    if (running->config.data_dir == wanted.data_dir && running->config.wal_dir == wanted.wal_dir) return true;
     const auto describe = [](const config::Config& config) {
       return config.wal_dir.empty() ? config.data_dir
                                     : fmt::format("{} and {}", config.data_dir, config.wal_dir);
@@ -342,6 +349,19 @@ class Adoption {
     return PosixEnv().SyncDirectory(ParentDirectory(path));
   }
 
+  /// etcd parses its flags before it prints its version.
+  absl::Status CheckEtcdKnowsTheFlags() const {
+    std::vector<std::string> words = etcd_.files.arguments;
+    words.front().insert(0, root_);
+    words.insert(words.begin() + 1, "--version");
+    std::string version;
+    if (!etcd_.files.doubt.ok() || RunProgram(words, &version) == 0) return absl::OkStatus();
+    return absl::FailedPreconditionError(fmt::format(
+        "etcd {} does not accept the service's flags, so the service keeps Kvorum: remove the flag that "
+        "etcd has named above",
+        etcd_.version));
+  }
+
   /// Without either database, the data may be elsewhere, in a format that etcd cannot read.
   absl::Status CheckEtcdHasData(const std::string& data_dir) const {
     KVORUM_ASSIGN_OR_RETURN(const bool has_data,
@@ -352,18 +372,17 @@ class Adoption {
         data_dir, etcd_.drop_in_path));
   }
 
-  /// Converts the directory for etcd. Runs as the directory's owner, because etcd cannot read files that root
+  /// Converts the directory for etcd. Runs as the database's owner, because etcd cannot read files that root
   /// creates.
   absl::Status MigrateAsOwner() {
     const config::Config& config = etcd_.settings.config;
     const std::string data_dir = root_ + config.data_dir;
     const std::string wal_dir = config.wal_dir.empty() ? "" : root_ + config.wal_dir;
     struct stat owner {};
-    KVORUM_ASSIGN_OR_RETURN(
-        const bool has_served,
-        PosixEnv().Exists(bootstrap::LayoutOf(data_dir, wal_dir).backend_dir + "/data.mdb"));
+    const std::string database = bootstrap::LayoutOf(data_dir, wal_dir).backend_dir + "/data.mdb";
+    KVORUM_ASSIGN_OR_RETURN(const bool has_served, PosixEnv().Exists(database));
     if (!has_served) return CheckEtcdHasData(data_dir);
-    if (stat(data_dir.c_str(), &owner) != 0) return absl::NotFoundError(fmt::format("no {}", data_dir));
+    if (stat(database.c_str(), &owner) != 0) return absl::NotFoundError(fmt::format("no {}", database));
     logger_.Flush();
     const pid_t child = fork();
     if (child == 0) {
@@ -407,12 +426,13 @@ int Run(const std::string& own_path, const Arguments& flags, JsonLogger& logger)
     status = adoption.GoBack();
     return status.ok() ? 0 : Fail(status, logger);
   }
+  if (!*is_adopted) status = adoption.CheckCanAdopt();
+  if (!status.ok()) return Fail(status, logger);
   adoption.Show();
   if (*is_adopted) {
     std::cout << "\nKvorum has already replaced this etcd. To go back to etcd, run `kvorum adopt --back`.\n";
     return 0;
   }
-  if (status = adoption.CheckDropInWins(); !status.ok()) return Fail(status, logger);
   adoption.ExplainOlderClients();
   if (!flags.IsOn("yes")) {
     adoption.ShowPlan();

@@ -1,7 +1,7 @@
 #include "cmd/kvorum/adopt_service.h"
 
 #include <algorithm>
-#include <set>
+#include <map>
 
 #include "base/status.h"
 #include "cmd/kvorum/adopt_shell.h"
@@ -62,8 +62,8 @@ class Reader {
           fmt::format("{} has {} commands (ExecStart=), but there must be exactly one", files_.unit_path,
                       commands_.size()));
     }
-    if (!unsupported_.empty())
-      return Uncertain(files_.unit_path, "the service uses " + *unsupported_.begin() + "=");
+    for (const auto& [key, path] : unsupported_)
+      files_.doubt.Update(Uncertain(path, key + "= is not supported"));
     KVORUM_RETURN_IF_ERROR(SettleEnvironment());
     files_.command = commands_.front();
     if (const absl::Status expanded = ExpandCommand(); !expanded.ok())
@@ -79,14 +79,14 @@ class Reader {
     }
     for (const auto& [key, value] : ParseServiceSection(text)) {
       if (key == "ExecStart") files_.command_path = path;
-      if (const absl::Status applied = ApplySetting(key, value); !applied.ok())
-        return Uncertain(path, fmt::format("{}=: {}", key, std::string(applied.message())));
+      if (const absl::Status applied = ApplySetting(path, key, value); !applied.ok())
+        files_.doubt.Update(Uncertain(path, fmt::format("{}=: {}", key, std::string(applied.message()))));
     }
     return absl::OkStatus();
   }
 
   /// An empty value resets the setting.
-  absl::Status ApplySetting(const std::string& key, const std::string& value) {
+  absl::Status ApplySetting(const std::string& path, const std::string& key, const std::string& value) {
     if (key == "ExecStart") {
       value.empty() ? commands_.clear() : commands_.push_back(value);
     } else if (key == "User") {
@@ -105,7 +105,7 @@ class Reader {
     } else if (key == "RootDirectory" || key == "RootImage" || key == "PassEnvironment" ||
                (key == "BindPaths" && (value.empty() || value.find(':') != std::string::npos))) {
       // The service would see other files or variables than this process does.
-      unsupported_.insert(key);
+      unsupported_[key] = path;
       if (value.empty()) unsupported_.erase(key);
     }
     return absl::OkStatus();
@@ -149,10 +149,10 @@ class Reader {
       return absl::NotFoundError(fmt::format("the environment file {} is missing", pattern));
     for (const std::string& path : paths) {
       KVORUM_ASSIGN_OR_RETURN(const std::string text, system_.Read(path));
-      const absl::StatusOr<Variables> parsed = ParseEnvironmentFile(text);
-      if (!parsed.ok()) return Uncertain(path, std::string(parsed.status().message()));
+      std::string doubt;
+      for (const auto& [name, value] : ParseEnvironmentFile(text, &doubt)) variables_[name] = value;
+      if (!doubt.empty()) files_.doubt.Update(Uncertain(path, doubt));
       files_.environment_paths.push_back(path);
-      for (const auto& [name, value] : *parsed) variables_[name] = value;
     }
     return absl::OkStatus();
   }
@@ -224,9 +224,12 @@ class Reader {
     const bool can_replace =
         !started.empty() && ProgramAt(files_.command, started.front()) != std::string::npos;
     files_.arguments = std::move(can_replace ? started : words);
-    if (unknown.empty()) return absl::OkStatus();
-    return absl::InvalidArgumentError(fmt::format(
-        "the value of ${} is known only when the service starts, so write the value itself", unknown));
+    if (!unknown.empty()) {
+      files_.doubt.Update(
+          Uncertain(files_.command_path,
+                    fmt::format("the value of ${} is known only when the service starts", unknown)));
+    }
+    return absl::OkStatus();
   }
 
   const ServiceQuery& query_;
@@ -237,7 +240,7 @@ class Reader {
   std::vector<std::string> assignments_;
   std::vector<std::string> unset_;
   std::vector<std::string> environment_files_;
-  std::set<std::string> unsupported_;
+  std::map<std::string, std::string> unsupported_;  // the file of each such key
   Variables variables_;
 };
 

@@ -23,6 +23,8 @@ struct ServiceFiles {
   /// "A=b etcd …"`), these are the words of that command.
   std::vector<std::string> arguments;
   std::vector<std::string> environment;  ///< "NAME=value"
+  /// The first line whose meaning to systemd is uncertain. The other fields are then only the likely reading.
+  absl::Status doubt;
 };
 
 struct ServiceQuery {
@@ -34,7 +36,7 @@ struct ServiceQuery {
 };
 
 /// Errors: NotFound if there is no such service; FailedPrecondition if the service is masked or does not have
-/// exactly one command; InvalidArgument for anything whose meaning to systemd is uncertain; those of a file
+/// exactly one command; InvalidArgument if the command cannot be read; those of a file
 /// that exists but cannot be read.
 absl::StatusOr<ServiceFiles> ReadServiceFiles(const ServiceQuery& query, Env& env);
 

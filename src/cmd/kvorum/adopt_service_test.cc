@@ -121,7 +121,8 @@ TEST_F(CmdAdoptService, RefusesWhatItCannotInterpret) {
         "ExecStart=/usr/bin/etcd\nRootDirectory=/jail", "ExecStart=/usr/bin/etcd\nEnvironment=A=\"b",
         "ExecStart=/usr/bin/etcd\nEnvironmentFile=-/etc/comment"}) {
     Write("/etc/systemd/system/etcd.service", "[Service]\n" + service);
-    EXPECT_THAT(std::string(Read().status().message()), HasSubstr("cannot be interpreted")) << service;
+    const absl::Status doubt = Read().ok() ? Read()->doubt : Read().status();
+    EXPECT_THAT(std::string(doubt.message()), HasSubstr("cannot be interpreted")) << service;
   }
 }
 

@@ -26,13 +26,14 @@ class ScriptReader {
   }
 
  private:
-  /// False if an assignment could change a setting.
+  /// False if an assignment could change where the data is.
   bool SkipAssignments() {
     while (true) {
       while (rest_.starts_with(' ') || rest_.starts_with('\t')) rest_.remove_prefix(1);
       const std::string_view name = rest_.substr(0, rest_.find('='));
       if (name.size() == rest_.size() || !IsVariableName(name)) return true;
-      if (name.starts_with("ETCD_") || name.starts_with("KVORUM_") || !SkipValue()) return false;
+      const bool moves_data = name.ends_with("_DIR") || name == "ETCD_NAME" || name == "ETCD_CONFIG_FILE";
+      if (moves_data || !SkipValue()) return false;
     }
   }
 

@@ -22,6 +22,10 @@ Variables Systemctl(std::vector<std::string> words) {
   return variables;
 }
 
+Variables Show(const std::string& service, const std::string& properties) {
+  return Systemctl({"show", "--property=" + properties, "--", service + ".service"});
+}
+
 /// Reads a file of /proc whose strings end with a zero byte.
 std::vector<std::string> ReadStrings(const std::string& path) {
   std::vector<std::string> strings;
@@ -62,8 +66,7 @@ int RunProgram(const std::vector<std::string>& words, std::string* out) {
 }
 
 std::optional<LoadedUnit> AskSystemd(const std::string& service) {
-  Variables unit = Systemctl({"show", "--property=Id,LoadState,NeedDaemonReload,FragmentPath,DropInPaths",
-                              "--", service + ".service"});
+  Variables unit = Show(service, "Id,LoadState,NeedDaemonReload,FragmentPath,DropInPaths");
   if (unit["LoadState"] != "loaded" || unit["NeedDaemonReload"] != "no") return std::nullopt;
   // systemctl puts a path into double quotes where a shell would need them.
   auto drop_ins = SplitWords(unit["DropInPaths"], Escapes::kLiteral);
@@ -80,9 +83,19 @@ std::optional<LoadedUnit> AskSystemd(const std::string& service) {
   return loaded;
 }
 
+std::string StateOf(const std::string& service) { return Show(service, "ActiveState")["ActiveState"]; }
+
+bool RestartService(const std::string& service) {
+  constexpr unsigned kProbationSeconds = 3;
+  if (RunProgram({"systemctl", "restart", "--", service + ".service"}) != 0) return false;
+  Variables started = Show(service, "Type,MainPID");
+  if (started["Type"].starts_with("notify")) return true;
+  sleep(kProbationSeconds);
+  return started["MainPID"] != "0" && Show(service, "Type,MainPID") == started;
+}
+
 std::optional<RunningProcess> InspectService(const std::string& service) {
-  const std::string folder =
-      "/proc/" + Systemctl({"show", "--property=MainPID", "--", service + ".service"})["MainPID"];
+  const std::string folder = "/proc/" + Show(service, "MainPID")["MainPID"];
   RunningProcess process{ReadStrings(folder + "/cmdline"), ReadStrings(folder + "/environ")};
   if (process.arguments.empty() || process.environment.empty()) return std::nullopt;
   return process;

@@ -15,6 +15,16 @@ int RunProgram(const std::vector<std::string>& words, std::string* out = nullptr
 /// service, or has not seen the latest change of its files.
 std::optional<LoadedUnit> AskSystemd(const std::string& service);
 
+/// As `systemctl is-active` prints it: "active", "failed" and so on.
+std::string StateOf(const std::string& service);
+/// A service is also "activating" between two automatic restarts.
+inline bool IsActive(const std::string& state) {
+  return state == "active" || state == "activating" || state == "reloading";
+}
+/// Returns whether the service is running afterwards. Waits a few seconds for a service that reports no
+/// readiness.
+bool RestartService(const std::string& service);
+
 /// How the main process of a service was started.
 struct RunningProcess {
   std::vector<std::string> arguments;

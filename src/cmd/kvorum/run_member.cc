@@ -199,6 +199,7 @@ class MemberProcess {
     KVORUM_LOG(logger_, kFatal,
                is_forced_out || HasTag(failure, StatusTag::kConflict) ? "history conflict"
                : HasTag(failure, StatusTag::kMismatch)                ? "hash mismatch"
+               : absl::IsOutOfRange(failure)                          ? "the data does not fit"
                                                                       : "storage failed",
                {"error", Explained(failure)});
     _exit(is_forced_out ? ExitAsRemoved() : kExitFailure);

@@ -208,16 +208,12 @@ bool IsVariableName(std::string_view name) {
          std::ranges::all_of(name, is_allowed);
 }
 
-absl::StatusOr<Variables> ParseEnvironmentFile(std::string_view text) {
-  if (IsIn(text, '\0')) return absl::InvalidArgumentError("the file is not text in UTF-8");
+Variables ParseEnvironmentFile(std::string_view text, std::string* doubt) {
   Variables variables = ParseAssignments(text, /*backslash_continues_comment=*/false);
-  if (variables != ParseAssignments(text, /*backslash_continues_comment=*/true)) {
-    return absl::InvalidArgumentError(
-        "a comment ends with a backslash, which hides the next line only before systemd 254");
-  }
-  for (const auto& [name, value] : variables) {
-    if (!IsUtf8(value)) return absl::InvalidArgumentError("the value of " + name + " is not text in UTF-8");
-  }
+  if (variables != ParseAssignments(text, /*backslash_continues_comment=*/true))
+    *doubt = "a comment ends with a backslash, which hides the next line only before systemd 254";
+  const auto is_text = [](const auto& variable) { return IsUtf8(variable.second); };
+  if (IsIn(text, '\0') || !std::ranges::all_of(variables, is_text)) *doubt = "the file is not text in UTF-8";
   return variables;
 }
 

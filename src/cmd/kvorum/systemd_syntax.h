@@ -35,8 +35,9 @@ absl::StatusOr<std::vector<std::string>> SplitWords(std::string_view text, Escap
 
 bool IsVariableName(std::string_view name);
 
-/// The assignments of a file that EnvironmentFile= names.
-absl::StatusOr<Variables> ParseEnvironmentFile(std::string_view text);
+/// The assignments of a file that EnvironmentFile= names. Sets `doubt` if systemd may read the file
+/// differently.
+Variables ParseEnvironmentFile(std::string_view text, std::string* doubt);
 
 /// Returns the value of a variable, which is empty if the variable is not set.
 using Lookup = absl::FunctionRef<std::string(const std::string& name)>;

@@ -17,9 +17,10 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
     if (const auto words = SplitWords(text, escapes); words.ok())
       KVORUM_CHECK(ExpandVariables(*words, lookup).ok());
   }
-  for (const auto& [name, value] : ParseEnvironmentFile(text).value_or(Variables())) {
+  std::string doubt;
+  for (const auto& [name, value] : ParseEnvironmentFile(text, &doubt)) {
     if (value.find('\'') != std::string::npos) continue;
-    KVORUM_CHECK(ParseEnvironmentFile(name + "='" + value + "'\n").value() == Variables({{name, value}}));
+    KVORUM_CHECK(ParseEnvironmentFile(name + "='" + value + "'\n", &doubt) == Variables({{name, value}}));
   }
   return 0;
 }

@@ -57,9 +57,9 @@ struct MemberHealth : cluster::Member {
   std::string label() const;
   /// Whether the member has published its name and client URLs at least once.
   bool has_started() const { return !name.empty(); }
-  /// Before the member's first response, the Raft log decides.
+  /// Before the member's first response, the attributes that the member has published in the Raft log decide.
   bool runs_etcd() const {
-    return versions ? versions->kvorum.empty() : has_started() && !is_kvorum && !report;
+    return versions ? versions->kvorum.empty() : !client_urls.empty() && !is_kvorum && !report;
   }
 };
 

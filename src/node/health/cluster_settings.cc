@@ -130,7 +130,7 @@ bool HasAssumedFlag(const MemberHealth& member, std::string_view name) {
 
 bool FollowsEtcdQuota(const ClusterHealth& health, const MemberHealth& member, std::string_view name) {
   return name == settings::kQuota && std::ranges::count(member.profile().absent_flags, name) > 0 &&
-         std::ranges::any_of(health.members, &MemberHealth::runs_etcd);
+         health.CountVoters([](const MemberHealth& other) { return other.runs_etcd(); }) > 0;
 }
 
 std::optional<int64_t> AgreedFlag(const ClusterHealth& health, std::string_view name) {

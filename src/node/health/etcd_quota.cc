@@ -12,8 +12,13 @@ namespace {
 
 using settings::kQuota;
 
+/// An etcd learner, as in a trial of the way back, decides nothing for a cluster of Kvorum voters.
+bool IsEtcdVoter(const MemberHealth& member) { return member.runs_etcd() && member.votes(); }
+
+bool HasQuotaFlag(const Profile& profile) { return std::ranges::count(profile.absent_flags, kQuota) == 0; }
+
 std::optional<int64_t> QuotaOf(const MemberHealth* member) {
-  return member != nullptr && member->etcd ? member->etcd->quota_bytes : std::nullopt;
+  return member != nullptr && IsEtcdVoter(*member) && member->etcd ? member->etcd->quota_bytes : std::nullopt;
 }
 
 /// Both are sizes, or settings::kUnlimited.
@@ -33,7 +38,7 @@ const MemberHealth* FindLargestEtcdQuota(const ClusterHealth& health) {
 std::string WhyUnknown(const ClusterHealth& health) {
   std::string why;
   for (const MemberHealth& member : health.members) {
-    if (!member.runs_etcd() || !member.answers || member.client_urls.empty()) continue;
+    if (!IsEtcdVoter(member) || !member.answers || member.client_urls.empty()) continue;
     if (!member.etcd) return "";
     why = fmt::format("{}: {}", member.label(), member.etcd->error);
   }
@@ -64,16 +69,33 @@ std::string ReasonToStop(const ClusterHealth& health, bool votes, int64_t quota)
                      excess, why, SettingFor(own.profile, kQuota));
 }
 
+/// On the way back, an etcd member does not know a quota that the cluster keeps as a setting.
+void AddSmallEtcdQuotas(const ClusterHealth& health, std::vector<Problem>& problems) {
+  const settings::Settings in_force = Reconcile(health);
+  const settings::Value* const value = in_force.Find(kQuota);
+  if (value == nullptr || !value->is_by_command) return;
+  for (const MemberHealth& member : health.members) {
+    const std::optional<int64_t> quota = member.etcd ? member.etcd->quota_bytes : std::nullopt;
+    if (!quota || !IsSmallerQuota(*quota, value->number)) continue;
+    problems.push_back(
+        {Code::kFlagDiffers, Severity::kWarning, member.id,
+         fmt::format("the cluster's quota is {}, but the etcd member {} stops all writes at {}",
+                     settings::Format(kQuota, value->number), member.label(),
+                     settings::Format(kQuota, *quota)),
+         fmt::format("Restart that member with --{}={}.", kQuota, value->number)});
+  }
+}
+
 }  // namespace
 
 std::optional<QuotaBesideEtcd> DecideQuotaBesideEtcd(const ClusterHealth& health) {
   const Profile& own = health.local.report.profile;
-  if (own.is_shadow || std::ranges::none_of(health.members, &MemberHealth::runs_etcd)) return std::nullopt;
+  if (own.is_shadow || std::ranges::none_of(health.members, IsEtcdVoter)) return std::nullopt;
   const MemberHealth* const self = health.Find(health.local.id);
   const bool votes = self != nullptr && self->votes();
   const settings::Settings in_force = Reconcile(health);
   const settings::Value* const value = in_force.Find(kQuota);
-  const bool has_flag = std::ranges::count(own.absent_flags, kQuota) == 0;
+  const bool has_flag = HasQuotaFlag(own);
 
   // While members with other flags may be unreachable, a member with a flag keeps its quota.
   const int64_t fallback = has_flag ? health.local.report.quota_bytes : own.quota_bytes;
@@ -94,13 +116,18 @@ std::optional<QuotaBesideEtcd> DecideQuotaBesideEtcd(const ClusterHealth& health
             .number = possible, .is_by_command = true, .flag = own.quota_bytes, .is_from_etcd = true};
     }
   }
-  quota.is_enforced = votes && (is_chosen_here || (theirs && !IsSmallerQuota(quota.bytes, *theirs)));
+  // A recorded quota of kAlwaysMappedQuota may stand for a larger one.
+  const bool covers_etcd = theirs ? !IsSmallerQuota(quota.bytes, *theirs)
+                                  : quota.is_from_etcd && quota.bytes < settings::kAlwaysMappedQuota;
+  quota.is_enforced = votes && (is_chosen_here || covers_etcd);
   if (!quota.is_enforced) quota.reason_to_stop = ReasonToStop(health, votes, quota.bytes);
   KVORUM_CHECK(votes || (!quota.is_enforced && !quota.to_record), "a learner changes nothing for etcd");
   return quota;
 }
 
 void AddEtcdQuotaProblems(const ClusterHealth& health, std::vector<Problem>& problems) {
+  if (std::ranges::none_of(health.members, &MemberHealth::runs_etcd)) return;
+  AddSmallEtcdQuotas(health, problems);
   const MemberHealth* const largest = FindLargestEtcdQuota(health);
   const std::optional<int64_t> theirs = QuotaOf(largest);
   const std::string why_unknown = theirs ? "" : WhyUnknown(health);
@@ -109,8 +136,7 @@ void AddEtcdQuotaProblems(const ClusterHealth& health, std::vector<Problem>& pro
     const Profile& profile = member.profile();
     const int64_t quota = member.report->quota_bytes;
     // A member needs a moment to take a quota that it has just read.
-    const bool has_flag = std::ranges::count(profile.absent_flags, kQuota) == 0;
-    const bool is_final = has_flag || quota != profile.quota_bytes;
+    const bool is_final = HasQuotaFlag(profile) || quota != profile.quota_bytes;
     if (theirs && is_final && IsSmallerQuota(quota, *theirs)) {
       problems.push_back(
           {Code::kFlagDiffers, Severity::kWarning, member.id,

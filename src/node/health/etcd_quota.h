@@ -23,10 +23,11 @@ struct QuotaBesideEtcd {
 
 /// Every etcd member enforces its own quota, and any member's NOSPACE alarm stops all writes. So the observer
 /// raises that alarm only as a voter, and only at a quota that somebody chose. Without a choice of its own,
-/// the observer takes a larger quota from etcd. Null if no member runs etcd.
+/// the observer takes a larger quota from etcd. Null if no voter runs etcd.
 std::optional<QuotaBesideEtcd> DecideQuotaBesideEtcd(const ClusterHealth& health);
 
-/// Adds the members whose quota is below etcd's, or may be.
+/// Adds the members whose quota is below etcd's or may be, and the etcd members whose quota is below the
+/// cluster's.
 void AddEtcdQuotaProblems(const ClusterHealth& health, std::vector<Problem>& problems);
 
 }  // namespace kvorum::health

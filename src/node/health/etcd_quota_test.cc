@@ -59,6 +59,17 @@ TEST(EtcdQuotaTest, ATakenQuotaOutlastsTheLastEtcdMember) {
   EXPECT_EQ(SettingInForce(health, settings::kQuota), 8 * kGiB);
 }
 
+TEST(EtcdQuotaTest, OnlyAnEtcdVoterCounts) {
+  EXPECT_FALSE(DecideQuotaBesideEtcd(Mixed{.letters = "VL", .etcd_quota = 8 * kGiB}.Build()));
+  ClusterHealth health = testing::ClusterFromLetters("VVu");
+  health.members[2].name = "initial";
+  EXPECT_FALSE(DecideQuotaBesideEtcd(health)) << "an initial member that has never started is not etcd";
+}
+
+TEST(EtcdQuotaTest, TheCopyOfAnEarlierReleaseIsNotRewritten) {
+  EXPECT_EQ((settings::Value{.number = 1, .is_from_etcd = true}), settings::Value{.number = 1});
+}
+
 TEST(EtcdQuotaTest, KeepsTheOperatorsChoice) {
   EXPECT_EQ((Mixed{.own_flag = 4 * kGiB, .etcd_quota = 8 * kGiB}.Decide().bytes), 4 * kGiB);
   ClusterHealth health = Mixed{.etcd_quota = 8 * kGiB}.Build();

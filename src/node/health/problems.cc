@@ -132,6 +132,11 @@ class ClusterProblems {
   void Flags(const settings::Descriptor& setting, const settings::Value* in_force) {
     const std::string_view name = setting.name;
     const bool is_for_autopilot = setting.origin == settings::Origin::kAutopilotFlags;
+    // AddEtcdQuotaProblems compares with the real values instead.
+    const auto has_revealed_quota = [](const MemberHealth& member) {
+      return member.etcd && member.etcd->quota_bytes;
+    };
+    if (name == settings::kQuota && health_.CountVoters(has_revealed_quota) > 0) return;
     if (const MemberHealth* const old = FindMemberWithoutSettings(health_);
         old != nullptr && !is_for_autopilot && in_force != nullptr && in_force->is_by_command &&
         in_force->number != in_force->flag && !in_force->is_from_etcd) {
@@ -203,8 +208,7 @@ class ClusterProblems {
     };
     if (std::ranges::none_of(health_.members, serves)) return;
     for (const MemberHealth& member : health_.members) {
-      const bool runs_etcd = member.versions && member.versions->kvorum.empty();
-      if (runs_etcd || !member.report || !member.report->vitals || serves(member)) continue;
+      if (member.runs_etcd() || !member.report || !member.report->vitals || serves(member)) continue;
       Add(Code::kFlagDiffers, Severity::kWarning,
           fmt::format("older-clients is on for some members, but off for {}", LabelIn(health_, member)),
           fmt::format("Older clients fail at members without this setting. Give all members the same {}.",

@@ -100,6 +100,9 @@ struct Options {
   std::function<uint64_t()> entropy;  ///< for IDs. REQUIRES: not null with `join` or `force_new_cluster`
   /// How other members are asked; borrowed. May be null where there are none.
   member::PeerCalls* calls = nullptr;
+  /// The member may become a voter and has no quota of its own, so the member joins only an etcd whose quota
+  /// is known.
+  bool needs_etcd_quota = false;
   /// Lets the simulator's time pass until the condition holds or the process ends; null: the thread blocks.
   std::function<void(absl::FunctionRef<bool()> condition)> wait;
   /// How long a running cluster may take to answer a member that joins it,

@@ -10,6 +10,7 @@
 #include "consensus/replication/errors.h"
 #include "fmt/format.h"
 #include "fmt/ranges.h"
+#include "node/health/etcd_facts.h"
 #include "operations/bootstrap/answers.h"
 #include "operations/bootstrap/config_check.h"
 #include "store/cluster/version.h"
@@ -121,18 +122,49 @@ bool IsDowngrading(const Options& options, const std::vector<cluster::Member>& o
                      [](const auto& answer) { return answer.ok() && *answer; });
 }
 
-/// Whether this release may stand in the cluster.
-absl::Status CheckVersions(const Options& options, const std::vector<cluster::Member>& others) {
+using VersionAnswers = std::vector<absl::StatusOr<member::PeerVersions>>;
+
+VersionAnswers AskVersions(const Options& options, const std::vector<cluster::Member>& others) {
   auto versions = std::make_shared<Answers<member::PeerVersions>>(others.size(), options);
   const MonotonicTime deadline = options.wal.clock->Now() + options.fetch_timeout;
   for (size_t i = 0; i < others.size(); ++i) {
     options.calls->Versions(others[i].peer_urls, deadline, versions->Taker(i, versions));
   }
+  return versions->All();
+}
+
+/// Otherwise the default quota would replace etcd's unnoticed when the last etcd member leaves.
+absl::Status CheckEtcdQuotaIsKnown(const Options& options, const std::vector<cluster::Member>& others,
+                                   const VersionAnswers& versions) {
+  std::string why;
+  for (size_t i = 0; i < others.size(); ++i) {
+    const cluster::Member& other = others[i];
+    if (!versions[i].ok() || !versions[i]->kvorum.empty() || !other.votes() || other.client_urls.empty())
+      continue;
+    auto answer = std::make_shared<Answers<std::string>>(1, options);
+    options.calls->EtcdMetrics(other.client_urls, other.id, options.wal.clock->Now() + options.fetch_timeout,
+                               answer->Taker(0, answer));
+    const absl::StatusOr<std::string> metrics = answer->All().front();
+    const std::string error =
+        metrics.ok() ? health::ReadEtcdFacts(*metrics).error : std::string(metrics.status().message());
+    if (error.empty()) return absl::OkStatus();
+    why = fmt::format("{}/metrics: {}", other.client_urls.front(), error);
+  }
+  if (why.empty()) return absl::OkStatus();
+  return Refused(
+      fmt::format("etcd's quota could not be read ({}). Set --quota-backend-bytes to the value of the etcd "
+                  "members, or to "
+                  "2GiB if they have none",
+                  why));
+}
+
+/// Whether this release may stand in the cluster.
+absl::Status CheckVersions(const Options& options, const std::vector<cluster::Member>& others,
+                           const VersionAnswers& answers) {
   cluster::Version newest = *cluster::ParseVersion(kClusterVersion);
   const cluster::Version oldest = *cluster::ParseVersion(kMinClusterVersion);
   bool known = false;
   bool asked = false;
-  const auto answers = versions->All();
   for (size_t i = 0; i < others.size(); ++i) {
     if (!answers[i].ok()) {
       KVORUM_LOG(*options.wal.logger, kWarn, "failed to get version",
@@ -173,7 +205,12 @@ absl::StatusOr<Place> AskRunningCluster(const Options& options) {
 
   std::vector<cluster::Member> others = joined.members;
   std::erase_if(others, [&](const cluster::Member& member) { return member.id == joined.id; });
-  KVORUM_RETURN_IF_ERROR(CheckVersions(options, others));
+  const VersionAnswers versions = AskVersions(options, others);
+  KVORUM_RETURN_IF_ERROR(CheckVersions(options, others, versions));
+  // A member that has served before is resyncing, which must not wait for an operator.
+  const bool is_new = std::ranges::find(joined.members, joined.id, &cluster::Member::id)->client_urls.empty();
+  if (options.needs_etcd_quota && is_new)
+    KVORUM_RETURN_IF_ERROR(CheckEtcdQuotaIsKnown(options, others, versions));
   const auto learners =
       std::count_if(joined.members.begin(), joined.members.end(),
                     [](const cluster::Member& member) { return member.role == cluster::Role::kLearner; });

@@ -53,7 +53,7 @@ void SpaceKeeper::FollowEtcd(const health::ClusterHealth& health) {
   if (!quota || !IsFree(Lane::kEtcdQuota)) return;
   if (!quota->reason_to_stop.empty() && ports_.on_fatal) {
     ports_.scheduler->Pause(Lane::kEtcdQuota, kWarningInterval);
-    return ports_.on_fatal(absl::FailedPreconditionError(quota->reason_to_stop));
+    return ports_.on_fatal(absl::OutOfRangeError(quota->reason_to_stop));
   }
   if (!quota->to_record || health.local.report.is_starting) return;
   KVORUM_LOG(*ports_.logger, kInfo, "taking etcd's quota as a cluster setting",

@@ -24,9 +24,10 @@ class SpaceKeeper {
     member::PeerCalls* calls = nullptr;
     Executor* executor = nullptr;
     Logger* logger = nullptr;
-    metrics::Registry* metrics = nullptr;                  ///< may be null
-    std::function<void(int64_t revision)> on_compact;      ///< before each compaction; may be null
-    std::function<void(absl::Status)> on_fatal = nullptr;  ///< stops the member; may be null
+    metrics::Registry* metrics = nullptr;              ///< may be null
+    std::function<void(int64_t revision)> on_compact;  ///< before each compaction; may be null
+    std::function<void(absl::Status)> on_fatal =
+        nullptr;  ///< gets OutOfRange, and stops the member; may be null
   };
   explicit SpaceKeeper(const Ports& ports);
 

@@ -41,7 +41,11 @@ struct Value {
   std::optional<int64_t> flag{};
   /// The number was taken from the etcd members, and then counts as set by command.
   bool is_from_etcd = false;
-  bool operator==(const Value&) const = default;
+  /// Ignores `is_from_etcd`, which 1.0.0 drops: the leader rewrites the settings while a member's copy
+  /// differs.
+  bool operator==(const Value& other) const {
+    return number == other.number && is_by_command == other.is_by_command && flag == other.flag;
+  }
 };
 
 struct Settings {

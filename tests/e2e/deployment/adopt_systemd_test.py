@@ -98,6 +98,49 @@ def test_adopt_finds_the_settings_that_systemd_passes(tmp_path):
     assert len(understood) > len(cases) // 2, len(understood)
 
 
+def test_a_doubtful_line_needs_the_running_service_and_never_blocks_the_way_back():
+    run_script("""
+apt install etcd-server etcd-client
+apt install ./kvorum_*.deb
+mkdir /etc/systemd/system/etcd.service.d
+printf '[Service]\\nPassEnvironment=HTTP_PROXY\\n' > /etc/systemd/system/etcd.service.d/proxy.conf
+systemctl stop etcd
+if kvorum adopt --yes 2> said; then exit 1; fi
+grep "proxy.conf cannot be interpreted" said
+systemctl start etcd
+kvorum adopt --yes
+etcdctl put greeting hello
+systemctl stop etcd
+kvorum adopt --back
+systemctl start etcd
+etcdctl get greeting | grep hello
+""")
+
+
+def test_adopt_reports_only_a_service_that_runs():
+    """As with kubespray, root runs etcd on a directory of the user etcd."""
+    run_script("""
+apt install etcd-server etcd-client
+apt install ./kvorum_*.deb
+mkdir /etc/systemd/system/etcd.service.d
+printf '[Service]\\nType=simple\\n' > /etc/systemd/system/etcd.service.d/local.conf
+chmod 700 /root
+cp /usr/bin/kvorum /root
+if /root/kvorum adopt --yes > said; then exit 1; fi
+grep "Kvorum did not start" said
+until etcdctl put greeting hello; do sleep 0.1; done
+
+echo User=root >> /etc/systemd/system/etcd.service.d/local.conf
+kvorum adopt --yes | grep "runs Kvorum"
+echo DAEMON_ARGS=--older-clients=false >> /etc/default/etcd
+if kvorum adopt --back 2> said; then exit 1; fi
+grep "not defined: -older-clients" said
+echo DAEMON_ARGS= >> /etc/default/etcd
+kvorum adopt --back
+until etcdctl get greeting | grep hello; do sleep 0.1; done
+""")
+
+
 def test_adopt_refuses_files_that_differ_from_the_running_service():
     run_script("""
 apt install etcd-server etcd-client
