@@ -32,7 +32,7 @@ def test_etcds_quota_is_taken_and_outlasts_etcd():
     with SecureCluster([], flags=STABLE_LEADER) as cluster:
         etcd = cluster.new_member("etcd", flags=[f"--quota-backend-bytes={8 * GIB}"])
         cluster.start()
-        member = cluster.add("kvorum")
+        member = cluster.add("kvorum", flags=["--cluster-version-limit=3.4"])
         wait_until(lambda: quota_of(member) == 8 * GIB, "the member has etcd's quota")
         wait_until(lambda: "taking etcd's quota" in member.log(), "the quota is recorded")
         setting = quota_setting(cluster, member)
