@@ -7,7 +7,15 @@ import subprocess
 import pytest
 from secure import SecureCluster
 
-from cluster import KVORUM, PATIENCE, STABLE_LEADER, Cluster, free_port, noise, wait_until
+from cluster import (
+    KVORUM,
+    PATIENCE,
+    STABLE_LEADER,
+    Cluster,
+    free_port,
+    noise,
+    wait_until,
+)
 
 GIB = 1 << 30
 
