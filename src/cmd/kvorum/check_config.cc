@@ -144,6 +144,8 @@ class FileChecks {
     if (const absl::Status names = dns::Resolver::Create({.server = config_.dns_server}).status();
         !names.ok())
       findings_.Error(fmt::format("--dns-server: {}", std::string(names.message())));
+    if (config_.force_new_cluster)
+      findings_.Warn("--force-new-cluster forces a new cluster at every start: remove it after the recovery");
     if (!is_valid) return;
     Ports();
     // A member with a WAL ignores the settings for its first start.
@@ -230,9 +232,16 @@ class FileChecks {
     }
   }
 
+  absl::Status RestoreSource() {
+    KVORUM_RETURN_IF_ERROR(restore::CheckRestoreFlags(config_, {.env = PosixEnv(), .logger = findings_}));
+    KVORUM_ASSIGN_OR_RETURN(const archive::Location source, archive::ParseLocation(config_.restore_from));
+    if (!source.bucket.empty() || access(source.path.c_str(), R_OK) == 0) return absl::OkStatus();
+    return absl::FailedPreconditionError(
+        fmt::format("--restore-from: cannot read {}: {}", source.path, std::strerror(errno)));
+  }
+
   void FirstStart() {
-    if (!config_.restore_from.empty())
-      findings_.Check(restore::CheckRestoreFlags(config_, {.env = PosixEnv(), .logger = findings_}));
+    if (!config_.restore_from.empty()) findings_.Check(RestoreSource());
     findings_.Check(server::DiscoveryTls(config_).status());
     // With discovery-srv, the members come from DNS.
     if (!config_.join.empty() || !config_.discovery_srv.empty()) return;

@@ -101,7 +101,7 @@ class ProbeFindings {
     Add(Code::kArchiveRange, Severity::kNote,
         fmt::format("the archive allows a point-in-time restore from {} to {}",
                     config::TimeText(time("from")), config::TimeText(time("to"))),
-        "Run `kvorumutl verify` to check the whole archive.");
+        "To check the whole archive, run `kvorumutl verify` with the archive's location.");
   }
 
   Problem* Find(Code code) {
@@ -136,7 +136,8 @@ void NoteMissingBackup(const health::ClusterHealth& health, std::vector<Problem>
     return;
   problems.push_back({Code::kNoBackup, Severity::kNote, MemberId(0),
                       "the cluster has no archive, so its changes are not backed up",
-                      fmt::format("Restart the members with {}, or save snapshots on a schedule.",
+                      fmt::format("Restart the members with {}, which `kvorumutl setup --archive` prepares, "
+                                  "or save snapshots on a schedule.",
                                   health::SettingFor(health, "archive"))});
 }
 

@@ -302,8 +302,11 @@ class MemberProblems {
     if (vitals.is_archive_failing && !vitals.awaits_base_backup) {
       Add(Code::kArchiveFailing, &member_ == health_.leader() ? Severity::kCritical : Severity::kWarning,
           fmt::format("the archive of {} is failing", name_),
-          "Check the server log, and that the member can write to the archive's location. Save a snapshot in "
-          "the meantime.");
+          "Check the server log, and that the member can write to the archive's location. Under systemd, a "
+          "folder "
+          "is read-only unless `ReadWritePaths=` named it and it existed when the service started. Save a "
+          "snapshot in "
+          "the meantime, or move the leadership to a member that can write.");
     } else if (vitals.archive_lag > kLateArchive) {
       Add(Code::kArchiveBehind, Severity::kWarning,
           fmt::format("the archive of {} is {:.0f} s behind", name_, vitals.archive_lag),

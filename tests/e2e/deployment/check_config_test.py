@@ -104,6 +104,11 @@ def test_flags_and_variables_are_checked(tmp_path):
     assert_each_once(check(tmp_path, "--listen-metrics-urls=http://localhost:2379,http://192.0.2.1:2381")[0], "both use", "192.0.2.1 is not an address")
 
 
+def test_the_source_of_a_restore_is_checked(tmp_path):
+    errors, _ = check(tmp_path, "--join=127.0.0.1", "--join-trust-network", "--restore-from=bakup.db")
+    assert_each_once(errors, "bakup.db: No such file")
+
+
 def test_automatic_tls_generates_nothing(tmp_path):
     url = "https://localhost:2379"
     assert not check(tmp_path, "--auto-tls", "--peer-auto-tls", f"--listen-client-urls={url}", f"--advertise-client-urls={url}")[0]
