@@ -11,6 +11,7 @@
 #include "fmt/ranges.h"
 #include "node/health/report_format.h"
 #include "node/peer/calls.h"
+#include "operations/bootstrap/shadow_directory.h"
 #include "server/certificate_metrics.h"
 #include "server/initial_cluster.h"
 #include "server/settings.h"
@@ -139,7 +140,9 @@ absl::StatusOr<bootstrap::Prepared> Server::Prepare(const bootstrap::Options& op
     absl::SleepFor(absl::FromChrono(span));
     return true;
   };
+  KVORUM_RETURN_IF_ERROR(bootstrap::CheckShadowDirectory(options));
   KVORUM_ASSIGN_OR_RETURN(bootstrap::Prepared prepared, bootstrap::Start(options, rest));
+  KVORUM_RETURN_IF_ERROR(bootstrap::CreateShadowDirectory(options));
   if (prepared.is_being_repaired || !last_logged.empty())
     listeners_.Excuse(prepared.is_being_repaired ? "the member is being repaired" : "the member is starting",
                       "");
@@ -171,7 +174,7 @@ void Server::Start(absl::AnyInvocable<void()> ready) {
                                              [this] { WarnOfPeerUrls(); });
   // The clients of a new cluster wait for their connection, as with etcd.
   const std::optional<cluster::Member> self = member().cluster().Find(member().id());
-  const bool has_served = self && !(config_.is_shadow() ? self->name.empty() : self->client_urls.empty());
+  const bool has_served = self && bootstrap::HasPublished(*self, config_.is_shadow());
   if (has_served) platform_.threads().maintenance->Post([this] { AwaitLeader(0); });
   auto serve = [this, ready = std::move(ready)]() mutable {
     WarnOfPeerUrls();

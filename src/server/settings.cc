@@ -144,6 +144,7 @@ bootstrap::Options BootstrapOptions(const config::Config& config, Logger* logger
                                       : bootstrap::ClusterState::kNew;
   options.advertise_peer_urls = config::Texts(config.initial_advertise_peer_urls);
   options.force_new_cluster = config.force_new_cluster;
+  options.is_shadow = config.is_shadow();
   options.max_learners = MaxLearners(config);
   options.entropy = &SystemEntropy;
   options.free_bytes = [directory = config.data_dir] {

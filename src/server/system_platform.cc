@@ -6,6 +6,7 @@
 #include "base/await_status.h"
 #include "base/status.h"
 #include "node/peer/calls.h"
+#include "operations/bootstrap/shadow_directory.h"
 #include "server/member_tls.h"
 #include "server/settings.h"
 #include "store/backend/lmdb_backend.h"
@@ -153,7 +154,16 @@ Platform::Network SystemPlatform::OpenNetwork(const bootstrap::Prepared& prepare
   options.logger = parts_.logger;
   options.metrics = parts_.metrics;
   // The leader would send its whole database again and again.
-  if (config_.is_shadow()) options.on_disk_full = parts_.on_fatal;
+  if (config_.is_shadow()) {
+    options.on_disk_full = [this](absl::Status full) {
+      const absl::Status recorded =
+          bootstrap::RecordLackOfSpace(BootstrapOptions(config_, parts_.logger, nullptr));
+      if (!recorded.ok())
+        KVORUM_LOG(*parts_.logger, kWarn, "failed to record the lack of space",
+                   {"error", std::string(recorded.message())});
+      parts_.on_fatal(std::move(full));
+    };
+  }
   transport_ = peer::Transport::Create(options);
   calls_ = NewCalls(options.cluster);
   return {.transport = transport_.get(), .calls = calls_.get()};

@@ -214,7 +214,7 @@ absl::StatusOr<DataDirKind> IdentifyDataDir(Env& env, const std::string& data_di
   for (const std::string& name : names) {
     member = member || name == "member";
     proxy = proxy || name == "proxy";
-    if (name == "member" || name == "proxy" || name == "fixtures") continue;
+    if (name == "member" || name == "proxy" || name == "fixtures" || name == "shadow") continue;
     KVORUM_LOG(logger, kWarn, "found invalid file under data directory", {"filename", name},
                {"data-dir", data_dir});
   }

@@ -226,7 +226,8 @@ void ApplyLoop::WithData(SnapshotPoint point, absl::AnyInvocable<void(SnapshotPo
 
 void ApplyLoop::SendSnapshot(raft::Message message) {
   const MemberId to(message.to.value());
-  if (parts_.shared->integrity.load().has_hash_mismatch) {
+  const health::Integrity integrity = parts_.shared->integrity.load();
+  if (integrity.has_hash_mismatch || integrity.differs_from_voter) {
     KVORUM_LOG(*ports_.logger, kWarn,
                "not sending a snapshot while there is a hash mismatch with another voter",
                LogField::Id("remote-peer-id", to.value()));

@@ -88,7 +88,8 @@ class CallsHandler final : public http::Handler {
     routes_.Add("/members", {"GET", is_shadow ? &CallsHandler::RefuseAsShadow : &CallsHandler::Members});
     routes_.Add("/members/hashkv",
                 {"GET", is_shadow ? &CallsHandler::RefuseAsShadow : &CallsHandler::HashKv});
-    routes_.Add(fmt::format("{}*", kPromotePrefix), {"POST", &CallsHandler::Promote});
+    routes_.Add(fmt::format("{}*", kPromotePrefix),
+                {"POST", is_shadow ? &CallsHandler::RefuseAsShadow : &CallsHandler::Promote});
     routes_.Add("/leases", {"POST", &CallsHandler::Renew});
     routes_.Add(std::string(kRenewalsPath), {"POST", &CallsHandler::RenewBatch});
     routes_.Add("/leases/internal", {"POST", &CallsHandler::TimeToLive});

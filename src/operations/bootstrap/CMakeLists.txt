@@ -1,7 +1,7 @@
 kvorum_library(bootstrap COLD
   SRCS config_check.cc etcd_database.cc etcd_start.cc execute.cc follow.cc force_new_cluster.cc forced_out.cc formation.cc identify.cc
        import.cc inspect.cc migrate.cc plan.cc probe.cc received_database.cc identity_file.cc repair.cc
-       repair_facts.cc rivals.cc salvage.cc set_aside.cc startup.cc
+       repair_facts.cc rivals.cc salvage.cc set_aside.cc shadow_directory.cc startup.cc
   USES base settings raft wal snap backend bbolt v2store cluster health recovery apply replication member
   LIBS kvorum_proto
   TESTS bootstrap_test.cc etcd_start_test.cc force_new_cluster_test.cc forced_out_test.cc import_test.cc identity_file_test.cc

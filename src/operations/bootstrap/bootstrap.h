@@ -96,6 +96,7 @@ struct Options {
   std::vector<std::string> advertise_peer_urls;
   /// --force-new-cluster: a restart goes on as the only member, whoever else there was.
   bool force_new_cluster = false;
+  bool is_shadow = false;  ///< --role shadow
   size_t max_learners = 1;
   std::function<uint64_t()> entropy;  ///< for IDs. REQUIRES: not null with `join` or `force_new_cluster`
   /// How other members are asked; borrowed. May be null where there are none.

@@ -13,6 +13,7 @@
 #include "node/health/etcd_facts.h"
 #include "operations/bootstrap/answers.h"
 #include "operations/bootstrap/config_check.h"
+#include "operations/bootstrap/shadow_directory.h"
 #include "store/cluster/version.h"
 
 namespace kvorum::bootstrap {
@@ -274,7 +275,9 @@ absl::StatusOr<Place> PlaceByFlags(const Options& options) {
   KVORUM_RETURN_IF_ERROR(CheckConfiguration(options));
   if (options.initial_cluster_state == ClusterState::kNew) return PlaceInNewCluster(options, Attempt::kFirst);
   KVORUM_ASSIGN_OR_RETURN(Place place, AskRunningCluster(options));
-  if (std::ranges::find(place.members, place.id, &cluster::Member::id)->client_urls.empty()) return place;
+  const cluster::Member& self = *std::ranges::find(place.members, place.id, &cluster::Member::id);
+  if (!HasPublished(self, options.is_shadow)) return place;
+  if (options.is_shadow && self.votes() && !self.client_urls.empty()) return VoterAsShadowError();
   return replication::ForgottenError("the member has run before, but its data directory is empty");
 }
 

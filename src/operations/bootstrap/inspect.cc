@@ -9,6 +9,7 @@
 #include "operations/bootstrap/identity_file.h"
 #include "operations/bootstrap/salvage.h"
 #include "operations/bootstrap/set_aside.h"
+#include "operations/bootstrap/shadow_directory.h"
 
 namespace kvorum::bootstrap {
 namespace {
@@ -36,7 +37,7 @@ absl::Status CheckDirectory(const Options& options, const Layout& layout) {
     }
     member = member || name == kMemberName;
     proxy = proxy || name == kProxyName;
-    if (name == kMemberName || name == kProxyName || name == kFixturesName) continue;
+    if (name == kMemberName || name == kProxyName || name == kFixturesName || name == kShadowName) continue;
     KVORUM_LOG(*options.wal.logger, kWarn, "found invalid file under data directory", {"filename", name},
                {"data-dir", layout.data_dir});
   }

@@ -16,6 +16,7 @@
 #include "operations/bootstrap/repair_facts.h"
 #include "operations/bootstrap/salvage.h"
 #include "operations/bootstrap/set_aside.h"
+#include "operations/bootstrap/shadow_directory.h"
 #include "store/backend/backend_format.h"
 
 namespace kvorum::bootstrap {
@@ -306,6 +307,7 @@ class Repairer {
         "if another member runs this release, transfer leadership to that member and restart this one; "
         "otherwise replace this member: run `kvorumctl member remove`, empty the data directory, and run "
         "`kvorumctl member add`";
+    if (options_.is_shadow) advice = AdviceOnLostShadow(options_, known_.id);
     if (why == recovery::OnlyVoterError()) {
       advice =
           "copy the intact data with `kvorumutl salvage`, or restore the member with `kvorumutl restore` "

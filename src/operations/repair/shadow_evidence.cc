@@ -8,6 +8,7 @@
 #include "base/utf8.h"
 #include "fmt/format.h"
 #include "operations/bootstrap/identity_file.h"
+#include "operations/bootstrap/shadow_directory.h"
 
 namespace kvorum::repair {
 namespace {
@@ -35,7 +36,7 @@ double HighestOfEtcd(member::Member& member, std::optional<int64_t> health::Etcd
 
 absl::StatusOr<std::unique_ptr<ShadowEvidence>> ShadowEvidence::Open(const Parts& parts,
                                                                      const std::string& data_dir) {
-  const std::string directory = data_dir + "/shadow";
+  const std::string directory = bootstrap::ShadowDirectory(data_dir);
   const auto refuse = [&directory](std::string_view why) {
     return absl::FailedPreconditionError(
         fmt::format("{0}/record {1}. To begin a new trial, move {0} away", directory, why));
