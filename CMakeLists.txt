@@ -55,4 +55,5 @@ add_subdirectory(tests ${on_request})
 if(NOT KVORUM_SANITIZE)  # nobody measures or installs those builds
   add_subdirectory(bench ${on_request})
   include(Package)
+  include(Static)
 endif()

@@ -13,10 +13,9 @@ RUN mkdir /files && tarball=$(scripts/tarball) && tar -xzf "$tarball" -C /files 
 
 # The same image as packaging/Containerfile makes of a tarball.
 FROM scratch
-COPY --from=build /files/lib/kvorum/ld-linux-* /lib64/
-COPY --from=build /files/lib/kvorum/*.so* /files/lib/kvorum/*.copyright /lib/
-COPY --from=build /files/lib/kvorum/kvorum /files/lib/kvorum/kvorumctl /files/lib/kvorum/kvorumutl /usr/bin/
+COPY --from=build /files/bin/ /usr/bin/
 COPY --from=build /files/share/doc/kvorum/sbom.cdx.json /usr/share/doc/kvorum/
+COPY --from=build /files/share/doc/kvorum/licenses/ /usr/share/doc/kvorum/licenses/
 
 # Flags and ETCD_ variables override these settings.
 ENV KVORUM_DEFAULT_DATA_DIR=/var/lib/kvorum \

@@ -1,38 +1,52 @@
 """Lists the dependencies of a build's programs.
 
-usage: contents.py libraries BUILD         the shared libraries that they need, one path a line
-       contents.py copyrights BUILD        for each of those, Debian's package and the path of its copyright file
-       contents.py bill BUILD [--bundled]  the bill of materials, in CycloneDX; --bundled: the libraries are included
+usage: contents.py bill BUILD [--static]   the bill of materials, in CycloneDX; --static: that of the static programs
+       contents.py licenses BUILD FOLDER   copies the licenses of what the static programs contain
+       contents.py sources BUILD FOLDER    copies the source packages of the static programs' LGPL libraries
 """
 
 import json
 import platform
 import re
+import shutil
 import subprocess
 import sys
 from pathlib import Path
+from typing import NamedTuple
 from urllib.parse import quote
+
+import debian_sources
+from sysroot import run
 
 PROGRAMS = ("kvorum", "kvorumctl", "kvorumutl")
 LOADED_LATER = "libcurl.so.4"  # when a bucket is used
 TRIPLETS = {"amd64": "x86_64-linux-gnu", "arm64": "aarch64-linux-gnu"}
+LGPL_SOURCES = ("glibc", "libxcrypt")
 
 
-def run(*words: str | Path) -> str:
-    return subprocess.run(words, check=True, stdout=subprocess.PIPE, text=True).stdout
+class Package(NamedTuple):
+    name: str
+    version: str
+    architecture: str
+    source: str
+    source_version: str
 
 
 def query(root: Path, *words: str) -> str:
-    return run("dpkg-query", f"--admindir={root}/var/lib/dpkg", *words)
+    return subprocess.check_output(["dpkg-query", f"--admindir={root}/var/lib/dpkg", *words], text=True)
 
 
-def component(root: Path, package: str, *, is_shipped: bool) -> dict[str, object]:
-    facts = query(root, "--show", "--showformat=${Version} ${Architecture} ${source:Package}\n", package)
-    version, architecture, source = facts.split()[:3]
+def installed(root: Path, name: str) -> Package:
+    fields = "${Package} ${Version} ${Architecture} ${source:Package} ${source:Version}\n"
+    return Package(*query(root, "--show", f"--showformat={fields}", name).split()[:5])
+
+
+def component(package: Package, *, is_shipped: bool) -> dict[str, object]:
     system = platform.freedesktop_os_release()
     distribution = f"{system['ID']}-{system.get('VERSION_ID') or system['VERSION_CODENAME']}"
-    purl = f"pkg:deb/{system['ID']}/{quote(package)}@{quote(version)}?arch={architecture}&distro={distribution}&upstream={quote(source)}"
-    return {"type": "library", "name": package, "version": version, "purl": purl,
+    purl = (f"pkg:deb/{system['ID']}/{quote(package.name)}@{quote(package.version)}"
+            f"?arch={package.architecture}&distro={distribution}&upstream={quote(package.source)}")
+    return {"type": "library", "name": package.name, "version": package.version, "purl": purl,
             "properties": [{"name": "kvorum:shipped", "value": json.dumps(is_shipped)}]}
 
 
@@ -44,14 +58,21 @@ class Build:
         facts = json.loads((folder / "package/facts.json").read_text(encoding="utf-8"))
         self.version: str = facts["version"]
         self.architecture = "arm64" if facts["processor"] == "aarch64" else "amd64"
+        self.triplet = TRIPLETS[self.architecture]
         self.root = Path(facts["sysroot"] or "/")
         self.boost_package = f"libboost{facts['boost']}-dev"  # Boost's headers are compiled in
 
     def find(self, library: str) -> Path:
         for folder in ("usr/lib", "lib"):
-            if (path := self.root / folder / TRIPLETS[self.architecture] / library).exists():
+            if (path := self.root / folder / self.triplet / library).exists():
                 return path
         sys.exit(f"contents.py: {library} is missing")
+
+    def package(self, name: str) -> Package:
+        return installed(self.root, name)
+
+    def owner(self, library: Path) -> Package:
+        return self.package(query(self.root, "--search", "/".join(["*", *library.parts[-3:]])).split(":")[0])
 
     def libraries(self) -> list[Path]:
         found = {self.find(LOADED_LATER)}
@@ -63,32 +84,47 @@ class Build:
             unread += new
         return sorted(found)
 
-    def packages(self) -> list[str]:
-        """The packages that provide the libraries."""
+    def loaded_packages(self) -> list[Package]:
+        """The packages that provide the shared libraries."""
         owners = query(self.root, "--search", *(f"*/{path.parent.name}/{path.name}" for path in self.libraries()))
-        return sorted({line.split(":")[0] for line in owners.splitlines()})
+        return [self.package(name) for name in sorted({line.split(":")[0] for line in owners.splitlines()})]
 
-    def bill(self, *, is_bundled: bool) -> dict[str, object]:
-        components = [component(self.root, name, is_shipped=is_bundled) for name in self.packages()]
-        components.append(component(self.root, self.boost_package, is_shipped=True))
-        if is_bundled:
-            components.append(component(Path("/"), "ca-certificates", is_shipped=True))
+    def linked_packages(self) -> list[Package]:
+        """The packages in the static programs, as static_link.py has recorded them."""
+        records = self.folder.glob("static/*.packages.json")
+        return sorted({Package(*fields) for path in records for fields in json.loads(path.read_text(encoding="utf-8"))})
+
+    def bill(self, *, is_static: bool) -> dict[str, object]:
+        components = [component(one, is_shipped=is_static) for one in (self.linked_packages() if is_static else self.loaded_packages())]
+        components.append(component(self.package(self.boost_package), is_shipped=True))
+        if is_static:
+            components.append(component(installed(Path("/"), "ca-certificates"), is_shipped=True))
         own = {"type": "application", "name": "kvorum", "version": self.version,
                "licenses": [{"license": {"id": "Apache-2.0"}}]}
         return {"bomFormat": "CycloneDX", "specVersion": "1.5", "version": 1, "metadata": {"component": own},
                 "components": components}
 
+    def copy_licenses(self, target: Path) -> None:
+        # Debian's copyright files refer to these texts instead of quoting them.
+        shutil.copytree("/usr/share/common-licenses", target / "common-licenses")
+        shutil.copyfile("/usr/share/doc/ca-certificates/copyright", target / "ca-certificates.copyright")
+        for name in (self.boost_package, *(package.name for package in self.linked_packages())):
+            shutil.copyfile(self.root / "usr/share/doc" / name / "copyright", target / f"{name}.copyright")
+
+    def copy_sources(self, target: Path) -> None:
+        for package in self.linked_packages():
+            if package.source in LGPL_SOURCES:
+                shutil.copytree(debian_sources.download(package.source, package.source_version), target, dirs_exist_ok=True)
+
 
 def main() -> None:
     match sys.argv[1:]:
-        case ["libraries", folder]:
-            print(*Build(Path(folder)).libraries(), sep="\n")
-        case ["copyrights", folder]:
-            build = Build(Path(folder))
-            for package in build.packages():
-                print(package, build.root / "usr/share/doc" / package / "copyright")
-        case ["bill", folder, *flags] if flags in ([], ["--bundled"]):
-            print(json.dumps(Build(Path(folder)).bill(is_bundled=bool(flags)), indent=1))
+        case ["bill", folder, *flags] if flags in ([], ["--static"]):
+            print(json.dumps(Build(Path(folder)).bill(is_static=bool(flags)), indent=1))
+        case ["licenses", folder, target]:
+            Build(Path(folder)).copy_licenses(Path(target))
+        case ["sources", folder, target]:
+            Build(Path(folder)).copy_sources(Path(target))
         case _:
             sys.exit(__doc__)
 

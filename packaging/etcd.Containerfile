@@ -2,14 +2,13 @@
 # the unpacked tarball:
 #   docker build --tag kvorum-etcd --file share/doc/kvorum/etcd.Containerfile .
 FROM scratch
-COPY lib/kvorum/ld-linux-* /lib64/
-COPY lib/kvorum/*.so* lib/kvorum/*.copyright /lib/
-COPY lib/kvorum/kvorum lib/kvorum/kvorumctl lib/kvorum/kvorumutl /usr/bin/
+COPY bin/ /usr/bin/
 COPY lib/kvorum-etcd/ /usr/local/bin/
 # Where libcurl and OpenSSL look for them.
 COPY lib/kvorum/ca-certificates.crt /etc/ssl/certs/
 COPY lib/kvorum/ca-certificates.crt /usr/lib/ssl/cert.pem
 COPY share/doc/kvorum/sbom.cdx.json /usr/share/doc/kvorum/
+COPY share/doc/kvorum/licenses/ /usr/share/doc/kvorum/licenses/
 
 ENV PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 WORKDIR /var/lib/etcd/

@@ -105,7 +105,7 @@ def test_the_files_of_a_release_are_for_it():
         assert "Architecture: arm64" in fields and re.search("Depends: .*libjemalloc2.*liblmdb0", fields), fields
         for path in folder.glob("files/*-arm64.image.tar"):
             image = Image.load(path, folder)
-            assert "linux/arm64" in run("qemu-aarch64", "-L", image.root, image.root / "usr/bin/kvorum", "--version")
-        run("tar", "-C", folder, "--strip-components=1", "-xf", *folder.glob("files/*-arm64.tar.gz"))
-        libraries = folder / "lib/kvorum"
-        assert "API version" in run("qemu-aarch64", *libraries.glob("ld-linux-*"), "--library-path", libraries, libraries / "kvorumctl", "version")
+            assert "linux/arm64" in run("qemu-aarch64", image.root / "usr/bin/kvorum", "--version")
+        for tarball, program in (("kvorum", "bin/kvorumctl"), ("etcd", "etcdctl")):
+            run("tar", "-C", folder, "--strip-components=1", "-xf", *folder.glob(f"files/{tarball}-*-arm64.tar.gz"))
+            assert "API version" in run("qemu-aarch64", folder / program, "version")

@@ -124,7 +124,7 @@ class Run:
         """A part that cannot be built counts as a failed test."""
         try:
             if part.foreign_preset:
-                self.build(name, part.foreign_preset)
+                self.build(name, part.foreign_preset, *part.targets)
             self.build(name, part.preset, *part.targets)
             self.test(name, part)
         except Failure as failure:

@@ -56,7 +56,8 @@ PROCESS_NEEDS = (DEBIAN_12, ROOT_USER, NAMESPACES, GO)
 NO_BUILD = ("git_revision",)  # the smallest target
 FUNCTIONAL = ("", "unit", "features", "clients")  # the tests that are worth repeating with another build
 WITH_CLIENTS = {"installs": ("--clients",), "needs": (*PROCESS_NEEDS, NPM, MICROMAMBA, HISTORY)}
-IN_CONTAINERS = {"installs": ("--containers",), "needs": (*PROCESS_NEEDS, CONTROL_GROUPS, MICROMAMBA, HISTORY)}
+FOR_RELEASE = ("all", "static_programs")
+IN_CONTAINERS = {"targets": FOR_RELEASE, "installs": ("--containers",), "needs": (*PROCESS_NEEDS, CONTROL_GROUPS, MICROMAMBA, HISTORY)}
 ON_MACHINES = {"targets": NO_BUILD, "installs": ("--machines",), "needs": (APT, ROOT_USER, NAMESPACES, MICROMAMBA, HISTORY)}
 TSAN_SHARDS = 3
 
@@ -101,7 +102,7 @@ PARTS = {
     **labelled("files", "a large, new sample of the sweeps, in which file operations fail"),
     **labelled("overload", "storms of requests against members that are limited to 512 MiB", targets=("kvorum", "watch_growth_test"),
                needs=(DEBIAN_12, ROOT_USER, CONTROL_GROUPS, GO)),
-    **labelled("containers-packages", "the packages under systemd, the images, and machines that lose power", **IN_CONTAINERS),
+    **labelled("containers-packages", "the packages under systemd, the images, the static programs, and machines that lose power", **IN_CONTAINERS),
     **labelled("containers-kubeadm", "Kvorum in place of kubeadm's etcd", **IN_CONTAINERS),
     **labelled("containers-helm", "the Helm chart: values, installation and secrets", **IN_CONTAINERS),
     **labelled("containers-operations", "the Helm chart under an operator's actions", **IN_CONTAINERS),
@@ -112,7 +113,8 @@ PARTS = {
     **labelled("machines-docker", "the Dockerfile, compose.yaml and the workflows", **ON_MACHINES),
     **{f"tsan-{index + 1}": Part("a share of the unit and process tests under ThreadSanitizer", FUNCTIONAL, "tsan", shard=(index, TSAN_SHARDS),
                                  left_out="not_under_tsan.txt", waiting_per_core=2, **WITH_CLIENTS) for index in range(TSAN_SHARDS)},
-    **labelled("arm64", "the build for arm64, in an emulator", installs=("--containers", "--arm64"), foreign_preset="arm64"),
+    **labelled("arm64", "the build for arm64, in an emulator", targets=FOR_RELEASE, installs=("--containers", "--arm64"),
+               foreign_preset="arm64"),
 }
 LABELS = {label for part in (STAGES | PARTS).values() for label in part.labels}
 

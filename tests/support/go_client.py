@@ -19,9 +19,10 @@ PACKAGE = "go.etcd.io/etcd/client/v3"
 MODULES_OF_3_4 = ["go.etcd.io/etcd@v0.5.0-alpha.5.0.20200910180754-dd1b699fc489", "google.golang.org/grpc@v1.26.0"]
 
 
-def built(source: str, *more_sources: str, release: str = NEWEST) -> str:
-    """The program built from these files, with the client of that release. Errors: RuntimeError if the build fails."""
-    modules = MODULES_OF_3_4 if release == "3.4" else [f"{PACKAGE}@{RELEASES[release]}"]
+def built(source: str, *more_sources: str, release: str = NEWEST, modules: list[str] | None = None) -> str:
+    """The program built from these files, with the client of that release, or else with `modules`.
+    Errors: RuntimeError if the build fails."""
+    modules = modules or (MODULES_OF_3_4 if release == "3.4" else [f"{PACKAGE}@{RELEASES[release]}"])
     files = {"main.go": pathlib.Path(source).read_bytes()} | {path.name: path.read_bytes() for path in map(pathlib.Path, more_sources)}
     if release == "3.4":
         files = {name: content.replace(PACKAGE.encode(), b"go.etcd.io/etcd/clientv3") for name, content in files.items()}

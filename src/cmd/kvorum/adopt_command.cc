@@ -66,13 +66,6 @@ constexpr int kNothingToDo = 3;
 
 std::string Text(bootstrap::Release release) { return fmt::format("{}.{}", release.major, release.minor); }
 
-/// The path by which a service starts this program. In the tarball, that is a script that runs a dynamic
-/// loader.
-std::string OwnPath(const std::string& called) {
-  const std::filesystem::path program = std::filesystem::read_symlink("/proc/self/exe");
-  return program.filename().string().starts_with("ld-linux") ? std::filesystem::absolute(called) : program;
-}
-
 /// An etcd that is installed as a service, with the settings as Kvorum parses them.
 struct Etcd {
   ServiceFiles files;
@@ -272,7 +265,7 @@ class Adoption {
   /// there is a process that confirms the directories.
   absl::StatusOr<bool> CompareWithProcess() const {
     const std::optional<RunningProcess> process = HasSystemd() ? InspectService(service_) : std::nullopt;
-    // The main process may also be a shell, or the dynamic loader of Kvorum's tarball.
+    // The main process may also be a shell.
     const std::string program = process ? std::filesystem::path(process->arguments.front()).filename() : "";
     if (!process || (program != "etcd" && program != "kvorum")) return false;
     const absl::StatusOr<config::Loaded> running = Load(process->arguments, process->environment);
@@ -458,7 +451,7 @@ int RunAdoptCommand(const std::vector<std::string>& arguments) {
   std::vector<std::unique_ptr<LogSink>> sinks;
   sinks.push_back(NewDescriptorSink(STDERR_FILENO));
   JsonLogger logger({}, std::move(sinks));
-  return Run(OwnPath(arguments[0]), *flags, logger);
+  return Run(std::filesystem::read_symlink("/proc/self/exe"), *flags, logger);
 }
 
 }  // namespace kvorum::cmd

@@ -33,15 +33,6 @@ std::set<int> OpenDescriptors() {
   return descriptors;
 }
 
-/// The arguments that /proc/self/exe was started with. The tarball starts the program through its own dynamic
-/// loader; /proc/self/exe is then that loader, and needs its options again, which `arguments` lack.
-std::vector<std::string> WholeCommandLine(std::vector<std::string> arguments) {
-  std::vector<std::string> whole =
-      absl::StrSplit(PosixEnv().ReadFile("/proc/self/cmdline").value_or(""), '\0');
-  whole.pop_back();  // follows the last terminator
-  return whole.size() > arguments.size() ? std::move(whole) : std::move(arguments);
-}
-
 std::vector<char*> Pointers(std::vector<std::string>& texts) {
   std::vector<char*> pointers;
   pointers.reserve(texts.size() + 1);
@@ -53,7 +44,7 @@ std::vector<char*> Pointers(std::vector<std::string>& texts) {
 }  // namespace
 
 Restart::Restart(std::vector<std::string> arguments)
-    : arguments_(WholeCommandLine(std::move(arguments))), inherited_(OpenDescriptors()) {
+    : arguments_(std::move(arguments)), inherited_(OpenDescriptors()) {
   const char* const value = std::getenv(kVariable);
   if (value == nullptr) return;
   has_happened_ = true;

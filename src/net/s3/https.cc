@@ -13,6 +13,17 @@
 #include "base/status.h"
 #include "fmt/format.h"
 
+// Null, except in the static programs.
+#pragma weak curl_easy_init
+#pragma weak curl_easy_cleanup
+#pragma weak curl_easy_reset
+#pragma weak curl_easy_setopt
+#pragma weak curl_easy_getinfo
+#pragma weak curl_easy_perform
+#pragma weak curl_easy_strerror
+#pragma weak curl_slist_append
+#pragma weak curl_slist_free_all
+
 namespace kvorum::s3 {
 namespace {
 
@@ -53,27 +64,29 @@ absl::StatusCode CodeOf(CURLcode code) {
 
 }  // namespace
 
-/// libcurl is loaded on first use, because its thirty or so libraries would triple the startup time.
+/// Unless libcurl is linked, it is loaded on first use, because its thirty or so libraries would triple the
+/// startup time.
 struct Https::Library {
-  decltype(&curl_easy_init) init = nullptr;
-  decltype(&curl_easy_cleanup) cleanup = nullptr;
-  decltype(&curl_easy_reset) reset = nullptr;
-  CURLcode (*setopt)(CURL*, CURLoption, ...) = nullptr;
-  CURLcode (*getinfo)(CURL*, CURLINFO, ...) = nullptr;
-  decltype(&curl_easy_perform) perform = nullptr;
-  decltype(&curl_easy_strerror) strerror = nullptr;
-  decltype(&curl_slist_append) append = nullptr;
-  decltype(&curl_slist_free_all) free_list = nullptr;
+  decltype(&curl_easy_init) init = &curl_easy_init;
+  decltype(&curl_easy_cleanup) cleanup = &curl_easy_cleanup;
+  decltype(&curl_easy_reset) reset = &curl_easy_reset;
+  CURLcode (*setopt)(CURL*, CURLoption, ...) = &curl_easy_setopt;
+  CURLcode (*getinfo)(CURL*, CURLINFO, ...) = &curl_easy_getinfo;
+  decltype(&curl_easy_perform) perform = &curl_easy_perform;
+  decltype(&curl_easy_strerror) strerror = &curl_easy_strerror;
+  decltype(&curl_slist_append) append = &curl_slist_append;
+  decltype(&curl_slist_free_all) free_list = &curl_slist_free_all;
 };
 
 absl::StatusOr<const Https::Library*> Https::Load() {
   static const absl::StatusOr<const Library*> loaded = []() -> absl::StatusOr<const Library*> {
+    static Library curl;
+    if (curl.init != nullptr) return &curl;
     void* const library = dlopen("libcurl.so.4", RTLD_NOW | RTLD_LOCAL);
     if (library == nullptr) {
       return absl::FailedPreconditionError(fmt::format("s3:// needs libcurl, which cannot be loaded: {}",
                                                        dlerror()));  // NOLINT: once, and first
     }
-    static Library curl;
     const bool whole =
         Find(library, "curl_easy_init", &curl.init) && Find(library, "curl_easy_cleanup", &curl.cleanup) &&
         Find(library, "curl_easy_reset", &curl.reset) && Find(library, "curl_easy_setopt", &curl.setopt) &&

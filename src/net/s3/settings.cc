@@ -202,7 +202,7 @@ std::string Settings::CaFile() const {
   std::string chosen =
       Expanded(FirstOf({Get("AWS_CA_BUNDLE", "ca_bundle"), Variable({"SSL_CERT_FILE", "CURL_CA_BUNDLE"})}));
   if (!chosen.empty()) return chosen;
-  // The tarball's libcurl knows only Debian's path.
+  // The static programs' libcurl knows only Debian's path.
   for (const char* path : {"/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.crt",
                            "/etc/ssl/certs/ca-bundle.crt", "/etc/ssl/ca-bundle.pem", "/etc/ssl/cert.pem"}) {
     if (env_->Exists(path).value_or(false)) return path;

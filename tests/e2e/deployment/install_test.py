@@ -48,7 +48,7 @@ def newer(package: str, folder: str) -> None:
 
 def packages() -> str:
     """A cached folder with the release files of this build. newer/ has the server's package with a higher version."""
-    parts = [os.path.join(BUILD, "bin", name) for name in ("kvorum", "kvorumctl", "kvorumutl")]
+    parts = [os.path.join(BUILD, folder, name) for folder in ("bin", "static") for name in ("kvorum", "kvorumctl", "kvorumutl")]
     parts += [os.path.join(ROOT, "scripts", name) for name in ("package", "tarball", "image", "release")]
     for top in ("packaging", "docs", "examples", "monitoring"):
         parts += [os.path.join(folder, name) for folder, _, names in os.walk(os.path.join(ROOT, top)) for name in names]
@@ -105,13 +105,13 @@ def test_commands_of_the_page() -> None:
         machine.skip(f"{reason}: in place of the page, the packages alone were tried, in a chroot and without systemd")
     run_page("install.md", before={
         "upgrade": "cp /files/newer/*.deb .\n",
-        # Hides the libraries that Debian's package needs, because the tarball bundles them. Also clears the shell's
+        # Hides the libraries that Debian's package needs, which the tarball must not need. Also clears the shell's
         # cache of program paths.
-        "tarball": "cp /files/*.tar.gz* . && rm /usr/lib/x86_64-linux-gnu/libabsl* && userdel kvorum && hash -r\n"})
+        "tarball": "cp /files/kvorum-*.tar.gz* . && rm /usr/lib/x86_64-linux-gnu/libabsl* && userdel kvorum && hash -r\n"})
 
 
 def test_every_user_can_read_what_the_tarball_installs() -> None:
-    (path,) = glob.glob(os.path.join(packages(), "*.tar.gz"))
+    (path,) = glob.glob(os.path.join(packages(), "kvorum-*.tar.gz"))
     with tarfile.open(path) as tarball:
         assert {entry.mode for entry in tarball} == {0o644, 0o755}
 
@@ -345,8 +345,8 @@ def test_a_release_has_checksums_and_bills_of_materials() -> None:
         "dpkg-deb --fsys-tarfile kvorum_*.deb | tar -xO", "dpkg-deb --fsys-tarfile libkvorum-dev_*.deb | tar -xO",
         "tar -xzOf kvorum-*.tar.gz")]
     installed = run("dpkg-query", "--show", "--showformat=${Version}", "libssl3:amd64")
-    for bill in bills:
-        assert {one["name"]: one["version"] for one in json.loads(bill)["components"]}["libssl3"] == installed
+    for bill, package in zip(bills, ("libssl3", "libssl3", "libssl-dev"), strict=True):
+        assert {one["name"]: one["version"] for one in json.loads(bill)["components"]}[package] == installed
 
 
 @pytest.mark.busy

@@ -195,15 +195,16 @@ def test_three_members_are_replaced_under_an_api_server():
     isolated(test)
 
 
-def test_kubeadm_upgrade_does_not_skip_the_tag_of_the_manual():
+@pytest.mark.parametrize("running", ["3.7.1-0", "3.7.99-kvorum.1.0.0-rc.1", "3.7.99-kvorum.1.2.0.rc.1"])
+def test_kubeadm_upgrade_does_not_skip_the_tag_of_the_manual(running):
     def test(folder):
         ours, etcd = images(folder)
         node = FirstNode(folder, etcd)
         node.write()
-        node.init("etcd", "local", etcd={"local": {"imageTag": "3.7.1-0"}})
+        node.init("etcd", "local", etcd={"local": {"imageTag": running}})
         for phase in ("kubeconfig kubelet", "control-plane controller-manager", "control-plane scheduler", "upload-config kubelet"):
             node.init(*phase.split())
-        tag = re.search(r"imageTag: (\S+)", MANUAL.read_text(encoding="utf-8"))[1].replace("VERSION", "1.0.0")
+        tag = re.search(r"imageTag: (\S+)", MANUAL.read_text(encoding="utf-8"))[1].replace("VERSION", "1.2.0")
         node.init("upload-config", "kubeadm", etcd={"local": {"imageTag": tag}})
         metadata = {"name": node.name, "annotations": {"kubeadm.alpha.kubernetes.io/cri-socket": f"unix://{folder}/unused.sock"}}
         run(*node.kubectl, "create", "-f", "-", text=json.dumps({"apiVersion": "v1", "kind": "Node", "metadata": metadata}))
@@ -230,7 +231,7 @@ def test_kubeadm_goes_back_to_an_old_etcd_after_a_kill():
                                                           image_of(folder / "old.tar", f"localhost/etcd:{release}.0-0", {"/usr/bin/etcd": old})],
                         staticPodPath="/etc/kubernetes/manifests")
         ours = next(name for name in node.ctr("images", "list", "--quiet").split() if "/kvorum-etcd:" in name and "@" not in name)
-        node.ctr("images", "tag", ours, "localhost/etcd:3.7.99-kvorum.VERSION")
+        node.ctr("images", "tag", ours, "localhost/etcd:3.7.99-kvorum.VERSION.release")
         patch = re.search(r"```yaml\n(spec:\n  initContainers.*?)```", manual, re.DOTALL)[1]
         (folder / "patches").mkdir()
         (folder / "patches/etcd.yaml").write_text(patch.replace("REGISTRY", "localhost").replace("3.5", release))
@@ -264,7 +265,7 @@ def test_kubeadm_goes_back_to_an_old_etcd_after_a_kill():
         kubeadm(f"{release}.0-0", "certs", "all")
         kubeadm(f"{release}.0-0", "etcd", "local")
         serves(release)
-        kubeadm("3.7.99-kvorum.VERSION", "etcd", "local")
+        kubeadm("3.7.99-kvorum.VERSION.release", "etcd", "local")
         serves("3.7")
         os.kill(server(), signal.SIGTERM)
         wait_until(lambda: "has no newer data" in node.logs("etcd-node0"), "a restart imports nothing", TIMEOUT_SECONDS)

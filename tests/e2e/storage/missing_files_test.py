@@ -71,21 +71,17 @@ def test_a_single_member_whose_files_vanish_says_so_while_it_can_be_saved(new_cl
     assert members.start().any_client().prefix("fixed/") == keys
 
 
-def test_a_member_from_the_tarball_restarts_to_repair_itself(new_cluster):
-    """The tarball starts the program through a dynamic loader."""
+def test_a_member_keeps_its_process_name_when_it_restarts_to_repair_itself(new_cluster):
     members = new_cluster(["kvorum"] * 3, flags=cluster.STABLE_LEADER)
-    member, libraries = members.members[0], Path(members.folder, "lib/kvorum")
-    (libraries / "loader").mkdir(parents=True)
-    (libraries / "kvorum").symlink_to(os.path.abspath(cluster.KVORUM))
-    (libraries / "loader/kvorum").symlink_to(next(Path("/").glob("lib*/ld-linux-*")))
-    Path(members.folder, "bin").mkdir()
-    member.program = shutil.copy(Path(__file__).parents[3] / "packaging/start-program", Path(members.folder, "bin/kvorum"))
+    member = members.members[0]
+    member.program = os.path.join(members.folder, "renamed")
+    os.symlink(os.path.abspath(cluster.KVORUM), member.program)
     keys = fill(members.start().members[1])
     remove_beneath(member)
     wait_until(lambda: "restarting in the same process" in member.log(), "the member restarts")
     members.wait_ready()
     assert member.client().prefix("fixed/") == keys
-    assert Path(f"/proc/{member.process.pid}/comm").read_text() == "kvorum\n"
+    assert Path(f"/proc/{member.process.pid}/comm").read_text() == "renamed\n"
 
 
 def test_a_single_voter_without_its_files_takes_no_write_through_a_learner(new_cluster):
