@@ -7,6 +7,7 @@
 #include <fstream>
 
 #include "absl/strings/str_split.h"
+#include "absl/time/clock.h"
 
 namespace kvorum::cmd {
 namespace {
@@ -86,12 +87,15 @@ std::optional<LoadedUnit> AskSystemd(const std::string& service) {
 std::string StateOf(const std::string& service) { return Show(service, "ActiveState")["ActiveState"]; }
 
 bool RestartService(const std::string& service) {
-  constexpr unsigned kProbationSeconds = 3;
+  constexpr absl::Duration kProbation = absl::Seconds(3);
   if (RunProgram({"systemctl", "restart", "--", service + ".service"}) != 0) return false;
   Variables started = Show(service, "Type,MainPID");
   if (started["Type"].starts_with("notify")) return true;
-  sleep(kProbationSeconds);
-  return started["MainPID"] != "0" && Show(service, "Type,MainPID") == started;
+  for (const absl::Time end = absl::Now() + kProbation; absl::Now() < end;
+       absl::SleepFor(absl::Milliseconds(200))) {
+    if (started["MainPID"] == "0" || Show(service, "Type,MainPID") != started) return false;
+  }
+  return true;
 }
 
 std::optional<RunningProcess> InspectService(const std::string& service) {
