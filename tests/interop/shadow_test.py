@@ -2,10 +2,8 @@
 
 import contextlib
 import json
-import shlex
 import shutil
 import signal
-import subprocess
 from pathlib import Path
 
 import etcd_release
@@ -15,7 +13,7 @@ from storage_helpers import small_disk
 from tool import KVORUMCTL, run
 
 import cluster
-from cluster import wait_until
+from cluster import text64, wait_until
 
 IN_PART = pytest.mark.part("etcd")
 KVORUMUTL = Path(KVORUMCTL).with_name("kvorumutl")
@@ -63,13 +61,8 @@ def check_wrong_data_is_reported(shadow):
     assert report["differences"] > 0 and report["comparisons"] > before["comparisons"] and report["since_unix_seconds"] == before["since_unix_seconds"]
     assert report["entries_applied"] >= before["entries_applied"] and report["observed_seconds"] >= before["observed_seconds"]
     assert shadow.metric("kvorum_shadow_differences_total") > 0 and shadow.metric("kvorum_server_differs_from_voter") == 1
-
-    def differing_keys():
-        """The traffic may compact the revision first."""
-        words = shlex.split(shadow.report()["diff_command"])[1:]
-        return subprocess.run([KVORUMCTL, *words, *shadow.members.etcdctl_flags], capture_output=True, text=True, check=False).stdout
-
-    assert wait_until(differing_keys, "the command lists the keys") == "- key: wrong-value\n+ key: right-value\n"
+    # The command can also list the keys that the traffic is writing.
+    assert [line for line in shadow.differing_keys().splitlines() if " load/" not in line] == ["- key: wrong-value", "+ key: right-value"]
     kept = wait_until(lambda: shadow.report()["kept_file"], "the database is kept")
     assert b"wrong-value" in Path(kept).read_bytes()
     return kept
@@ -87,7 +80,9 @@ def test_evidence_without_harm(new_cluster):
         assert members.etcdctl("endpoint", "status", "--cluster").count("\n") == 3
         check_tools_propose_nothing(members, shadow)
         for at in (shadow.member, members.members[0]):
-            assert "promote" not in str(findings(members, at)) and "unreachable" not in str(findings(members, at))
+            found = str(findings(members, at))
+            assert not any(word in found for word in ("promote", "unreachable", "mixed-versions")), found
+        assert "permissions" in [one["topic"] for one in report["to_settle"]]
         check_wrong_data_is_reported(shadow)
         assert "hash-mismatch" in str(findings(members, shadow.member))
         checks = "".join(member.log() for member in members.members).count("finished peer corruption check")
@@ -175,6 +170,57 @@ def test_any_learner_reports_a_difference(new_cluster, role):
 
 
 @IN_PART
+@pytest.mark.parametrize(("value", "sign"), [("right-value", "+"), ("wrong-value", "-")], ids=["lost_writes", "extra_writes"])
+def test_shifted_revisions_are_a_difference(new_cluster, value, sign):
+    members = plain_etcd(new_cluster)
+    etcd = members.any_client()
+    with Shadow(members) as shadow:
+        assert shadow.await_comparisons()["passed"]
+        falsify(shadow.member)
+        for _ in range(3):  # succeeds only on etcd, or only on the shadow
+            etcd.call("kv/txn", {"compare": [{"key": text64("key"), "target": "VALUE", "value": text64(value)}],
+                                 "success": [{"request_put": {"key": text64("shifted"), "value": text64("v")}}]})
+        shadow.start()
+        wait_until(lambda: shadow.report()["differences"] > 0, "the shadow reports a difference")
+        assert f"{sign} shifted: v\n" in shadow.differing_keys()
+
+
+@IN_PART
+@pytest.mark.etcd("3.7")
+def test_a_slow_compaction_without_live_keys_is_no_difference(new_cluster):
+    members = plain_etcd(new_cluster, flags=["--compaction-batch-limit=10", "--compaction-sleep-interval=100ms"])
+    etcd = members.any_client()
+    with Shadow(members) as shadow:
+        shadow.await_comparisons()
+        for _ in range(8):
+            etcd.call("kv/txn", {"success": [{"request_put": {"key": text64(f"k{number}"), "value": text64("v")}} for number in range(100)]})
+        revision = etcd.call("kv/deleterange", {"key": text64("k"), "range_end": text64("l")})["header"]["revision"]
+        etcd.call("kv/compaction", {"revision": revision, "physical": True}, cluster.PATIENCE)
+        report = shadow.await_comparisons()
+        assert report["passed"] and report["comparisons_skipped"] > 0, report
+
+
+@IN_PART
+def test_doctor_at_etcd_recognizes_a_promoted_shadow(new_cluster):
+    members = plain_etcd(new_cluster)
+    with Shadow(members) as shadow:
+        wait_until(lambda: members.etcdctl("member", "promote", f"{shadow.id:x}", check=False).returncode == 0, "etcd promotes the shadow")
+        found = findings(members, *members.members)
+        assert [one["code"] for one in found if one["severity"] == "critical"] == ["shadow-promoted"], found
+
+
+@IN_PART
+def test_doctor_takes_no_unstarted_member_for_a_shadow(new_cluster):
+    members = new_cluster(["etcd"] * 3, cluster.STABLE_LEADER)
+    running = members.members[:2]
+    for member in running:
+        member.start(members.initial_cluster())
+    members.wait_ready(running)
+    codes = [one["code"] for one in findings(members, *running)]
+    assert "member-unreachable" in codes and "shadow-promoted" not in codes
+
+
+@IN_PART
 @pytest.mark.etcd("3.7")
 def test_a_resync_keeps_the_record(new_cluster):
     members = plain_etcd(new_cluster, flags=["--snapshot-count=5", "--snapshot-catchup-entries=5", "--log-level=debug"])
@@ -188,7 +234,7 @@ def test_a_resync_keeps_the_record(new_cluster):
         wait_until(lambda: etcd.client().put("more", "value") and etcd.log().count("compacted Raft logs") >= wanted, "etcd compacts its log")
         shadow.start()
         assert shadow.member.client().get("key") == "right-value"
-        differences = shadow.await_comparisons()["differences"]
+        differences = shadow.await_comparisons(2)["differences"]  # the first comparison may have begun before the resync
         report = shadow.await_comparisons()
         assert (report["passed"], report["differences"], report["kept_file"]) == (False, differences, kept) and report["snapshots_received"] > 0
         assert "FAILED" in shadow.run("shadow", "report").stdout
@@ -230,14 +276,16 @@ def test_the_report_compares_with_etcd_and_names_what_to_settle(new_cluster):
             (False, True, True), (True, True, True)]
         to_settle = {one["topic"]: one["text"] for one in report["to_settle"]}
         assert '`cluster-version-limit: "3.5"`' in to_settle["release"] and "`quota-backend-bytes: 5000000000`" in to_settle["quota"]
-        assert "older-clients" in to_settle and [one["topic"] for one in report["not_shown"]] == ["elections", "client-requests"]
+        assert "older-clients" in to_settle and [one["topic"] for one in report["not_shown"]] == ["elections", "client-requests", "users-and-leases"]
         for name in ("kvorum_shadow_etcd_database_bytes", "kvorum_shadow_etcd_resident_memory_bytes", "kvorum_shadow_entries_applied_total",
                      "kvorum_shadow_observed_seconds_total"):
             assert shadow.metric(name) > 0, name
         assert "is not a shadow" in run_kvorumctl(members, members.members, "shadow", "report").stderr
         members.members[0].kill()
-        skipped = shadow.metric("kvorum_shadow_comparisons_skipped_total")
-        wait_until(lambda: shadow.metric("kvorum_shadow_comparisons_skipped_total") > skipped, "a comparison is skipped")
+        wait_until(lambda: not shadow.report()["passed"], "the verdict has expired")
+        assert "NOT COMPARED since" in shadow.run("shadow", "report").stdout and shadow.metric("kvorum_shadow_comparisons_skipped_total") >= 5
+        members.members[0].start()
+        assert shadow.await_comparisons()["passed"]
 
 
 @IN_PART
@@ -274,9 +322,11 @@ def test_a_shadow_archives_etcd(new_cluster):
     archive = Path(members.folder, "archive")
     archive.mkdir()
     with Shadow(members, [*SHADOW, f"--archive={archive}"]) as shadow:
+        wait_until(lambda: members.logged_in(shadow.member).call("console/session", {}).get("archive_to_revision"), "the base backup is written")
         revision = members.logged_in(members.members[0]).put("late", "archived")
         wait_until(lambda: int(members.logged_in(shadow.member).call("console/session", {}).get("archive_to_revision", 0)) >= revision,
                    "the archive has the write")
+    assert "every revision can be restored, but some have no time" in run(str(KVORUMUTL), "verify", str(archive))
     restored = members.new_member("kvorum", "restored")
     run(str(KVORUMUTL), "restore", str(archive), "--data-dir", restored.directory, "--name", restored.name,
         f"--initial-advertise-peer-urls={restored.peer_url}", f"--initial-cluster={restored.name}={restored.peer_url}")

@@ -16,5 +16,7 @@ def test_the_report_finds_the_bug(new_cluster, bug):
         members.any_client().call("kv/txn", {"success": [{"request_put": {"key": text64(key), "value": text64("v")}} for key in ("first", "second")]})
         report = shadow.await_comparisons(2)
         assert report["passed"] == (not bug)
-        found = shadow.run("diff", "--with", members.endpoints()).stdout
-        assert found == ("+ second: v\n" if bug else "")
+        if bug:
+            assert shadow.differing_keys() == "+ second: v\n"
+        else:
+            assert shadow.run("diff", "--with", members.endpoints()).returncode == 0

@@ -5,6 +5,7 @@ from __future__ import annotations
 import itertools
 import json
 import re
+import shlex
 import struct
 import subprocess
 import threading
@@ -95,8 +96,14 @@ class Shadow:
         done = self.run("shadow", "report", "-w", "json")
         assert done.stdout, done.stderr
         report = json.loads(done.stdout)
-        assert (done.returncode == 0) == report["passed"] == (report["comparisons"] > 0 and report["differences"] == 0), report
+        assert (done.returncode == 0) == report["passed"] == (
+            report["comparisons"] > 0 and report["differences"] == 0 and report["skipped_in_a_row"] < 5), report
         return report
+
+    def differing_keys(self) -> str:
+        """The output of the command that the report prints."""
+        words = shlex.split(self.report()["diff_command"])[1:]
+        return subprocess.run([KVORUMCTL, *words, *self.members.etcdctl_flags], capture_output=True, text=True, check=False).stdout
 
     def await_comparisons(self, count: int = 1) -> Any:
         """Returns the report after `count` more comparisons."""

@@ -40,7 +40,7 @@ void Session(Call call) {
     response.set_member_name(member.options().name);
     response.set_version(std::string(kKvorumVersion));
   }
-  if (const auto reach = users.ReachOf(*caller, auth::Access::kWrite); reach.ok()) {
+  if (const auto reach = users.ReachOf(*caller, auth::Access::kWrite); reach.ok() && !member.is_shadow()) {
     Add(reach->keys, response.mutable_writable());
   }
   response.set_administrator(users.CheckAdmin(caller->user).ok());

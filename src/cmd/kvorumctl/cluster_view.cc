@@ -34,11 +34,17 @@ ClusterHealth ViewOfEtcd(Session& session, cli::Connection& connection,
   // for unreachable members, because etcd keeps counting a powered-off peer as active.
   const absl::StatusOr<Metrics> metrics = ReadMetrics(connection.settings());
   for (size_t i = 0; i < probes.size(); ++i) {
-    if (!probes[i].is_wrong_member && !LooksLikeShadow(probes[i].member)) continue;
     health::MemberHealth& member = view.members[i];
+    const bool looks_like_shadow = !member.name.empty() && member.client_urls.empty();
+    if (!probes[i].is_wrong_member && !looks_like_shadow) continue;
     const std::string series = fmt::format(R"(etcd_network_active_peers{{Local="{:x}",Remote="{:x}"}})",
                                            view.local.id.value(), member.id.value());
-    member.answers = member.answers || (metrics.ok() && metrics->Sum(series) > 0);
+    // Without the metrics, nothing shows that a shadow is down.
+    member.answers = member.answers || (metrics.ok() ? metrics->Sum(series) > 0 : looks_like_shadow);
+    // An initial member that has never started also has a name and no client URL.
+    if (looks_like_shadow && (member.answers || !member.votes()))
+      member.last_profile =
+          health::Profile{.peer_urls = {}, .zone = "", .is_replica = true, .is_shadow = true};
   }
   return view;
 }

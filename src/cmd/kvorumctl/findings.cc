@@ -148,10 +148,6 @@ std::string NameOf(const MemberProbe& probe) {
                                      : fmt::format("{} ({})", probe.member.name(), probe.endpoint);
 }
 
-bool LooksLikeShadow(const etcdserverpb::Member& member) {
-  return member.islearner() && !member.name().empty() && member.clienturls().empty();
-}
-
 health::ClusterHealth HealthOf(const std::vector<MemberProbe>& probes) {
   health::ClusterHealth health;
   for (const MemberProbe& probe : probes) {
@@ -160,9 +156,6 @@ health::ClusterHealth HealthOf(const std::vector<MemberProbe>& probes) {
     member.name = probe.member.name();
     member.client_urls = {probe.member.clienturls().begin(), probe.member.clienturls().end()};
     member.role = probe.member.islearner() ? cluster::Role::kLearner : cluster::Role::kVoter;
-    if (LooksLikeShadow(probe.member))
-      member.last_profile =
-          health::Profile{.peer_urls = {}, .zone = "", .is_replica = true, .is_shadow = true};
     member.error = probe.error;
     member.answers = probe.error.empty();
     if (!member.answers) continue;

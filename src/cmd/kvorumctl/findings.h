@@ -37,9 +37,6 @@ struct MemberProbe {
 /// "m1 (http://10.0.0.1:2379)".
 std::string NameOf(const MemberProbe& probe);
 
-/// Whether the member is a learner that has started, and has published no client URL.
-bool LooksLikeShadow(const etcdserverpb::Member& member);
-
 /// The old versions of keys, in a database that consists mostly of them.
 struct History {
   int64_t bytes = 0;

@@ -27,11 +27,12 @@ using Release = std::array<uint32_t, 3>;
 constexpr Release kFirstWithoutErrorField = {3, 6, 0};
 constexpr Release kFirstWithClosedMemberList = {3, 6, 9};
 
-constexpr std::array<std::pair<std::string_view, std::string_view>, 2> kNotShown = {{
+constexpr std::array<std::pair<std::string_view, std::string_view>, 3> kNotShown = {{
     {"elections", "Elections: a shadow does not show Kvorum as a voter or as the leader."},
     {"client-requests",
      "Your clients' own requests: a shadow applies their writes, but serves none of their reads, watches, "
      "lease renewals or logins. The voters' memory includes that work."},
+    {"users-and-leases", "Users, roles and the leases themselves: only the keys are compared."},
 }};
 
 std::string Time(int64_t unix_seconds) {
@@ -118,14 +119,14 @@ std::string NameOfVoter(const ShadowFacts& facts, const kvorumpb::ShadowDifferen
   return voter == nullptr ? fmt::format("{:x}", difference.voter()) : voter->label();
 }
 
+/// Names no revision, because a lost or an extra write also shifts the revisions.
 /// REQUIRES: there is a difference
 std::string DiffCommand(const ShadowFacts& facts) {
   const kvorumpb::ShadowDifference& last = facts.record.last_difference();
   const MemberHealth* const voter = facts.health.Find(MemberId(last.voter()));
   const std::string url =
       voter == nullptr || voter->client_urls.empty() ? "VOTER_URL" : voter->client_urls[0];
-  return fmt::format("kvorumctl diff --endpoints {0} --with {1} --from {2} --to {2} --metadata",
-                     ShellWord(facts.endpoint), ShellWord(url), last.revision());
+  return fmt::format("kvorumctl diff --endpoints {} --with {}", ShellWord(facts.endpoint), ShellWord(url));
 }
 
 bool IsPromoted(const ShadowFacts& facts) {
@@ -164,9 +165,12 @@ std::vector<std::string> DifferenceLines(const ShadowFacts& facts) {
   if (!record.kept_file_error().empty())
     lines.push_back("The shadow's database could not be copied: " + record.kept_file_error());
   lines.emplace_back(
-      "To find the keys, run this with the same credentials, before etcd compacts that revision:");
+      "To find the keys, run this with the same credentials. Keys that are being written can appear too:");
   lines.push_back("  " + DiffCommand(facts));
-  lines.emplace_back("If no key is listed, only earlier revisions differ: repeat with lower revisions.");
+  lines.push_back(
+      fmt::format("If no key is listed, add `--metadata --from {0} --to {0}`, or lower revisions, before "
+                  "etcd compacts them.",
+                  record.last_difference().revision()));
   return lines;
 }
 
@@ -174,6 +178,10 @@ std::string Verdict(const ShadowFacts& facts) {
   if (facts.has_passed())
     return "PASSED: the shadow's keys were the same as the voters' in every comparison.";
   if (facts.record.comparisons() == 0) return "NO EVIDENCE YET: no comparison has been made.";
+  if (facts.record.differences() == 0) {
+    return fmt::format("NOT COMPARED since {}: the last {} attempts were skipped.",
+                       Time(facts.record.last_comparison_unix_seconds()), facts.record.skipped_in_a_row());
+  }
   return "FAILED: the shadow's keys have differed from a voter's. Do not migrate.";
 }
 
@@ -221,6 +229,12 @@ std::vector<Remark> ToSettle(const ShadowFacts& facts) {
   const bool has_older_clients =
       !oldest || *oldest < (facts.has_authentication ? kFirstWithClosedMemberList : kFirstWithoutErrorField);
   if (has_older_clients) remarks.push_back({"older-clients", OnOlderClients(facts.has_authentication)});
+  if (facts.has_authentication) {
+    remarks.push_back(
+        {"permissions",
+         "Older patch releases of etcd apply some transactions beyond a user's permissions. Kvorum refuses "
+         "those, which causes a difference. Run etcd's latest patch release."});
+  }
   remarks.push_back({"tools", fmt::format("Check your backup jobs and sidecars against {}.",
                                           InManual("Before you migrate", "reference/etcd-differences.md"))});
   return remarks;
@@ -268,6 +282,7 @@ std::string ShadowReportJson(const ShadowFacts& facts) {
       .Add("last_comparison_unix_seconds", record.last_comparison_unix_seconds())
       .Add("last_comparison_revision", record.last_comparison_revision())
       .Add("comparisons_skipped", record.comparisons_skipped())
+      .Add("skipped_in_a_row", record.skipped_in_a_row())
       .Text("last_skip_reason", record.last_skip_reason())
       .Add("differences", record.differences());
   if (record.differences() > 0) {

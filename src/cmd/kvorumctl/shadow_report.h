@@ -18,8 +18,14 @@ struct ShadowFacts {
   bool has_authentication = false;
   std::optional<int64_t> memory_bytes{};  ///< the shadow's resident memory
 
-  /// Whether comparisons were made, and none differed.
-  bool has_passed() const { return record.comparisons() > 0 && record.differences() == 0; }
+  /// So many skipped attempts make the earlier comparisons out of date.
+  static constexpr uint64_t kMaxSkippedInARow = 5;
+
+  /// Whether comparisons are being made, and none has differed.
+  bool has_passed() const {
+    return record.comparisons() > 0 && record.differences() == 0 &&
+           record.skipped_in_a_row() < kMaxSkippedInARow;
+  }
 };
 
 struct Remark {

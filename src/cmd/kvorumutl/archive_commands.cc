@@ -155,11 +155,16 @@ absl::Status VerifyArchive(const restore::Source& source, Env& env, std::ostream
       fmt::print(out, "{}: {}\n", folder.substr(0, folder.size() - 1), problem);
     is_intact = is_intact && problems.empty();
     if (!problems.empty() || timeline->catalog.bases.empty()) continue;
-    out << "every point in time can be restored\n";
+    const archive::Position& start = timeline->catalog.bases.front().at;
+    const auto lacks_time = [&start](const archive::LogPiece& piece) {
+      return piece.last.unix_ms == 0 && piece.last.revision > start.revision;
+    };
+    out << (std::ranges::any_of(timeline->catalog.log, lacks_time)
+                ? "every revision can be restored, but some have no time: use --to-revision\n"
+                : "every point in time can be restored\n");
     if (opened.HasSeveral(catalog.cluster) || catalog.timeline.number > 1)
       fmt::print(out, "  in    {}\n", TitleOf(*timeline));
-    fmt::print(out, "  from  {}\n  to    {}\n", Text(timeline->catalog.bases.front().at),
-               Text(timeline->catalog.End()));
+    fmt::print(out, "  from  {}\n  to    {}\n", Text(start), Text(timeline->catalog.End()));
   }
   if (!is_checked)
     return absl::UnavailableError("a part of the archive could not be read, and was not checked");

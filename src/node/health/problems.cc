@@ -263,7 +263,7 @@ class ClusterProblems {
   void Releases() {
     std::map<std::string, std::vector<std::string>> names;
     for (const MemberHealth* member : ByName(health_)) {
-      if (std::string release = ReleaseName(*member); !release.empty())
+      if (std::string release = ReleaseName(*member); !release.empty() && !member->profile().is_shadow)
         names[release].push_back(LabelIn(health_, *member));
     }
     if (names.size() < 2) return;

@@ -60,12 +60,25 @@ HashVerdict JudgeVoterHash(const KvHash& own, const absl::StatusOr<KvHash>& vote
   if (!voter.ok() && !is_compacted) return {kSkipped, std::string(voter.status().message())};
   const bool is_comparable =
       voter.ok() && voter->revision == own.revision && voter->store.compacted == own.store.compacted;
-  if (is_comparable && voter->hash != own.hash)
+  // While etcd compacts a store without live keys, its hash depends on the compaction's progress.
+  const bool is_hash_stable = own.has_live_keys || own.store.compacted <= 0;
+  if (is_comparable && voter->hash != own.hash && is_hash_stable)
     return {kDifferent, fmt::format("the hash is {} here, and {} at the voter", own.hash, voter->hash)};
   const Revisions reached = voter.ok() ? voter->store : Revisions{own.revision, own.revision};
   if (const auto lost = confirmed ? FindLostRevisions(reached, *confirmed) : std::nullopt) return *lost;
-  if (is_comparable) return {kEqual};
-  return {kSkipped, "a compaction came between the two hashes"};
+  // A voter with a later revision has applied every entry that came before the local hash.
+  if (voter.ok() && voter->revision >= own.revision && reached.current > own.store.current &&
+      std::max<int64_t>(reached.compacted, 0) < own.store.compacted) {
+    return {kDifferent,
+            fmt::format("this member has compacted revision {}, and the voter has not", own.store.compacted)};
+  }
+  if (reached.current < own.store.current) {
+    return {kSkipped, fmt::format("this member has revision {}, and the voter only {}", own.store.current,
+                                  reached.current)};
+  }
+  if (!is_comparable) return {kSkipped, "a compaction came between the two hashes"};
+  if (voter->hash != own.hash) return {kSkipped, "etcd's hash of a store without live keys is unreliable"};
+  return {kEqual};
 }
 
 }  // namespace kvorum::recovery

@@ -28,6 +28,7 @@ struct KvHash {
   uint32_t hash = 0;
   int64_t revision = 0;  ///< that was hashed
   Revisions store{};
+  bool has_live_keys = true;  ///< known only of the local store
 };
 struct HashVerdict {
   enum class Kind : uint8_t { kEqual, kDifferent, kSkipped };

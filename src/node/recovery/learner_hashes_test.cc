@@ -27,6 +27,7 @@ TEST(RecoveryLearnerHashes, OnlyEvidenceCountsAsADifference) {
       {"a lost write", KvHash{7, 100, {101, 50}}, Revisions{100, 50}, kDifferent},
       {"a compaction in between", KvHash{8, 100, {110, 90}}, Revisions{110, 90}, kSkipped},
       {"a lagging voter", KvHash{8, 100, {100, 10}}, Revisions{100, 50}, kSkipped},
+      {"a compaction only here", KvHash{8, 100, {101, 10}}, Revisions{101, 50}, kDifferent},
       {"a lost compaction", KvHash{8, 100, {110, 90}}, Revisions{110, 50}, kDifferent},
       {"another revision", KvHash{8, 101, {101, 50}}, Revisions{101, 50}, kSkipped},
       {"compacted on both", compacted, Revisions{130, 120}, kSkipped},
@@ -36,6 +37,19 @@ TEST(RecoveryLearnerHashes, OnlyEvidenceCountsAsADifference) {
   };
   for (const auto& row : rows)
     EXPECT_EQ(JudgeVoterHash(own, row.voter, row.confirmed).kind, row.expected) << row.name;
+}
+
+TEST(RecoveryLearnerHashes, AMemberThatIsAheadOfTheVoterIsNeverEqual) {
+  const KvHash own{.hash = 7, .revision = 100, .store = {120, 50}};
+  EXPECT_EQ(JudgeVoterHash(own, KvHash{7, 100, {100, 50}}, own.store).kind, kSkipped);
+  EXPECT_EQ(JudgeVoterHash(own, KvHash{8, 100, {100, 50}}, own.store).kind, kDifferent);
+}
+
+TEST(RecoveryLearnerHashes, AMismatchInACompactedStoreWithoutLiveKeysProvesNothing) {
+  const KvHash own{.hash = 7, .revision = 100, .store = {100, 50}, .has_live_keys = false};
+  EXPECT_EQ(JudgeVoterHash(own, KvHash{8, 100, {100, 50}}, own.store).kind, kSkipped);
+  EXPECT_EQ(JudgeVoterHash(own, KvHash{7, 100, {100, 50}}, own.store).kind, kEqual);
+  EXPECT_EQ(JudgeVoterHash(own, KvHash{8, 100, {101, 50}}, own.store).kind, kDifferent);
 }
 
 /// Voters 1 to 3 run etcd, 1 leads, and the learner 4 observes.

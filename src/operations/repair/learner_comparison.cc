@@ -69,23 +69,28 @@ void LearnerComparison::Run(maintenance::Scheduler::Done done) {
     if (voter == nullptr) return End({kSkipped, "no voter responds"});
     round_.voter = static_cast<const cluster::Member&>(*voter);
     previous_voter_ = voter->id;
-    HashOwn();
+    HashOwn(0, [this] { AskVoter(); });
   });
 }
 
-void LearnerComparison::HashOwn() {
-  member_.database().HashKv(0, [this](absl::StatusOr<mvcc::HashResult> own) {
-    parts_.executor->Post([this, own = std::move(own)] {
-      if (!own.ok()) return End({kSkipped, std::string(own.status().message())});
-      round_.own = KvHashOf(*own);
-      AskVoter();
-    });
-  });
+void LearnerComparison::HashOwn(int64_t revision, std::function<void()> then) {
+  const bool had_keys = member_.condition().key_count > 0;
+  member_.database().HashKv(revision,
+                            [this, had_keys, then = std::move(then)](absl::StatusOr<mvcc::HashResult> own) {
+                              parts_.executor->Post([this, had_keys, then, own = std::move(own)] {
+                                if (!own.ok()) return End({kSkipped, std::string(own.status().message())});
+                                round_.own = KvHashOf(*own);
+                                round_.own.has_live_keys = had_keys && member_.condition().key_count > 0;
+                                then();
+                              });
+                            });
 }
 
 void LearnerComparison::AskVoter() {
   // For the compacted revision itself, etcd returns an error or an older hash. 0 is the current revision.
-  const int64_t revision = round_.own.revision == round_.own.store.compacted ? 0 : round_.own.revision;
+  const bool wants_current =
+      round_.own.revision == round_.own.store.compacted || round_.lagging_answers >= kMaxLaggingAnswers;
+  const int64_t revision = wants_current ? 0 : round_.own.revision;
   parts_.calls->HashKv(round_.voter.peer_urls, member_.cluster_id(), revision, now() + kHashTimeout,
                        [this, asked_at = now()](absl::StatusOr<mvcc::HashResult> answer) {
                          parts_.executor->Post([this, asked_at, answer = std::move(answer)] {
@@ -97,10 +102,17 @@ void LearnerComparison::AskVoter() {
 }
 
 void LearnerComparison::OnAnswer(const absl::StatusOr<mvcc::HashResult>& answer) {
-  if (answer.status() == mvcc::FutureRevisionError() && ++round_.lagging_answers < kMaxLaggingAnswers) {
+  if (answer.status() == mvcc::FutureRevisionError() && round_.lagging_answers++ < kMaxLaggingAnswers) {
     parts_.executor->PostAfter(member_.options().heartbeat_interval, [this] { AskVoter(); });
     return;
   }
+  // The voter does not reach the local revision, which may be wrong. The voter's revision can be compared.
+  if (answer.ok() && round_.lagging_answers >= kMaxLaggingAnswers)
+    return HashOwn(answer->revision, [this, answer] { Compare(answer); });
+  Compare(answer);
+}
+
+void LearnerComparison::Compare(const absl::StatusOr<mvcc::HashResult>& answer) {
   member_.reads().Confirm(MonotonicTime::max(), [this, voter = KvHashOf(answer)](const absl::Status& read) {
     parts_.executor->Post([this, voter, is_confirmed = read.ok()] {
       const recovery::Revisions store{member_.current_revision(), member_.database().compact_revision()};
@@ -110,10 +122,9 @@ void LearnerComparison::OnAnswer(const absl::StatusOr<mvcc::HashResult>& answer)
 }
 
 void LearnerComparison::Judge(const HashVerdict& verdict) {
-  if (round_.suspicion) return End(verdict.kind == kEqual ? verdict : *round_.suspicion);
-  if (verdict.kind != kDifferent || differs_) return End(verdict);
-  // While etcd compacts a store without live keys, its hash depends on the compaction's progress.
-  round_.suspicion = verdict;
+  if (verdict.kind == kEqual) has_mismatched_ = false;
+  // A difference counts when it is seen again. If the second attempt is skipped, a later round decides.
+  if (verdict.kind != kDifferent || std::exchange(has_mismatched_, true)) return End(verdict);
   parts_.executor->PostAfter(member_.options().election_timeout, [this] { AskVoter(); });
 }
 

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <chrono>
+#include <functional>
 #include <optional>
 #include <string>
 
@@ -26,15 +27,15 @@ class LearnerComparison {
     cluster::Member voter{};
     recovery::KvHash own{};
     int lagging_answers = 0;
-    std::chrono::nanoseconds cost{0};                  ///< the time that the voter has taken to respond
-    std::optional<recovery::HashVerdict> suspicion{};  ///< a difference that awaits confirmation
+    std::chrono::nanoseconds cost{0};  ///< the time that the voter has taken to respond
   };
 
   void Tick();
   void Run(maintenance::Scheduler::Done done);
-  void HashOwn();
+  void HashOwn(int64_t revision, std::function<void()> then);
   void AskVoter();
   void OnAnswer(const absl::StatusOr<mvcc::HashResult>& answer);
+  void Compare(const absl::StatusOr<mvcc::HashResult>& answer);
   void Judge(const recovery::HashVerdict& verdict);
   void End(const recovery::HashVerdict& verdict);
   void Publish(bool differs);
@@ -48,6 +49,7 @@ class LearnerComparison {
   const std::function<void()> make_due_;
 
   bool differs_ = false;
+  bool has_mismatched_ = false;          // since the last equal comparison
   std::optional<MonotonicTime> due_at_;  // empty before the first tick, and MonotonicTime::max() in a round
   MemberId previous_voter_;
   Round round_;

@@ -131,9 +131,11 @@ void ShadowEvidence::AddComparison(const recovery::HashVerdict& verdict, int64_t
   SaveSoon();  // that task waits for the lock
   if (verdict.kind == Kind::kSkipped) {
     record_.set_comparisons_skipped(record_.comparisons_skipped() + 1);
+    record_.set_skipped_in_a_row(record_.skipped_in_a_row() + 1);
     return record_.set_last_skip_reason(ToUtf8(verdict.detail.substr(0, kMaxReasonBytes)));
   }
   record_.set_comparisons(record_.comparisons() + 1);
+  record_.clear_skipped_in_a_row();
   record_.set_last_comparison_unix_seconds(UnixSeconds(parts_));
   record_.set_last_comparison_revision(revision);
   if (verdict.kind == Kind::kEqual) return;

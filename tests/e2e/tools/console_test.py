@@ -21,6 +21,7 @@ import calls
 import pytest
 import secure
 from browser import OVERHANGING, TIMEOUT_SECONDS, Browser, Keys, browser
+from shadows import SHADOW, Shadow
 from tool import Tool
 
 import cluster
@@ -206,6 +207,17 @@ def test_a_cluster_that_runs_itself_says_what_it_does(new_cluster) -> None:
         page.click(".autopilot button", "Pause")
         page.wait("Autopilot is paused", ".autopilot")
         page.wait("kvorumctl resume", ".cause.warning code")
+
+
+def test_a_shadow_is_read_only_and_restores_by_revision(new_cluster, tmp_path) -> None:
+    members = new_cluster(["etcd"]).start()
+    with Shadow(members, [*SHADOW, f"--archive={tmp_path}"]) as shadow, browser(shadow.member) as page:
+        page.open()
+        assert "kvorumctl shadow report" in page.wait("read-only shadow", ".banner")
+        assert "writable" not in shadow.member.client().call("console/session", {})
+        page.click("nav a", "Backups")
+        page.wait("Every revision from 1 to 1 can be restored")
+        assert "--to-revision" in page.text() and "--to-time" not in page.text()
 
 
 def test_a_lost_majority_is_explained(new_cluster) -> None:

@@ -3,7 +3,7 @@
 import { ApiError, fromBase64, toBytes } from './api.js';
 import { button, commandLine, download, fill, h, icon, toast, toastError, visibleText } from './dom.js';
 import { clock, shellWord, size } from './format.js';
-import { refreshSession, state } from './live.js';
+import { isShadow, live, refreshSession, state } from './live.js';
 import { byCause, causeCard } from './problems.js';
 import { t } from './text.js';
 
@@ -21,6 +21,7 @@ export class Backups {
         commandLine(`kvorumutl snapshot save backup.db --endpoints ${shellWord(location.origin)}`),
         commandLine('kvorumutl snapshot restore backup.db --data-dir DIR', t('Create a new cluster from it'))));
     this.render();
+    if (!state.members) live.addEventListener('members', () => this.render(), { once: true });
     this.timer = setInterval(() => !document.hidden && refreshSession().then(() => this.render(), () => {}), REFRESH_MS);
   }
 
@@ -43,10 +44,12 @@ export class Backups {
       return;
     }
     const isFailing = Boolean(error) && !isNew;
+    const revisions = { from: state.session.archive_from_revision, to: state.session.archive_to_revision };
     const title = isNew ? t('The archive is waiting for its first base backup.') : error ? t('The archive is failing.')
-      : t('Every point from {from} to {to} can be restored.', {
-        from: clock(state.session.archive_from_unix_seconds), to: clock(state.session.archive_to_unix_seconds),
-      });
+      : isShadow() ? t('Every revision from {from} to {to} can be restored.', revisions)
+        : t('Every point from {from} to {to} can be restored.', {
+          from: clock(state.session.archive_from_unix_seconds), to: clock(state.session.archive_to_unix_seconds),
+        });
     fill(this.archive, h('h2', {}, t('Archive')),
       h('div', { class: ['notice', isFailing && 'warning'] }, icon(isFailing ? 'warning' : 'backups'), h('div', {},
         h('p', {}, h('strong', {}, title)),
@@ -54,7 +57,9 @@ export class Backups {
         h('p', {}, h('code', {}, archive)))),
       problems,
       commandLine(`kvorumutl list ${shellWord(archive)}`, t('Show what can be restored')),
-      commandLine(`kvorumutl restore ${shellWord(archive)} --to-time 1h --data-dir DIR`, t('Create a new cluster with the data from an hour ago')));
+      isShadow() // etcd's log entries have no times
+        ? commandLine(`kvorumutl restore ${shellWord(archive)} --to-revision REVISION --data-dir DIR`, t('Create a new cluster from it'))
+        : commandLine(`kvorumutl restore ${shellWord(archive)} --to-time 1h --data-dir DIR`, t('Create a new cluster with the data from an hour ago')));
   }
 
   /** Takes the snapshot's pieces as they come, and gives them to the browser as one file. */

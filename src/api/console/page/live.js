@@ -113,6 +113,10 @@ export const leader = () => {
   return state.members?.find((member) => member.ID === newest?.leader) ?? null;
 };
 
+/** Whether the member that serves this page is a shadow. False until the members are known. */
+export const isShadow = () =>
+  (state.members ?? []).some(({ ID, report }) => ID === state.session.header?.member_id && report?.profile?.is_shadow);
+
 let stopped = true;
 
 function repeat(refresh, interval) {

@@ -3,7 +3,7 @@
 import { call, forgetLogin, login, logIn } from './api.js';
 import { button, field, fill, h, icon, openDialog, openMenu, submitButton, toastError, visibleText } from './dom.js';
 import { Keys } from './keys.js';
-import { leader, live, refreshSession, start, state, stop } from './live.js';
+import { isShadow, leader, live, refreshSession, start, state, stop } from './live.js';
 import { finding, kindOf } from './problems.js';
 import { language, languages, setLanguage, t } from './text.js';
 
@@ -92,13 +92,16 @@ const urgentProblem = () => state.problems.find(({ severity, code }) => severity
 
 function renderBanner() {
   const problem = state.reachable && route().name !== 'cluster' && urgentProblem();
-  const shown = JSON.stringify([state.reachable || location.hash, problem]);
+  const shown = JSON.stringify([state.reachable || location.hash, problem, isShadow()]);
   if (shown === shownBanner) return undefined; // a screen reader would repeat the alert
   shownBanner = shown;
-  banner.hidden = state.reachable && !problem;
+  banner.hidden = state.reachable && !problem && !isShadow();
   banner.classList.toggle('bad', problem?.severity === 'critical');
   if (banner.hidden) return fill(banner);
   if (problem) return fill(banner, finding(problem), h('a', { href: '#/cluster' }, t('What to do')));
+  if (state.reachable) {
+    return fill(banner, h('span', {}, t('This member is a read-only shadow. For the result of the trial, run')), h('code', {}, 'kvorumctl shadow report'));
+  }
   const others = (state.members ?? []).filter((member) => member.report && member.name !== state.session.member_name)
     .flatMap((member) => (member.clientURLs ?? []).slice(0, 1).map((url) => h('a', { href: `${url}/console/${location.hash}` }, member.name)));
   fill(banner, icon('warning'),
