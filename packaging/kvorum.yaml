@@ -23,8 +23,13 @@ advertise-client-urls: http://127.0.0.1:2379
 
 # ---- Other members ----
 
-# A cluster of three members survives the loss of one, a cluster of five the loss of two. `kvorumutl setup` writes this
-# file for a cluster, with TLS and a password: see "Make a cluster" in guide/cluster.md.
+# A cluster of three members survives the loss of one, a cluster of five the loss of two. To create a cluster, remove
+# `name`, `advertise-client-urls` and the three settings below. Then set these, the same on each machine:
+#   listen-client-urls: http://0.0.0.0:2379
+#   join: 10.0.0.1,10.0.0.2,10.0.0.3
+#   join-secret-file: /etc/kvorum/join.secret
+# Make the secret with `openssl rand -hex 32`. To add or replace a machine later, give it the same file.
+# If the service has already run, its data must be deleted first: see "With the Debian package" in guide/cluster.md.
 listen-peer-urls: http://127.0.0.1:2380
 initial-advertise-peer-urls: http://127.0.0.1:2380
 initial-cluster: default=http://127.0.0.1:2380
@@ -64,8 +69,7 @@ auto-maintenance: true
 # Keep every committed change, so that you can restore the data of any point in time. The service may only write below
 # /var/lib/kvorum. To allow another directory, run `sudo systemctl edit kvorum` and add:
 #   [Service]
-#   ReadWritePaths=-/srv/kvorum-archive
-# For s3://BUCKET/PREFIX, put the AWS_ variables into /etc/kvorum/archive.env.
+#   ReadWritePaths=/srv/kvorum-archive
 #archive: /srv/kvorum-archive
 
 # Encrypt the archive with the first key in this file. Make one with `openssl rand -hex 32`, and keep a copy elsewhere.

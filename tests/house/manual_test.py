@@ -1,5 +1,6 @@
 """The manual as the packages install it: its links, and the sections that messages and alerts name."""
 
+import hashlib
 import pathlib
 import re
 import subprocess
@@ -14,7 +15,7 @@ INSTALLED = "share/doc/kvorum/manual/"
 
 # What released programs and alert rules send operators to. These lists only grow.
 RELEASED_HEADINGS = ("Disaster recovery", "Resolve a split brain", "Migration", "Repair", "Sizing and overload",
-                     "Recover from a lost majority", "When it needs you")
+                     "Recover from a lost majority", "When it needs you", "With the Debian package")
 RELEASED_ANCHORS = ("a-certificate-expires", "a-member-does-not-answer", "a-member-falls-behind", "a-members-data-is-damaged-or-lost",
                     "an-alarm-is-raised", "database-space-exceeded", "errors-that-clients-get", "history-conflict", "problem-codes",
                     "the-archive-is-behind", "the-cluster-is-paused", "the-disk-fills", "the-leader-changes-often",
@@ -31,6 +32,13 @@ def message_texts():
     for path in (*ROOT.glob("src/**/*.cc"), *ROOT.glob("src/**/*.h")):
         if not path.name.endswith("_test.cc"):
             yield re.sub(r'(?<!\\)"\s+"', "", read(path))
+
+
+class PackagedConfiguration(unittest.TestCase):
+    def test_the_file_is_the_released_one(self):
+        """After any change to this conffile, even in a comment, an unattended upgrade fails on each machine where the file was edited."""
+        self.assertEqual(hashlib.sha256((ROOT / "packaging/kvorum.yaml").read_bytes()).hexdigest(),
+                         "f3adbf062192f9a36b732eb2d1b5321e9565bc355549b38f7e3b37286ebaa728")
 
 
 class InstalledManual(unittest.TestCase):
