@@ -16,6 +16,8 @@ inline constexpr std::string_view kCaFile = "ca.pem";
 inline constexpr std::string_view kCaKeyFile = "ca.key";
 inline constexpr std::string_view kJoinSecretFile = "join.secret";
 inline constexpr std::string_view kPasswordFile = "root.password";
+/// A random ID, by which a script recognizes the machines that were set up from this folder.
+inline constexpr std::string_view kIdFile = "setup.id";
 inline constexpr std::string_view kConfigFile = "kvorum.yaml";
 inline constexpr std::string_view kCredentialsFile = "archive.env";
 inline constexpr std::string_view kPrometheusFile = "prometheus/prometheus.yml";

@@ -16,9 +16,9 @@ std::string SingleQuoted(const std::string& text) {
 
 std::string InstallScript(const Installation& installation) {
   std::string script(InstallFunctions());
-  script += "\ninstall_other_files() {\n";
+  script += "\nstage_other_files() {\n";
   for (const auto& [name, content] : installation.other_files)
-    script += fmt::format("  install_file {} {}\n", SingleQuoted(name), SingleQuoted(content));
+    script += fmt::format("  stage_file {} {}\n", SingleQuoted(name), SingleQuoted(content));
   script += "}\n\n";
   const auto assign = [&script](std::string_view variable, const std::string& value) {
     script += fmt::format("{}={}\n", variable, SingleQuoted(value));
@@ -27,8 +27,7 @@ std::string InstallScript(const Installation& installation) {
   assign("archive", installation.archive_directory);
   assign("config", installation.config);
   assign("context", installation.context);
-  assign("trusted_cas", installation.trusted_cas);
-  assign("join_secret", installation.join_secret);
+  assign("setup_id", installation.setup_id);
   // The shell reads this script from its standard input, so no command may read from there.
   return script + "\n{ main < /dev/null; }\n";
 }

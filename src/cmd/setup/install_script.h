@@ -12,8 +12,7 @@ struct Installation {
   std::string archive_directory{};  ///< empty without an archive, and for a bucket
   std::string config{};
   std::string context{};  ///< for the machine's user root
-  std::string trusted_cas{};
-  std::string join_secret{};
+  std::string setup_id{};
   std::vector<std::pair<std::string, std::string>> other_files{};  ///< names in /etc/kvorum, and contents
 };
 

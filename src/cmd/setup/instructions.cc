@@ -24,6 +24,7 @@ std::string Summary(const Request& request, const Outcome& outcome) {
                        folder);
   } else if (!outcome.machines.empty()) {
     text = fmt::format("Updated {}, and renewed all certificates.\n", folder);
+    for (const std::string& machine : outcome.added) text += fmt::format("Added the machine {}.\n", machine);
   }
   text += fmt::format("The new certificates are valid until {}.\n",
                       DateOf(std::min(outcome.expiry, outcome.ca_expiry)));

@@ -21,11 +21,12 @@ using enum Folder::Access;
 
 constexpr size_t kJoinSecretBytes = 32;
 constexpr size_t kPasswordBytes = 16;
+constexpr size_t kIdBytes = 16;
 /// No client can have this name, so the members' certificates carry no user's permissions.
 constexpr const char* kMemberCommonName = "Kvorum member";
 /// A running cluster depends on the contents of these files.
-constexpr std::string_view kIrreplaceableFiles[] = {kCaFile, kCaKeyFile, kJoinSecretFile, kPasswordFile,
-                                                    kConfigFile};
+constexpr std::string_view kIrreplaceableFiles[] = {kCaFile,       kCaKeyFile, kJoinSecretFile,
+                                                    kPasswordFile, kIdFile,    kConfigFile};
 
 constexpr std::string_view kCredentialsTemplate =
     R"(# The members' credentials for the archive's bucket. Machines with an instance role need none.
@@ -146,6 +147,8 @@ absl::StatusOr<cli::Contexts::Flags> PlanContext(const Request& request, Env& en
 }
 
 absl::Status CreateSecrets(const Folder& folder) {
+  KVORUM_ASSIGN_OR_RETURN(const std::string id, cli::GenerateSecret(kIdBytes));
+  KVORUM_RETURN_IF_ERROR(folder.WriteIfMissing(kIdFile, id + "\n", kPrivate));
   KVORUM_ASSIGN_OR_RETURN(const std::string join_secret, cli::GenerateSecret(kJoinSecretBytes));
   KVORUM_RETURN_IF_ERROR(folder.WriteIfMissing(kJoinSecretFile, join_secret + "\n", kPrivate));
   KVORUM_ASSIGN_OR_RETURN(const std::string password, cli::GenerateSecret(kPasswordBytes));
@@ -166,11 +169,14 @@ absl::StatusOr<std::string> ReadText(const Folder& folder, std::string_view name
 /// What all machines get.
 absl::StatusOr<Installation> CommonInstallation(const Folder& folder, const MemberConfig& config,
                                                 const Ca& ca) {
-  Installation common{.config = config.text(), .trusted_cas = ca.trusted};
+  Installation common{.config = config.text()};
   if (!config.archive().empty()) {
     KVORUM_ASSIGN_OR_RETURN(common.archive_directory, ArchiveDirectory(config.archive()));
   }
-  KVORUM_ASSIGN_OR_RETURN(common.join_secret, ReadText(folder, kJoinSecretFile));
+  KVORUM_ASSIGN_OR_RETURN(common.setup_id, ReadText(folder, kIdFile));
+  common.other_files.emplace_back(kCaFile, ca.trusted);
+  KVORUM_ASSIGN_OR_RETURN(std::string join_secret, ReadText(folder, kJoinSecretFile));
+  common.other_files.emplace_back(kJoinSecretFile, std::move(join_secret));
   KVORUM_ASSIGN_OR_RETURN(std::string password, ReadText(folder, kPasswordFile));
   common.other_files.emplace_back(kPasswordFile, password);
   for (const std::string_view name : kOptionalFiles) {
@@ -244,8 +250,11 @@ absl::Status WriteFiles(const Folder& folder, const Request& request, const Memb
       KVORUM_RETURN_IF_ERROR(folder.Remove(MachineStem(machine) + extension));
   }
   KVORUM_RETURN_IF_ERROR(folder.Write(kConfigFile, config.text(), kPrivate));
-  for (const std::string& machine : config.machines())
+  KVORUM_ASSIGN_OR_RETURN(const std::vector<std::string> earlier, folder.List(kMachinesFolder));
+  for (const std::string& machine : config.machines()) {
+    if (std::ranges::count(earlier, machine + ".sh") == 0) outcome.added.push_back(machine);
     KVORUM_RETURN_IF_ERROR(WriteMachine(folder, ca, machine, common));
+  }
   KVORUM_RETURN_IF_ERROR(Issue(folder, ca, std::string(kRootStem), "root", {}).status());
   KVORUM_ASSIGN_OR_RETURN(const std::vector<std::string> clients, AllClients(folder, request.clients));
   KVORUM_RETURN_IF_ERROR(IssueForClients(folder, ca, clients));
@@ -256,8 +265,6 @@ absl::Status WriteFiles(const Folder& folder, const Request& request, const Memb
   outcome.needs_credentials = request.archive && common.archive_directory.empty() && !credentials;
   if (outcome.needs_credentials)
     KVORUM_RETURN_IF_ERROR(folder.Write(kCredentialsFile, kCredentialsTemplate, kPrivate));
-  KVORUM_ASSIGN_OR_RETURN(const std::optional<std::string> job, folder.Find(kPrometheusFile));
-  outcome.is_new = !job;
   return WritePrometheus(folder, request.name, config.machines());
 }
 
@@ -283,6 +290,10 @@ absl::StatusOr<Outcome> SetUp(const Request& request, Env& env, const cli::Conte
     KVORUM_RETURN_IF_ERROR(IssueForClients(folder, ca, request.clients));
     return outcome;
   }
+  KVORUM_ASSIGN_OR_RETURN(const std::optional<std::string> job, folder.Find(kPrometheusFile));
+  KVORUM_ASSIGN_OR_RETURN(const std::optional<std::string> root,
+                          folder.Find(fmt::format("{}.pem", kRootStem)));
+  outcome.is_new = !job && !root;
   KVORUM_RETURN_IF_ERROR(WriteFiles(folder, request, config, ca, outcome));
   context["endpoints"] = ClientEndpoints(config.machines());
   KVORUM_RETURN_IF_ERROR(contexts.Write(request.name, context));

@@ -13,8 +13,9 @@ namespace kvorum::setup {
 
 /// What a run has done.
 struct Outcome {
-  bool is_new = false;                  ///< no earlier run had finished
+  bool is_new = false;                  ///< no earlier run had issued root's certificate
   std::vector<std::string> machines{};  ///< those whose scripts were written; none for --client alone
+  std::vector<std::string> added{};     ///< the machines that had no script
   bool has_clients = false;
   bool has_archive = false;
   bool needs_credentials = false;  ///< a template for a bucket's credentials was written

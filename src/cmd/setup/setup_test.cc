@@ -70,7 +70,7 @@ TEST(SetUp, IsCompletedAfterACrashAtEachFileAndKeepsItsSecrets) {
     env.Crash(kvorum::testing::FaultEnv::KeepEverything());
     const size_t known = kept.size();
     for (const char* const path :
-         {"/site/ca.key", "/site/ca.pem", "/site/join.secret", "/site/root.password"}) {
+         {"/site/ca.key", "/site/ca.pem", "/site/join.secret", "/site/root.password", "/site/setup.id"}) {
       if (!env.Exists(path).value_or(false)) continue;
       ASSERT_EQ(kept.emplace(path, env.Get(path)).first->second, env.Get(path)) << path;
     }

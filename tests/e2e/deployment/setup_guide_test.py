@@ -40,7 +40,8 @@ dpkg-deb --extract kvorum_*.deb /opt/kvorum
 ln -s /opt/kvorum/usr/bin/* /shared/prometheus /usr/local/bin
 runuser -u admin -- sh -ec 'mkdir ~/.ssh; ssh-keygen -q -t ed25519 -N "" -f ~/.ssh/id_ed25519
                             printf "StrictHostKeyChecking accept-new\\nLogLevel ERROR\\n" > ~/.ssh/config'
-cp ~admin/.ssh/id_ed25519.pub /shared/key && mv /shared/key /shared/key.pub
+cp ~admin/.ssh/id_ed25519.pub /shared/key
+mv /shared/key /shared/key.pub
 for n in $numbers; do until [ -e "/shared/ready$n" ]; do sleep 0.2; done; done
 cd ~admin
 runuser -u admin -- bash /shared/commands || { tail -n 15 .commands .answer; exit 1; }
@@ -131,7 +132,8 @@ for m in 10.0.0.11 10.0.0.12 10.0.0.13; do
   kvorumctl put leader "$m"
   eventually is_archived "$m"
   ssh "$m" sudo kvorumctl status | grep 'tolerates 1 failure'
-  [ -z "$(ssh "$m" sudo find /etc/kvorum /root/.config/kvorum -type f -perm /o=rwx ! -name '*.before-setup')" ]
+  ssh "$m" sudo find /etc/kvorum /root/.config/kvorum -type f -perm /o=rwx ! -name '*.before-setup' > public
+  [ ! -s public ]
   fails ssh "$m" sudo grep -rqF -e "$(sed -n 3p site/ca.key)" -e "$(sed -n 3p site/root.key)" /etc/kvorum
 done
 ssh 10.0.0.11 sudo kvorumutl verify /srv/archive
@@ -160,7 +162,8 @@ for m in 10.0.0.11 10.0.0.12 10.0.0.13; do
   openssl x509 -in presented | cmp - "site/machines/$m.pem"
 done
 touch stop; wait $writers
-[ "$(sort -u by-root by-web)" = OK ] && [ "$(wc -l < by-root)" -gt 10 ]
+[ "$(sort -u by-root by-web)" = OK ]
+[ "$(wc -l < by-root)" -gt 10 ]
 eventually grep -qx "$(($(wc -l < by-root) - 1))" watched
 processes | cmp - processes
 """
@@ -219,10 +222,10 @@ ssh 10.0.0.11 sudo sed -i 's/^10.0.0.11/127.0.1.1/' /etc/hosts  # as Debian's in
 kvorumutl setup --out 'my site' M11.Example.Test '[FD00:0::12]' 10.0.0.13 > printed
 
 ssh 10.0.0.13 kvorumctl put precious data
-fails_with 'data of another cluster' deliver 10.0.0.13
+fails_with 'not the setup.id' deliver 10.0.0.13
 ssh 10.0.0.13 kvorumctl get precious | grep data
 ssh 10.0.0.13 sudo systemctl stop kvorum
-fails_with 'data of another cluster' deliver 10.0.0.13
+fails_with 'not the setup.id' deliver 10.0.0.13
 ssh 10.0.0.13 sudo rm -r /var/lib/kvorum/member
 ssh fd00::12 sudo systemctl stop kvorum
 ssh fd00::12 sudo systemctl mask kvorum
@@ -233,8 +236,9 @@ eval "$(grep -E '^  (for|kvorumctl context)' printed)"
 eventually kvorumctl status fd00::12
 for m in $machines; do eventually kvorumctl status "$m"; ssh "$m" sudo kvorumctl put written "$m"; done
 
+fails_with 'was set up as 10.0.0.13' ssh 10.0.0.13 sudo sh < 'my site/machines/fd00::12.sh'
 kvorumutl setup --out other 10.0.0.13
-fails_with 'data of another cluster' ssh 10.0.0.13 sudo sh < other/machines/10.0.0.13.sh
+fails_with 'not the setup.id' ssh 10.0.0.13 sudo sh < other/machines/10.0.0.13.sh
 
 archive='/srv/50% of it'
 kvorumutl setup --out 'my site' --archive "$archive"
@@ -250,7 +254,7 @@ eventually is_clean
 eventually ssh 10.0.0.13 "sudo kvorumutl get '$archive' written"
 
 ssh 10.0.0.13 'sudo dpkg --purge kvorum && sudo dpkg --install /tmp/kvorum_*.deb'
-[ "$(deliver 10.0.0.13)" = '10.0.0.13: started' ]
+deliver 10.0.0.13 | grep -x '10.0.0.13: started'
 eventually kvorumctl status fd00::12
 
 echo 'log-levle: warn' >> 'my site/kvorum.yaml'
@@ -265,8 +269,65 @@ ssh 10.0.0.13 "echo 'zone: b' | sudo tee -a /etc/kvorum/kvorum.yaml"
 echo 'log-level: warn' >> 'my site/kvorum.yaml'
 echo 'AWS_REGION=mars-1' > 'my site/archive.env'
 kvorumutl setup --out 'my site'
-deliver 10.0.0.13 | grep 'was edited on this machine'
+for attempt in 1 2; do deliver 10.0.0.13 | grep 'was edited on this machine'; done
 ssh 10.0.0.13 sudo grep zone /etc/kvorum/kvorum.yaml
 ssh 10.0.0.13 "sudo mv '$archive' /srv/away && sudo systemctl restart kvorum"
 ssh 10.0.0.13 'sudo grep -a AWS_REGION=mars-1 /proc/$(sudo systemctl show --property MainPID --value kvorum)/environ' > /dev/null
+fails_with 'is missing. Mount its volume' deliver 10.0.0.13
 """)
+
+
+def test_a_script_leaves_a_member_able_to_start_on_its_own_data():
+    on_machines("""
+on() { ssh 10.0.0.11 "sudo sh -ec '$*'"; }
+deliver() { kvorumutl setup --out site "$@" > /dev/null; ssh 10.0.0.11 sudo sh < site/machines/10.0.0.11.sh; }
+files() { on 'cd /etc/kvorum; ls -A; sha256sum *'; }
+refused() { files > before; fails_with "$1" deliver "${@:2}"; files | cmp - before; }
+has_key() { eventually kvorumctl get precious | grep -x data; }
+kvorumutl setup --out site 10.0.0.11
+kvorumctl context use site
+
+on 'install -m 755 /bin/false /usr/local/bin/kvorum'  # like 1.0.0, this program lacks --check-config
+refused 'too old'
+on 'rm /usr/local/bin/kvorum; systemctl is-active kvorum'
+
+on 'install -d -o kvorum -m 700 /srv/wal; mkdir -p /etc/systemd/system/kvorum.service.d'
+printf '[Service]\\nReadWritePaths=/srv/wal\\n' | on 'cat > /etc/systemd/system/kvorum.service.d/wal.conf; systemctl daemon-reload'
+echo 'wal-dir: /srv/wal/member' >> site/kvorum.yaml
+aside=$(deliver | sed -n 's/.*single member to //p')
+on "test -d $aside/member"
+eventually kvorumctl put precious data
+
+# Without the ID, this member is like one that was made by hand with the same CA.
+on 'rm /etc/kvorum/setup.id'
+refused 'copy setup.id to /etc/kvorum'
+on 'cat > /etc/kvorum/setup.id' < site/setup.id
+
+cp site/join.secret good.secret
+echo short >> site/join.secret
+refused '/etc/kvorum/join.secret: secret 2'
+{ cat good.secret; openssl rand -hex 32; } > site/join.secret
+openssl req -x509 -newkey rsa:2048 -nodes -keyout new.key -subj /CN=ca -days 3650 >> site/ca.pem
+openssl rand -hex 16 > site/root.password
+deliver | grep 'sudo kvorumctl. fails here until'
+on 'cat /etc/kvorum/join.secret' | cmp - site/join.secret
+
+uid=$(on id -u kvorum)
+on 'systemctl stop kvorum'
+refused "keeps the UID $uid" --archive /srv/archive
+on 'systemctl start kvorum'
+has_key
+eventually on 'kvorumctl get precious'
+on "systemctl stop kvorum; chown -R --from=$uid 61079 /srv/wal"
+deliver
+on 'systemctl start kvorum'
+eventually on 'kvorumutl get /srv/archive precious | grep data'
+
+on 'echo "zone: a" >> /etc/kvorum/kvorum.yaml; systemctl stop kvorum; rm -r /var/lib/kvorum/member /srv/wal/member'
+echo 'restore-from: /srv/archive' >> site/kvorum.yaml
+for attempt in 1 2; do fails_with 'could bootstrap an empty cluster' deliver --archive /srv/archive/restored; done
+fails on 'systemctl is-active kvorum'
+on 'test ! -e /var/lib/kvorum/member; cd /etc/kvorum; echo "zone: a" >> kvorum.yaml.new; mv kvorum.yaml.new kvorum.yaml'
+deliver | grep started
+has_key
+""", (11,))

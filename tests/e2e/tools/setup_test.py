@@ -119,6 +119,8 @@ def test_later_runs_renew_add_and_remove_and_keep_everything_else(admin):
     context = yaml.safe_load((admin.home / ".config/kvorum/contexts/site.yaml").read_text())
     assert (context["endpoints"], context["command-timeout"]) == ("https://b:2379,https://c:2379", "9s")
     assert "no machine" in admin.refused("--remove", "b,c")
+    (admin.site / "prometheus/prometheus.yml").unlink()
+    assert admin.setup("--client", "web", "b", "d").startswith("Updated site, and renewed all certificates.\nAdded the machine d.\nThe new")
     assert "site/archive.env" in admin.setup("--archive", "s3://bucket/a #b")
     assert admin.settings()["archive"] == "s3://bucket/a #b"
 
@@ -126,7 +128,7 @@ def test_later_runs_renew_add_and_remove_and_keep_everything_else(admin):
 def test_a_damaged_folder_is_completed_or_refused(admin):
     admin.setup("a")
     before = admin.files()
-    for name in (*SECRETS, "kvorum.yaml"):
+    for name in (*SECRETS, "setup.id", "kvorum.yaml"):
         (admin.site / name).unlink()
         assert f"site/{name} is missing" in admin.refused("a")
         (admin.site / name).write_text("")
