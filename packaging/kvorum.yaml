@@ -69,7 +69,7 @@ auto-maintenance: true
 # Keep every committed change, so that you can restore the data of any point in time. The service may only write below
 # /var/lib/kvorum. To allow another directory, run `sudo systemctl edit kvorum` and add:
 #   [Service]
-#   ReadWritePaths=/srv/kvorum-archive
+#   ReadWritePaths=-/srv/kvorum-archive
 #archive: /srv/kvorum-archive
 
 # Encrypt the archive with the first key in this file. Make one with `openssl rand -hex 32`, and keep a copy elsewhere.

@@ -1,6 +1,5 @@
 """The manual as the packages install it: its links, and the sections that messages and alerts name."""
 
-import hashlib
 import pathlib
 import re
 import subprocess
@@ -32,13 +31,6 @@ def message_texts():
     for path in (*ROOT.glob("src/**/*.cc"), *ROOT.glob("src/**/*.h")):
         if not path.name.endswith("_test.cc"):
             yield re.sub(r'(?<!\\)"\s+"', "", read(path))
-
-
-class PackagedConfiguration(unittest.TestCase):
-    def test_the_file_is_the_released_one(self):
-        """After any change to this conffile, even in a comment, an unattended upgrade fails on each machine where the file was edited."""
-        self.assertEqual(hashlib.sha256((ROOT / "packaging/kvorum.yaml").read_bytes()).hexdigest(),
-                         "f3adbf062192f9a36b732eb2d1b5321e9565bc355549b38f7e3b37286ebaa728")
 
 
 class InstalledManual(unittest.TestCase):

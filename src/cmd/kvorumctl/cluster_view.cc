@@ -155,6 +155,17 @@ void AddSelfReports(const std::vector<MaybeView>& views, ClusterHealth& best) {
   }
 }
 
+/// In a view through etcd, a replica looks like a learner that waits for its promotion.
+void MarkReplicas(const std::vector<MaybeView>& views, ClusterHealth& best) {
+  for (const MaybeView& view : views) {
+    if (!view.ok() || !AreOfOneHistory(view->health, best) || !view->health.local.report.profile.is_replica)
+      continue;
+    for (health::MemberHealth& member : best.members) {
+      if (member.id == view->health.local.id && member.report) member.report->profile.is_replica = true;
+    }
+  }
+}
+
 /// Lists IDs, because names and addresses need a login, which needs a quorum.
 std::string MissingPeers(const Metrics& metrics) {
   const std::vector<std::string> own = metrics.LabelsOf("etcd_network_known_peers", "Local");
@@ -191,6 +202,7 @@ absl::StatusOr<ClusterView> ReadView(Session& session) {
     KeepBest(views, best);
     if (best->health.service() == ClusterHealth::Service::kUnknown) AddSelfReports(views, best->health);
   }
+  MarkReplicas(views, best->health);
   AddOtherHistories(views, *best);
   WarnOfOtherClusters(views, *best);
   return best;

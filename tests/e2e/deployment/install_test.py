@@ -253,6 +253,25 @@ sort written | comm -23 - kept > lost
 
 
 @pytest.mark.needs("bare_system")
+def test_an_edited_conffile_of_an_earlier_release_is_kept_without_a_question() -> None:
+    """Up to 1.0.0, kvorum.yaml was a conffile, with other content."""
+    run_script("""
+dpkg-deb --raw-extract kvorum_*.deb earlier
+{ cat earlier/usr/share/kvorum/kvorum.yaml; echo "# earlier"; } > earlier/etc/kvorum/kvorum.yaml
+echo /etc/kvorum/kvorum.yaml > earlier/DEBIAN/conffiles
+dpkg-deb -Znone --build earlier earlier.deb
+apt install ./earlier.deb
+echo "# mine" >> /etc/kvorum/kvorum.yaml
+apt install /files/newer/kvorum_*.deb < /dev/null
+dpkg-query --show kvorum | grep newer
+grep "# mine" /etc/kvorum/kvorum.yaml
+systemctl is-active kvorum
+apt purge kvorum
+[ ! -e /etc/kvorum ]
+""")
+
+
+@pytest.mark.needs("bare_system")
 def test_a_cluster_is_upgraded_without_an_error() -> None:
     """One machine after another, while clients write."""
     if reason := machine.refusal():
