@@ -1,5 +1,5 @@
 # The target `static_programs` links the programs' objects a second time, statically, into static/. The component `static`
-# installs them for the tarball. packaging/static_link.py puts archives in place of the shared libraries.
+# installs them, stripped, for the tarball. packaging/static_link.py puts archives in place of the shared libraries.
 
 set(folder ${PROJECT_BINARY_DIR}/static)
 set(script ${PROJECT_SOURCE_DIR}/packaging/static_link.py)
@@ -19,12 +19,19 @@ foreach(program kvorum kvorumctl kvorumutl)
   target_link_libraries(${target} PRIVATE static_runtime ${libraries} ${LIBCRYPTO_STATIC_LIBRARIES})
   target_link_options(${target} PRIVATE LINKER:--wrap=dlopen,-z,noexecstack,-z,now)
   set_target_properties(${target} PROPERTIES
-                        OUTPUT_NAME ${program} RUNTIME_OUTPUT_DIRECTORY ${folder} SKIP_BUILD_RPATH ON
+                        RUNTIME_OUTPUT_DIRECTORY ${folder} SKIP_BUILD_RPATH ON
                         CXX_LINKER_LAUNCHER "${KVORUM_PYTHON};-B;${script};link;${PROJECT_BINARY_DIR}"
                         LINK_DEPENDS "${folder}/libraries.stamp;${script}")
+  # With OUTPUT_NAME instead, ninja's target `kvorum` would mean the static program.
+  add_custom_command(TARGET ${target} POST_BUILD
+                     COMMAND ${CMAKE_COMMAND} -E create_hardlink $<TARGET_FILE:${target}> ${folder}/${program})
   add_dependencies(${target} static_libraries)
   add_dependencies(static_programs ${target})
-  install(TARGETS ${target} RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT static EXCLUDE_FROM_ALL)
+  install(CODE "set(bin \"\$ENV{DESTDIR}\${CMAKE_INSTALL_PREFIX}/${CMAKE_INSTALL_BINDIR}\")
+                file(MAKE_DIRECTORY \"\${bin}\")
+                execute_process(COMMAND \"${CMAKE_STRIP}\" -o \"\${bin}/${program}\" \"${folder}/${program}\" COMMAND_ERROR_IS_FATAL ANY)
+                file(CHMOD \"\${bin}/${program}\" PERMISSIONS OWNER_READ OWNER_WRITE OWNER_EXECUTE GROUP_READ GROUP_EXECUTE WORLD_READ WORLD_EXECUTE)"
+          COMPONENT static EXCLUDE_FROM_ALL)
 endforeach()
 install(DIRECTORY ${manual}/ DESTINATION ${CMAKE_INSTALL_DATADIR} COMPONENT static EXCLUDE_FROM_ALL)
 
