@@ -34,7 +34,7 @@ class Scripts(unittest.TestCase):
         self.assertEqual(sorted(self.root.rglob("*")), before)
 
     def test_the_format_check_needs_files_and_no_git(self):
-        for name in ("bench", "cmake", "examples", "include", "src", "tests"):
+        for name in ("bench", "cmake", "examples", "include", "packaging", "src", "tests"):
             (self.root / name).mkdir()
         self.assertIn("no C++ files", self.script("format", "--check").stderr)
         self.assertEqual(self.script("format", "--check").returncode, 1)
