@@ -6,10 +6,12 @@
 #include "base/check.h"
 #include "cmd/kvorum/adopt_shell.h"
 #include "cmd/kvorum/systemd_syntax.h"
+#include "fmt/format.h"
 
-extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
-  using namespace kvorum::cmd;
-  const std::string text(reinterpret_cast<const char*>(data), size);
+namespace kvorum::cmd {
+namespace {
+
+void ParseAsEverything(const std::string& text) {
   const auto lookup = [&text](const std::string&) { return text.substr(0, 16); };
   (void)ParseServiceSection(text);
   (void)StartedByShell({"sh", "-c", text}, lookup);
@@ -20,7 +22,15 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   std::string doubt;
   for (const auto& [name, value] : ParseEnvironmentFile(text, &doubt)) {
     if (value.find('\'') != std::string::npos) continue;
-    KVORUM_CHECK(ParseEnvironmentFile(name + "='" + value + "'\n", &doubt) == Variables({{name, value}}));
+    KVORUM_CHECK(ParseEnvironmentFile(fmt::format("{}='{}'\n", name, value), &doubt) ==
+                 Variables({{name, value}}));
   }
+}
+
+}  // namespace
+}  // namespace kvorum::cmd
+
+extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
+  kvorum::cmd::ParseAsEverything(std::string(reinterpret_cast<const char*>(data), size));
   return 0;
 }

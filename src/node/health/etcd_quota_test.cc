@@ -99,11 +99,13 @@ RC_GTEST_PROP(EtcdQuotaTest, NoAlarmComesFromALearnerOrFromAQuotaThatNobodyChose
   const QuotaBesideEtcd decided = mixed.Decide();
   if (decided.is_enforced) {
     RC_ASSERT(mixed.letters[0] == 'V');
-    RC_ASSERT(mixed.own_flag ? decided.bytes == mixed.own_flag
-                             : mixed.etcd_quota > 0 && decided.bytes >= mixed.etcd_quota);
+    const bool is_chosen = mixed.own_flag ? decided.bytes == mixed.own_flag
+                                          : mixed.etcd_quota > 0 && decided.bytes >= mixed.etcd_quota;
+    RC_ASSERT(is_chosen);
   }
   if (!decided.reason_to_stop.empty()) {
-    RC_ASSERT(mixed.in_use > decided.bytes && decided.bytes != mixed.etcd_quota);
+    RC_ASSERT(mixed.in_use > decided.bytes);
+    RC_ASSERT(decided.bytes != mixed.etcd_quota.value_or(0));
     RC_ASSERT(mixed.letters[0] == 'L' || mixed.letters == "VVV");
   }
 }

@@ -21,7 +21,7 @@ namespace {
 
 using Urls = std::vector<std::string>;
 
-absl::Status Refused(std::string text) { return absl::FailedPreconditionError(std::move(text)); }
+absl::Status Refused(const std::string& text) { return absl::FailedPreconditionError(text); }
 
 /// The peer URLs of every other member of --initial-cluster, sorted.
 Urls OtherUrls(const Options& options) {

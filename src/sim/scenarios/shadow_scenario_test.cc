@@ -48,7 +48,7 @@ class ShadowScenario : public ::testing::Test {
     return status->value_or(absl::DeadlineExceededError("no answer"));
   }
   void Promote() {
-    ASSERT_EQ(Await([this](auto done) {
+    ASSERT_EQ(Await([this](const auto& done) {
                 scene_.Leader().member()->membership().ChangeAsLeader(
                     raft::ConfChangeType::kAddNode, *shadow_.member()->cluster().Find(shadow_.id()),
                     scene_.Leader().member()->applied_index(),
@@ -65,13 +65,13 @@ class ShadowScenario : public ::testing::Test {
     etcdserverpb::AlarmRequest alarm;
     alarm.set_action(etcdserverpb::AlarmRequest::ACTIVATE);
     alarm.set_alarm(etcdserverpb::NOSPACE);
-    EXPECT_EQ(Await([&](auto done) {
+    EXPECT_EQ(Await([&](const auto& done) {
                 member.writes().ProposeOwn({RequestKind::kAlarm, alarm.SerializeAsString()},
                                            member::Leader::kAny,
                                            [done](const apply::Result& result) { done(result.status); });
               }),
               member::ShadowError());
-    EXPECT_EQ(Await([&](auto done) {
+    EXPECT_EQ(Await([&](const auto& done) {
                 member.membership().Remove(member.id(), MonotonicTime::max(),
                                            [done](const auto& members) { done(members.status()); });
               }).ok(),

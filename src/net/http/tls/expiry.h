@@ -12,7 +12,7 @@ namespace kvorum::http {
 struct Validity {
   /// Seconds since 1970. Certificates may end in the year 9999, which nanoseconds do not reach.
   std::chrono::sys_seconds end;
-  std::chrono::seconds lifetime;
+  std::chrono::seconds lifetime{0};
   auto operator<=>(const Validity&) const = default;
 };
 using ExpiryTime = std::optional<Validity>;
