@@ -178,9 +178,11 @@ install_context() {
 
 # A new member is ready only once the other machines have started, so only an immediate failure shows here.
 start_member() {
-  [ -e "$data/member" ] || [ ! -e "$etc/kvorum.yaml.new" ] ||
+  if [ ! -e "$data/member" ] && [ -e "$etc/kvorum.yaml.new" ]; then
+    systemctl disable --quiet kvorum
     fail "the member was not started: it has no data, and could bootstrap an empty cluster with the old settings." \
       "Merge $etc/kvorum.yaml.new into kvorum.yaml, delete kvorum.yaml.new, and run this script again."
+  fi
   systemctl enable --quiet kvorum
   systemctl restart --no-block kvorum
   sleep 1

@@ -122,9 +122,11 @@ void LearnerComparison::Compare(const absl::StatusOr<mvcc::HashResult>& answer) 
 }
 
 void LearnerComparison::Judge(const HashVerdict& verdict) {
-  if (verdict.kind == kEqual) has_mismatched_ = false;
-  // A difference counts when it is seen again. If the second attempt is skipped, a later round decides.
-  if (verdict.kind != kDifferent || std::exchange(has_mismatched_, true)) return End(verdict);
+  // Only an equal second answer refutes a difference. After a skip, a compaction may have removed the
+  // evidence.
+  if (round_.difference) return End(verdict.kind == kSkipped ? *round_.difference : verdict);
+  if (verdict.kind != kDifferent) return End(verdict);
+  round_.difference = verdict;
   parts_.executor->PostAfter(member_.options().election_timeout, [this] { AskVoter(); });
 }
 

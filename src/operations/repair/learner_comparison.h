@@ -27,7 +27,8 @@ class LearnerComparison {
     cluster::Member voter{};
     recovery::KvHash own{};
     int lagging_answers = 0;
-    std::chrono::nanoseconds cost{0};  ///< the time that the voter has taken to respond
+    std::optional<recovery::HashVerdict> difference{};  ///< the first answer, while the voter is asked again
+    std::chrono::nanoseconds cost{0};                   ///< the time that the voter has taken to respond
   };
 
   void Tick();
@@ -49,7 +50,6 @@ class LearnerComparison {
   const std::function<void()> make_due_;
 
   bool differs_ = false;
-  bool has_mismatched_ = false;          // since the last equal comparison
   std::optional<MonotonicTime> due_at_;  // empty before the first tick, and MonotonicTime::max() in a round
   MemberId previous_voter_;
   Round round_;
