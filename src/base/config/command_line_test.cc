@@ -126,7 +126,7 @@ TEST(ConfigHelp, StartsWithExamplesAndListsEverySubcommand) {
   for (const char* subcommand : {"adopt", "gateway start", "grpc-proxy start"})
     EXPECT_THAT(help, HasSubstr(fmt::format("\n  kvorum {} ", subcommand)));
   EXPECT_THAT(help, HasSubstr("bare IP addresses"));
-  EXPECT_THAT(help, HasSubstr("'member' or 'replica'"));
+  EXPECT_THAT(help, HasSubstr("'member', 'replica' or 'shadow'"));
 }
 
 TEST(ConfigHelp, WrapsAt100ColumnsWithoutLosingWords) {
