@@ -182,6 +182,7 @@ std::vector<Row> RowsOfMember() {
          for (MemberHealth& member : all.members) member.report->vitals->lacks_archive = true;
        },
        {"critical archive-stopped 0"}},
+      {"VVV", [](auto&, auto& m2) { m2.profile.is_shadow = true; }, {"critical shadow-promoted 2"}},
       {"VVV", [](auto&, auto& m2) { m2.vitals->is_v2_open = true; }, {"warning v2-open 2"}},
       {"VVV",
        [](auto& all, auto& m2) {

@@ -27,6 +27,7 @@ TEST(MemberOldToken, IsNotNeededForKvorumWithAVersionLimit) {
 TEST(MemberOldToken, FollowsTheClusterVersionForAnEtcdMemberThatHasNotResponded) {
   health::ClusterHealth health = ClusterFromLetters("VVd");
   health.members[2].is_kvorum = false;
+  health.members[2].client_urls = {"http://etcd:2379"};
   EXPECT_FALSE(NeedsOldTokens(health));
   health.version = "3.4.0";
   EXPECT_TRUE(NeedsOldTokens(health));
