@@ -183,7 +183,7 @@ def test_clients_work_throughout(new_cluster, release, method):
 AFTER_THE_GUIDE = """
 for i in 11 12 13; do [ "$(curl -s -o /dev/null -w '%{http_code}' "http://10.0.0.$i:2379/v2/keys/k" -X PUT)" = 404 ]; done
 etcdctl endpoint health --cluster
-[ "$(kvorumctl status | grep -c Kvorum)" = 3 ]
+kvorumctl status | grep "^All members run Kvorum"
 for i in 1 2 3; do join etcd "back$i" "10.0.0.$i"; leave "10.0.0.1$i"; done
 [ "$(etcdctl get greeting --print-value-only)" = hello ]
 """
