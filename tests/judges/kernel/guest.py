@@ -32,10 +32,6 @@ KERNEL_OPTIONS = (
 NO_WARNINGS_ABOUT_SPEED = {"warning-apply-duration": "1h", "warning-unary-request-duration": "1h"}
 
 
-class Violation(AssertionError):
-    """The service has failed, or has lost acknowledged writes."""
-
-
 def ip(arguments: str) -> None:
     subprocess.run(["ip", *arguments.split()], check=True)
 
@@ -156,9 +152,9 @@ class Guest:
         self.run(f"journalctl --sync; echo {marker} > /dev/console")
         cluster.wait_until(lambda: marker in self.console(start), f"the console of {self.name} is up to date", TIMEOUT_SECONDS)
 
-    def mount_data_disk(self, file_system: str, options: str = "defaults") -> None:
+    def mount_data_disk(self, file_system: str) -> None:
         """Stops the service, and moves its data directory to a new file system on the volatile disk."""
-        mount = f"mount -t {file_system} -o {options} /dev/vda /var/lib/kvorum"
+        mount = f"mount -t {file_system} /dev/vda /var/lib/kvorum"
         self.run(f"""systemctl stop kvorum
                      mkfs.{file_system} -q /dev/vda
                      echo '{mount}' >> /etc/set-up-devices
@@ -172,9 +168,9 @@ class Guest:
         self.run(f"""sed -E -i '/^({"|".join([*settings, *removed])}):/d' /etc/kvorum/kvorum.yaml
                      echo '{lines}' >> /etc/kvorum/kvorum.yaml; sync""")
 
-    def has_failed(self) -> bool:
-        """Whether systemd has reported a failure of the service, in any boot."""
-        return "kvorum.service: Failed with result" in self.console()
+    def has_failed(self, result: str = "") -> bool:
+        """Whether systemd has reported a failure of the service, in any boot. `result` is systemd's name for the cause."""
+        return f"kvorum.service: Failed with result '{result}" in self.console()
 
     def client(self) -> GuestClient:
         return GuestClient(self.address)
@@ -185,11 +181,10 @@ class Guest:
         return False
 
     def wait_until_serving(self) -> None:
-        """Errors: Violation unless the service gets there at its first attempt."""
+        """Fails unless the service gets there at its first attempt."""
         self.run("")
         cluster.wait_until(lambda: self.has_failed() or self.serves(), f"{self.name} serves", TIMEOUT_SECONDS)
-        if self.has_failed():
-            raise Violation(f"the service has failed on {self.name}")
+        assert not self.has_failed(), f"the service has failed on {self.name}"
 
     def metrics(self) -> dict[str, float]:
         """Those without labels."""

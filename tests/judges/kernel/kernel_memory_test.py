@@ -24,6 +24,10 @@ UPLOADS = 450  # of 1.3 MB as JSON
 REQUIRED_UPLOADS = 30
 
 
+class OutOfMemoryError(AssertionError):
+    """The kernel has killed the service at its memory limit."""
+
+
 def put(key, size):
     return {"key": cluster.text64(key), "value": cluster.text64(cluster.noise(size))}
 
@@ -68,22 +72,42 @@ async def run_storm(guest):
     return statuses, used_parts
 
 
-def test_the_service_survives_a_storm(new_guest):
+def limited_member(new_guest, settings):
     guest = new_guest()
     guest.mount_data_disk("ext4")
     # The server derives the time limit of a request from the election timeout.
-    guest.configure({"listen-client-urls": "http://0.0.0.0:2379", "election-timeout": 30000})
+    guest.configure({"listen-client-urls": "http://0.0.0.0:2379", "election-timeout": 30000} | settings)
     # On a busy host, an emulated thread under this load can take longer than the watchdog's 30 seconds for one round of its tasks.
     guest.run(f"""mkdir /etc/systemd/system/kvorum.service.d
                   printf '[Service]\\nMemoryMax={MEMORY_MAX_BYTES}\\nWatchdogSec=10min\\n' > /etc/systemd/system/kvorum.service.d/storm.conf
                   systemctl daemon-reload; systemctl start kvorum""")
     assert guest.run("stat --file-system --format=%T /sys/fs/cgroup") == "cgroup2fs"
-    assert guest.metrics()["kvorum_memory_budget_bytes"] == MEMORY_MAX_BYTES / 2
     with contextlib.closing(guest.client()) as client:
         for batch in range(20):
             client.call("kv/txn", {"success": [{"request_put": put(f"listed/{batch}/{number}", 10000)} for number in range(50)]}, TIMEOUT_SECONDS)
+    return guest
 
-    statuses, used_parts = asyncio.run(run_storm(guest))
+
+def judge_storm(guest):
+    """Returns the results of `run_storm`. A kill takes precedence over the errors that it causes for the clients."""
+    try:
+        return asyncio.run(run_storm(guest))
+    finally:
+        guest.drain_journal()
+        if guest.has_failed("oom-kill"):
+            raise OutOfMemoryError(guest.name)
+
+
+def test_a_server_with_too_large_a_budget_is_detected(new_guest):
+    guest = limited_member(new_guest, {"memory-budget-bytes": 16 * MEMORY_MAX_BYTES})
+    with pytest.raises(OutOfMemoryError):
+        judge_storm(guest)
+
+
+def test_the_service_survives_a_storm(new_guest):
+    guest = limited_member(new_guest, {})
+    assert guest.metrics()["kvorum_memory_budget_bytes"] == MEMORY_MAX_BYTES / 2
+    statuses, used_parts = judge_storm(guest)
     print(f"{dict(statuses)}; {len(used_parts)} observations; up to {max(used_parts):.0%} of the clients' memory in use; "
           f"memory.peak: {int(guest.run(f'cat {GROUP}/memory.peak')) >> 20} MiB")
     observe(guest)

@@ -9,7 +9,7 @@ import types
 from typing import NamedTuple
 
 import pytest
-from guest import TIMEOUT_SECONDS, Violation
+from guest import TIMEOUT_SECONDS
 
 import cluster
 
@@ -23,6 +23,10 @@ LISTENING = {"listen-client-urls": "http://0.0.0.0:2379"}
 FREQUENT_SNAPSHOTS = {"snapshot-count": 30, "snapshot-catchup-entries": 5}
 SLOW_ELECTIONS = {"heartbeat-interval": 500, "election-timeout": 5000}
 SLOW_COMPACTIONS = {"compaction-batch-limit": 10, "compaction-sleep-interval": "50ms"}
+
+
+class LostWritesError(AssertionError):
+    """A service that has started lacks acknowledged writes."""
 
 
 class Ledger:
@@ -57,7 +61,7 @@ class Ledger:
                 spans = {cluster.plain(kv["key"]): range(int(kv["create_revision"]), int(kv["mod_revision"]) + 1)
                          for kv in found.get("kvs", []) if cluster.plain(kv["value"]) == VALUE}
                 if lost := [key for key, revision in self.revisions.items() if revision not in spans.get(key, ())]:
-                    raise Violation(f"{guest.name} has lost {len(lost)} of {len(self.revisions)} acknowledged writes: {lost[:5]}")
+                    raise LostWritesError(f"{guest.name} has lost {len(lost)} of {len(self.revisions)} acknowledged writes: {lost[:5]}")
                 if self.compacted_revision:
                     with pytest.raises(cluster.Refused, match="has been compacted"):
                         client.call("kv/range", {"key": cluster.text64("any"), "revision": self.compacted_revision - 1}, TIMEOUT_SECONDS)
@@ -144,9 +148,9 @@ def cut_power(guests, when, lost_share=None):
         print(f"{guest.name} has lost power {when}, and with it {sectors} unflushed sectors", flush=True)
 
 
-def single_member(new_guest, file_system, settings, mount_options="defaults"):
+def single_member(new_guest, file_system, settings):
     guest = new_guest()
-    guest.mount_data_disk(file_system, mount_options)
+    guest.mount_data_disk(file_system)
     guest.configure(LISTENING | settings)
     guest.run("systemctl start kvorum; sync")
     guest.disk.flush_seconds = FLUSH_SECONDS
@@ -169,13 +173,14 @@ def test_a_single_member_survives(new_guest, file_system):
     pytest.param({"unsafe-no-fsync": "true"}, "defaults", id="a_server_that_does_not_sync_is_detected"),
     pytest.param({}, "barrier=0", id="a_file_system_that_does_not_flush_is_detected")])
 def test_a_power_cut_loses_data(new_guest, settings, mount_options):
-    """The first case loses the guest's page cache, and the second the disk's write cache."""
-    guest = single_member(new_guest, "ext4", settings, mount_options)
+    """The first case loses the guest's page cache, and the second the disk's write cache. A service that does not start proves no loss."""
+    guest = single_member(new_guest, "ext4", settings)
+    guest.run(f"mount -o remount,{mount_options} /var/lib/kvorum")  # the new data directory is durable by now
     ledger = Ledger(guest)
     with ledger.writing():
         cut_power([guest], "during writes", lost_share=1)
     guest.power_on()
-    with pytest.raises(Violation) as loss:
+    with pytest.raises(LostWritesError) as loss:
         ledger.check()
     print(loss.value)
 
