@@ -256,6 +256,8 @@ TEST_F(ConfigLoad, ChecksInEtcdsWords) {
             "cipher suites cannot be configured when only TLS1.3 is enabled");
   EXPECT_EQ(ErrorOf({"--peer-cert-allowed-cn=a,b", "--peer-cert-allowed-hostname=c"}),
             "AllowedCNs and AllowedHostnames are mutually exclusive (cns=[\"a\" \"b\"], hostnames=[\"c\"])");
+  EXPECT_THAT(ErrorOf({"--auto-tls", "--client-cert-allowed-cn=a", "--client-cert-allowed-hostname=c"}),
+              HasSubstr("mutually exclusive"));
   EXPECT_THAT(ErrorOf({"--peer-cert-allowed-cn=a", "--peer-auto-tls"}),
               HasSubstr("--peer-cert-allowed-cn needs certificates from a CA"));
   EXPECT_EQ(ErrorOf({"--initial-cluster=default=x"}),

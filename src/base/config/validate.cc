@@ -168,6 +168,8 @@ absl::Status CheckAllowedNames(const std::vector<std::string>& names, const std:
 }
 
 absl::Status CheckClientTls(const Config& config) {
+  KVORUM_RETURN_IF_ERROR(
+      CheckAllowedNames(config.client_cert_allowed_cn, config.client_cert_allowed_hostname));
   const bool has_cert = !config.cert_file.empty() || !config.key_file.empty() || config.auto_tls;
   if (has_cert) return absl::OkStatus();
   if (HasSecure(config.listen_metrics_urls)) {
@@ -181,7 +183,7 @@ absl::Status CheckClientTls(const Config& config) {
           url.Text()));
     }
   }
-  return CheckAllowedNames(config.client_cert_allowed_cn, config.client_cert_allowed_hostname);
+  return absl::OkStatus();
 }
 
 absl::Status CheckPeerTls(const Config& config) {
