@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "store/cluster/version.h"
 #include "store/settings/descriptors.h"
 #include "store/settings/quota_rules.h"
 
@@ -12,6 +13,8 @@ namespace {
 using settings::DescriptorOf;
 using settings::Origin;
 using settings::Settings;
+
+constexpr cluster::Version kFirstWithPrefixQuotas = {.major = 1, .minor = 1, .patch = 0};
 
 bool IsFresh(const MemberHealth& member) { return member.answers && !member.is_outdated; }
 
@@ -206,6 +209,9 @@ const MemberHealth* FindMemberWithoutPrefixQuotas(const ClusterHealth& health) {
   const auto found = std::ranges::find_if(health.members, [](const MemberHealth& member) {
     // A member that waits for its repair reports only its flags.
     if (member.is_waiting) return false;
+    // A member of 1.0.0 drops the profile's field when relaying a report, but keeps the version.
+    if (member.versions && cluster::ParseVersion(member.versions->kvorum) >= kFirstWithPrefixQuotas)
+      return false;
     if (member.report || member.last_profile) return !member.profile().enforces_prefix_quotas;
     return member.versions && member.versions->kvorum.empty();
   });

@@ -199,6 +199,12 @@ std::vector<Row> RowsOfMember() {
          m2.profile.enforces_prefix_quotas = false;
        },
        {"warning flag-differs 2"}},
+      {"VVV",
+       [](auto& all, auto&) {
+         all.members[0].versions->kvorum = "1.1.0";
+         all.members[0].report->vitals->prefix_quota_rules = 1;
+       },
+       {"warning flag-differs 2", "note mixed-versions 0"}},
   };
 }
 
