@@ -1,6 +1,7 @@
 #include "cmd/kvorum/adopt_command.h"
 
 #include <grp.h>
+#include <sys/auxv.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -65,6 +66,14 @@ constexpr std::string_view kVersionLimit = "ETCD_CLUSTER_VERSION_LIMIT";
 constexpr int kNothingToDo = 3;
 
 std::string Text(bootstrap::Release release) { return fmt::format("{}.{}", release.major, release.minor); }
+
+/// Keeps a link to a folder, such as /opt/kvorum/current, because an upgrade may change the link's target.
+std::string OwnPath() {
+  const auto* const called =
+      reinterpret_cast<const char*>(getauxval(AT_EXECFN));  // NOLINT(performance-no-int-to-ptr)
+  return std::filesystem::is_symlink(called) ? std::filesystem::read_symlink("/proc/self/exe")
+                                             : std::filesystem::absolute(called);
+}
 
 /// An etcd that is installed as a service, with the settings as Kvorum parses them.
 struct Etcd {
@@ -451,7 +460,7 @@ int RunAdoptCommand(const std::vector<std::string>& arguments) {
   std::vector<std::unique_ptr<LogSink>> sinks;
   sinks.push_back(NewDescriptorSink(STDERR_FILENO));
   JsonLogger logger({}, std::move(sinks));
-  return Run(std::filesystem::read_symlink("/proc/self/exe"), *flags, logger);
+  return Run(OwnPath(), *flags, logger);
 }
 
 }  // namespace kvorum::cmd

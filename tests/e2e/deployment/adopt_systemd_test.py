@@ -117,6 +117,15 @@ etcdctl get greeting | grep hello
 """)
 
 
+def test_the_service_keeps_a_link_to_the_folder_of_the_program():
+    run_script("""
+apt install etcd-server
+tar -xzf kvorum-*-linux-*.tar.gz -C /opt
+ln -s /opt/kvorum-* /opt/current
+PATH=/opt/current/bin:$PATH kvorum adopt | grep ExecStart=/opt/current/bin/kvorum
+""")
+
+
 def test_adopt_reports_only_a_service_that_runs():
     """As with kubespray, root runs etcd on a directory of the user etcd."""
     run_script("""
