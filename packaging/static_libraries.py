@@ -48,7 +48,8 @@ def curl(build: Build, source: Path) -> Path:
            "CURL_USE_LIBPSL", "CURL_USE_LIBSSH2", "CURL_ZLIB", "CURL_BROTLI", "CURL_ZSTD", "USE_LIBIDN2", "USE_NGHTTP2"]
     on = ["HTTP_ONLY", "CURL_USE_OPENSSL", *(f"CURL_DISABLE_{name}" for name in ("ALTSVC", "COOKIES", "DOH", "HSTS", "NETRC", "NTLM"))]
     cross = [] if build.root == Path("/") else [
-        "-DCMAKE_SYSTEM_NAME=Linux", f"-DCMAKE_SYSROOT={build.root}", f"-DCMAKE_LIBRARY_ARCHITECTURE={build.triplet}"]
+        "-DCMAKE_SYSTEM_NAME=Linux", f"-DCMAKE_SYSROOT={build.root}", f"-DCMAKE_LIBRARY_ARCHITECTURE={build.triplet}",
+        "-DHAVE_POLL_FINE=1"]  # a cross build cannot run curl's check, and would use select(), which fails from descriptor 1024
     quietly("env", f"PKG_CONFIG_SYSROOT_DIR={build.root}", f"PKG_CONFIG_LIBDIR={build.root / 'usr/lib' / build.triplet}/pkgconfig",
             "cmake", "-B", "out", "-G", "Ninja", f"-DCMAKE_C_COMPILER={build.triplet}-gcc", f"-DCMAKE_C_FLAGS={' '.join(FLAGS)}",
             "-DCURL_CA_BUNDLE=/etc/ssl/certs/ca-certificates.crt", "-DCURL_CA_PATH=/etc/ssl/certs", *cross,

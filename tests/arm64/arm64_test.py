@@ -10,6 +10,7 @@ from pathlib import Path
 
 import lists
 import pytest
+from bucket import Bucket
 from containers import Image, run
 from tool import Tool
 
@@ -95,6 +96,22 @@ def test_a_cluster_has_both_and_its_directories_move(qemu):
             assert all(member.client().prefix("k/") == values for member in members.members)
         assert len({one["HashKV"]["hash"] for one in json.loads(tool.run("endpoint", "hashkv", "-w", "json"))}) == 1
         assert not any(re.search(r"damaged|\bcorrupt\b(?!-)", member.log()) for member in members.members)
+
+
+def test_the_static_programs_restore_an_archive_of_amd64(tmp_path, new_cluster):
+    """Their libcurl and their checksums come from a separate build. The bucket's socket gets a descriptor that select() cannot watch."""
+    bucket = Bucket()
+    members = new_cluster(["kvorum"], flags=["--archive=s3://b/a"])
+    members.members[0].environment = bucket.variables()
+    values = {f"k/{size}": cluster.noise(size**2) for size in range(1, 60)}
+    client = members.start().any_client()
+    revision = max(client.put(key, value) for key, value in values.items())
+    cluster.wait_until(lambda: any(f"-{revision:016x}-" in name for name in bucket.objects.copy()), "the writes are archived")
+    with_many_descriptors = 'ulimit -n 4096; for _ in {1..1100}; do exec {unused}< /dev/null; done; exec "$@"'
+    output = run("env", *(f"{name}={value}" for name, value in bucket.variables().items()), "bash", "-ec", with_many_descriptors, "bash",
+                 "qemu-aarch64", BUILD / "static/kvorumutl", "restore", "s3://b/a", "--data-dir", tmp_path / "restored")
+    assert str(revision) in output, output
+    bucket.close()
 
 
 def test_the_files_of_a_release_are_for_it():
