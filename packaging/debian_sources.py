@@ -53,7 +53,8 @@ def download(source: str, version: str) -> Path:
                 run(*apt, "source", "--download-only", "--only-source", f"{source}={version}", cwd=folder)
             except subprocess.CalledProcessError:
                 sys.exit(f"{update.stderr}apt cannot download the source of {source} {version}. Mirrors keep only current versions: "
-                         f"upgrade the packages of {source}. For a cross build, remove {CACHE}/arm64-* and build/arm64.")
+                         f"upgrade the packages of {source}, or give `docker build` the flag --no-cache. "
+                         f"For a cross build, remove {CACHE}/arm64-* and build/arm64.")
 
     return cached(f"source-{source}-{version.split(':')[-1]}", fill)
 

@@ -9,6 +9,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
+#include "base/ca_bundles.h"
 #include "base/status.h"
 #include "fmt/format.h"
 
@@ -202,9 +203,7 @@ std::string Settings::CaFile() const {
   std::string chosen =
       Expanded(FirstOf({Get("AWS_CA_BUNDLE", "ca_bundle"), Variable({"SSL_CERT_FILE", "CURL_CA_BUNDLE"})}));
   if (!chosen.empty()) return chosen;
-  // The static programs' libcurl knows only Debian's path.
-  for (const char* path : {"/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.crt",
-                           "/etc/ssl/certs/ca-bundle.crt", "/etc/ssl/ca-bundle.pem", "/etc/ssl/cert.pem"}) {
+  for (const char* path : kCaBundles) {
     if (env_->Exists(path).value_or(false)) return path;
   }
   return "";

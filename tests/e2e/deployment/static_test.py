@@ -83,6 +83,7 @@ def test_the_tarball_has_the_names_of_etcd(release):
         files = {entry.name.partition("/")[2]: entry for entry in ours}
         for name in PROGRAMS:
             assert (release / name).read_bytes() == ours.extractfile(files["bin/" + name.replace("etcd", "kvorum")]).read()
+            assert (release / name.replace("etcd", "kvorum")).samefile(release / name)
             headers = run("readelf", "--wide", "--program-headers", "--dynamic", release / name)
             assert "INTERP" not in headers and "NEEDED" not in headers and "Position-Independent" in headers, headers
 
@@ -133,6 +134,22 @@ def test_a_bucket_is_reached_over_tls_with_the_cas_of_the_system(release, tmp_pa
         output = root.run("/etcdutl", "restore", "s3://b/a", "--data-dir=/restored", **variables)
         assert (root.path / "restored/member/snap").is_dir(), output
     bucket.close()
+
+
+@pytest.mark.parametrize("ca_file", ["usr/lib/ssl/cert.pem", "etc/pki/tls/certs/ca-bundle.crt", "etc/ssl/ca-bundle.pem"], ids="cas_in_{}".format)
+def test_a_member_is_verified_with_the_cas_of_the_system(release, tmp_path, new_cluster, ca_file):
+    root, authority = Root(tmp_path, release, "etcdctl"), Authority(str(tmp_path))
+    authority.make("member", "IP:127.0.0.1")
+    url = f"https://127.0.0.1:{cluster.free_port()}"
+    members = new_cluster(["kvorum"], flags=[f"--cert-file={authority.path('member.pem')}", f"--key-file={authority.path('member.key')}"])
+    members.members[0].flags.append(f"--listen-client-urls={url},http://{members.members[0].endpoint}")
+    members.start()
+    put = ("/etcdctl", f"--endpoints={url}", *cluster.LONG_TIMEOUTS, "put", "k", "v")
+    assert "unknown authority" in root.run(*put)
+    root.write(ca_file, Path(authority.path("ca.pem")).read_text())
+    assert root.run(*put) == "OK\n"
+    root.write("fips.cnf", ONLY_FIPS)
+    assert "OPENSSL_CONF" in root.run(*put, OPENSSL_CONF="/fips.cnf")
 
 
 def test_openssl_conf_applies(release, tmp_path):

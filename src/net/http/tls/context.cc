@@ -288,7 +288,10 @@ absl::StatusOr<SslContext::Loaded> SslContext::Load() const {
   Loaded loaded;
   loaded.context.reset(SSL_CTX_new(server ? TLS_server_method() : TLS_client_method()), &SSL_CTX_free);
   SSL_CTX* const context = loaded.context.get();
-  KVORUM_CHECK(context != nullptr, "OpenSSL: {}", LibraryErrorText());
+  if (context == nullptr) {
+    return absl::FailedPreconditionError(fmt::format(
+        "tls: {}; check OpenSSL's configuration, which OPENSSL_CONF may name", LibraryErrorText()));
+  }
   SSL_CTX_set_security_callback(context, &CheckSecurity);
   SSL_CTX_set_mode(context, SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER |
                                 SSL_MODE_RELEASE_BUFFERS);
