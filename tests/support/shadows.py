@@ -20,7 +20,7 @@ import cluster
 from cluster import text64, wait_until
 
 CORRUPTION_CHECKS = {
-    None: ["--experimental-initial-corrupt-check", "--experimental-corrupt-check-time=1s"],
+    "3.4": ["--experimental-initial-corrupt-check", "--experimental-corrupt-check-time=1s"],
     "3.5": ["--experimental-initial-corrupt-check", "--experimental-corrupt-check-time=1s", "--experimental-compact-hash-check-enabled",
             "--experimental-compact-hash-check-time=1s"],
 }
@@ -131,7 +131,7 @@ class Production(SecureCluster):
         self.authority.make("client", cn="")  # etcd's JSON gateway refuses a certificate with a name
         self.trust()
         for _ in range(3):
-            self.new_member("etcd", flags=CORRUPTION_CHECKS.get(cluster.ETCD_RELEASE, CURRENT_CHECKS))
+            self.new_member("etcd", flags=CORRUPTION_CHECKS.get(cluster.ETCD_RELEASE or "3.4", CURRENT_CHECKS))
 
     def open(self) -> Self:
         self.start()
