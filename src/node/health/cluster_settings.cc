@@ -1,9 +1,9 @@
 #include "node/health/cluster_settings.h"
 
 #include <algorithm>
+#include <string_view>
 #include <utility>
 
-#include "store/cluster/version.h"
 #include "store/settings/descriptors.h"
 #include "store/settings/quota_rules.h"
 
@@ -14,7 +14,9 @@ using settings::DescriptorOf;
 using settings::Origin;
 using settings::Settings;
 
-constexpr cluster::Version kFirstWithPrefixQuotas = {.major = 1, .minor = 1, .patch = 0};
+bool IsNewerThan1Point0(std::string_view release) {
+  return !release.empty() && !release.starts_with("0.") && !release.starts_with("1.0.");
+}
 
 bool IsFresh(const MemberHealth& member) { return member.answers && !member.is_outdated; }
 
@@ -210,8 +212,7 @@ const MemberHealth* FindMemberWithoutPrefixQuotas(const ClusterHealth& health) {
     // A member that waits for its repair reports only its flags.
     if (member.is_waiting) return false;
     // A member of 1.0.0 drops the profile's field when relaying a report, but keeps the version.
-    if (member.versions && cluster::ParseVersion(member.versions->kvorum) >= kFirstWithPrefixQuotas)
-      return false;
+    if (member.versions && IsNewerThan1Point0(member.versions->kvorum)) return false;
     if (member.report || member.last_profile) return !member.profile().enforces_prefix_quotas;
     return member.versions && member.versions->kvorum.empty();
   });
