@@ -120,7 +120,7 @@ etcdctl get greeting | grep hello
 def test_the_service_keeps_a_link_to_the_folder_of_the_program():
     run_script("""
 apt install etcd-server
-tar -xzf kvorum-*-linux-*.tar.gz -C /opt
+tar -xzf /files/kvorum-*-linux-*.tar.gz -C /opt
 ln -s /opt/kvorum-* /opt/current
 PATH=/opt/current/bin:$PATH kvorum adopt | grep ExecStart=/opt/current/bin/kvorum
 """)
