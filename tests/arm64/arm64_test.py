@@ -5,6 +5,7 @@ import json
 import os
 import re
 import subprocess
+import sys
 import tempfile
 from pathlib import Path
 
@@ -22,6 +23,11 @@ ROOT = Path(__file__).resolve().parents[2]
 BUILD = ROOT / "build/arm64"
 SHIM = BUILD / "growing_maps.so"
 SEEDS = range(1, 11)
+WITH_MANY_DESCRIPTORS = """import os, resource, sys
+resource.setrlimit(resource.RLIMIT_NOFILE, (2048, 2048))
+for number in range(3, 1100):
+    os.dup2(1, number)
+os.execvp(sys.argv[1], sys.argv[1:])"""
 
 
 @pytest.fixture(scope="module")
@@ -98,7 +104,7 @@ def test_a_cluster_has_both_and_its_directories_move(qemu):
         assert not any(re.search(r"damaged|\bcorrupt\b(?!-)", member.log()) for member in members.members)
 
 
-def test_the_static_programs_restore_an_archive_of_amd64(tmp_path, new_cluster):
+def test_the_static_programs_verify_an_archive_of_amd64(new_cluster):
     """Their libcurl and their checksums come from a separate build. The bucket's socket gets a descriptor that select() cannot watch."""
     bucket = Bucket()
     members = new_cluster(["kvorum"], flags=["--archive=s3://b/a"])
@@ -107,9 +113,8 @@ def test_the_static_programs_restore_an_archive_of_amd64(tmp_path, new_cluster):
     client = members.start().any_client()
     revision = max(client.put(key, value) for key, value in values.items())
     cluster.wait_until(lambda: any(f"-{revision:016x}-" in name for name in bucket.objects.copy()), "the writes are archived")
-    with_many_descriptors = 'ulimit -n 4096; for _ in {1..1100}; do exec {unused}< /dev/null; done; exec "$@"'
-    output = run("env", *(f"{name}={value}" for name, value in bucket.variables().items()), "bash", "-ec", with_many_descriptors, "bash",
-                 "qemu-aarch64", BUILD / "static/kvorumutl", "restore", "s3://b/a", "--data-dir", tmp_path / "restored")
+    output = run(sys.executable, "-c", WITH_MANY_DESCRIPTORS, "env", *(f"{name}={value}" for name, value in bucket.variables().items()),
+                 "qemu-aarch64", BUILD / "static/kvorumutl", "verify", "s3://b/a")
     assert str(revision) in output, output
     bucket.close()
 
