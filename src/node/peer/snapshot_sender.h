@@ -23,7 +23,7 @@ class SnapshotSender final : public http::ResponseSink, public std::enable_share
   /// Nothing is told any more.
   void Cancel();
   /// The peer may have started again. After a loss of power nothing ends the wait for its answer but TCP's
-  /// keepalive, a minute later, so that is given up. While there is more to send, sending finds it out.
+  /// keepalive, seconds later, so that is given up. While there is more to send, sending finds it out.
   void OnReconnected();
 
  private:

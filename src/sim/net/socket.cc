@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "net/http/io/tcp_keepalive.h"
 
 namespace kvorum::sim {
 namespace {
@@ -16,8 +17,7 @@ constexpr Instant kFirstRetransmission = 200'000'000;
 constexpr Instant kLastRetransmission = 120'000'000'000;
 constexpr Instant kFirstSynRetry = 1'000'000'000;
 constexpr std::chrono::seconds kConnectTimeout(127);
-/// As in http/io/byte_stream.cc.
-constexpr Instant kKeepAlive = 60'000'000'000;
+constexpr Instant kKeepalive = std::chrono::nanoseconds(http::kKeepaliveInterval).count();
 
 }  // namespace
 
@@ -184,7 +184,11 @@ void Socket::Vanish() {
   network_.scheduler_.After(kFirstRetransmission, [peer = peer_] {
     if (const std::shared_ptr<Socket> there = peer.lock(); there && !there->is_writable()) there->Send({});
   });
-  network_.scheduler_.After(kKeepAlive, [peer = peer_] {
+  // The keepalive probe is retransmitted like any segment, until the connection fails.
+  network_.scheduler_.After(kKeepalive, [peer = peer_] {
+    if (const std::shared_ptr<Socket> there = peer.lock(); there && there->is_open_) there->Send({});
+  });
+  network_.scheduler_.After((http::kKeepaliveProbes + 1) * kKeepalive, [peer = peer_] {
     if (const std::shared_ptr<Socket> there = peer.lock()) there->Break();
   });
 }

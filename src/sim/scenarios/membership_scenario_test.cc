@@ -92,6 +92,21 @@ TEST(MembershipScenario, AMemberThatWasRemovedDoesNotComeBackWithARestart) {
   }
 }
 
+// Without a membership, the restarted member opens no stream that would tell the leader of the restart.
+TEST(MembershipScenario, ANewMemberCatchesUpAfterAPowerCutDuringItsFirstSnapshot) {
+  for (Instant delay = 0; delay < 5 * kMillisecond; delay += kMillisecond / 4) {
+    Scene scene(ShortLogs());
+    PutMany(scene, scene.Leader(), 30);
+    Node& added = scene.Add(/*learner=*/true);
+    ASSERT_TRUE(added.Start().ok());
+    ASSERT_TRUE(scene.Until([&] { return scene.tap().snapshots() > 0; }));
+    scene.Let(delay);
+    added.Kill(/*power_cut=*/true);
+    ASSERT_TRUE(added.Start().ok());
+    ASSERT_TRUE(scene.Until([&] { return added.published(); }, 20 * kSecond)) << "after " << delay << " ns";
+  }
+}
+
 TEST(MembershipScenario, AGracefulStopRemovesNobody) {
   Scene scene;
   const std::vector<MemberId> ids = IdsOf(scene.nodes());

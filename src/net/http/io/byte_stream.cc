@@ -14,6 +14,7 @@
 #include "net/http/io/poller.h"
 #include "net/http/io/system_loop.h"
 #include "net/http/io/tcp_address.h"
+#include "net/http/io/tcp_keepalive.h"
 
 namespace kvorum::http {
 
@@ -22,11 +23,6 @@ namespace {
 /// Unsent bytes that the system may hold for a connection. More would only stand before a frame that is
 /// urgent, such as a watch event behind a large reply.
 constexpr int kUnsentBytes = 256 << 10;
-/// The other machine is asked whether it is there after so much silence, and counts as gone after a minute: a
-/// watch through a machine that lost its power would else wait for ever.
-constexpr int kSilenceSeconds = 30;
-constexpr int kProbeSeconds = 10;
-constexpr int kProbes = 3;
 
 class SocketStream final : public ByteStream, private Poller::Descriptor {
  public:
@@ -39,9 +35,10 @@ class SocketStream final : public ByteStream, private Poller::Descriptor {
       const int on = 1;
       setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
       setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof on);
-      setsockopt(fd, IPPROTO_TCP, TCP_KEEPIDLE, &kSilenceSeconds, sizeof kSilenceSeconds);
-      setsockopt(fd, IPPROTO_TCP, TCP_KEEPINTVL, &kProbeSeconds, sizeof kProbeSeconds);
-      setsockopt(fd, IPPROTO_TCP, TCP_KEEPCNT, &kProbes, sizeof kProbes);
+      const int seconds = kKeepaliveInterval.count();
+      setsockopt(fd, IPPROTO_TCP, TCP_KEEPIDLE, &seconds, sizeof seconds);
+      setsockopt(fd, IPPROTO_TCP, TCP_KEEPINTVL, &seconds, sizeof seconds);
+      setsockopt(fd, IPPROTO_TCP, TCP_KEEPCNT, &kKeepaliveProbes, sizeof kKeepaliveProbes);
       setsockopt(fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &kUnsentBytes, sizeof kUnsentBytes);
     }
     const int flags = fcntl(fd, F_GETFL);
