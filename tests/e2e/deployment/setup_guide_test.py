@@ -109,7 +109,8 @@ def check(commands):
 
 def follow(text, numbers):
     output = on_machines(documentation_test.commands(text), numbers)
-    missing = documented_output.first_missing(documented_output.lines_of(text), output)
+    # ssh forwards stdout and stderr independently, so a log line can follow a value that has no newline.
+    missing = documented_output.first_missing(documented_output.lines_of(text), output.replace('{"level":', '\n{"level":'))
     assert not missing, f"not printed: {missing}\n{output}"
     return output
 
