@@ -7,7 +7,7 @@ from collections.abc import Mapping
 
 RATES = (150, 500, 1000, 1500, 2000)
 SUSTAINED_SHARE = 0.95  # of the offered rate; a server that handles less has no point there
-DECADES = 3  # from 1 ms
+DECADES = range(-1, 4)  # the axis's marks, as powers of ten of a millisecond
 WIDTH, HEIGHT, LEFT, RIGHT, TOP, BOTTOM = 720, 360, 70, 600, 40, 305
 SERVERS = (("Kvorum", "#0b62a4"), ("etcd", "#c2410c"))
 
@@ -23,7 +23,8 @@ def x_of(rate: float) -> float:
 
 
 def y_of(milliseconds: float) -> float:
-    return BOTTOM - (BOTTOM - TOP) * min(max(math.log10(milliseconds), 0), DECADES) / DECADES
+    share = (math.log10(milliseconds) - DECADES[0]) / (DECADES[-1] - DECADES[0])
+    return BOTTOM - (BOTTOM - TOP) * min(max(share, 0), 1)
 
 
 def text(x: float, y: float, content: str, anchor: str = "middle", colour: str = "#333") -> str:
@@ -33,7 +34,7 @@ def text(x: float, y: float, content: str, anchor: str = "middle", colour: str =
 def axes() -> list[str]:
     parts = [text(LEFT, 22, "Write latency under the Kubernetes load. Rates that a server cannot sustain are left out.", "start"),
              text((LEFT + RIGHT) / 2, HEIGHT - 12, "offered writes per second")]
-    for milliseconds in (10**decade for decade in range(DECADES + 1)):
+    for milliseconds in (10**decade for decade in DECADES):
         y = y_of(milliseconds)
         parts += [f'<path d="M{LEFT} {y:.0f}H{RIGHT}" stroke="#ddd"/>', text(LEFT - 8, y + 4, f"{milliseconds:,} ms", "end")]
     return parts + [text(x_of(rate), BOTTOM + 20, f"{rate:,}") for rate in RATES]
