@@ -17,10 +17,12 @@ kvorum_test(grpc_proxy_watch_test WAITS
   SRCS grpc_proxy_watch_test.cc
   LIBS kvorum_test_support kvorum_base kvorum_http kvorum_grpc kvorum_proto)
 
-# Replaces operator new, and is therefore a program of its own.
-kvorum_test(watch_growth_test UNSANITIZED PART overload
-  SRCS overload/watch_growth_test.cc
-  LIBS kvorum_api_v3 kvorum_api_gateway kvorum_proxy_grpc)
+# Replaces operator new, as the sanitizers do, and is therefore a program of its own.
+if(NOT KVORUM_SANITIZE)
+  kvorum_test(watch_growth_test PART overload
+    SRCS overload/watch_growth_test.cc
+    LIBS kvorum_api_v3 kvorum_api_gateway kvorum_proxy_grpc)
+endif()
 
 # Database files and data directories, to etcd and from it.
 kvorum_test(interop_test WAITS UNSANITIZED
