@@ -1,5 +1,6 @@
 #include "server/settings.h"
 
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <algorithm>
 #include <filesystem>
@@ -20,6 +21,19 @@ constexpr int64_t kDefaultQuotaBytes = int64_t{2} << 30;
 /// The maximum size of a database without a quota.
 constexpr uint64_t kUnlimitedMapBytes = uint64_t{1} << 42;
 constexpr uint64_t kMaxTokenSeconds = uint64_t{100} * 365 * 24 * 3600;
+
+bool HasAddressSpace(uint64_t bytes) {
+  void* const region = ::mmap(nullptr, bytes, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
+  return region != MAP_FAILED && ::munmap(region, bytes) == 0;
+}
+
+/// Some arm64 kernels give a process only 512 GiB. A defragmentation maps a second file, and locking a file
+/// in memory maps that file again.
+uint64_t LargestMapBytes() {
+  uint64_t bytes = kUnlimitedMapBytes;
+  while (bytes > backend::LmdbOptions::kUsualMapBytes && !HasAddressSpace(4 * bytes)) bytes /= 2;
+  return bytes;
+}
 
 size_t MaxLearners(const config::Config& config) {
   return static_cast<size_t>(std::max<int64_t>(config.max_learners, 0));
@@ -213,7 +227,10 @@ std::string WithNoteOnFlags(const config::Config& config, const std::string& mes
 uint64_t MapSize(const config::Config& config) {
   static_assert(4 * settings::kAlwaysMappedQuota == backend::LmdbOptions::kUsualMapBytes);
   const int64_t quota = OrDefault(config.quota_backend_bytes, kDefaultQuotaBytes);
-  if (quota < 0) return kUnlimitedMapBytes;
+  if (quota < 0) {
+    static const uint64_t kLargest = LargestMapBytes();  // once, before the database takes its share
+    return kLargest;
+  }
   // The file may be twice the size that counts towards the quota, and a full database must still be compacted
   // and defragmented.
   const uint64_t wanted = std::min(4 * static_cast<uint64_t>(quota), kUnlimitedMapBytes);

@@ -17,6 +17,16 @@ def test_a_start_without_enough_address_space_says_so(new_cluster):
     assert member.wait() == 1 and "64 GiB of address space" in member.log().splitlines()[-1]
 
 
+def test_a_small_address_space_is_enough_without_a_quota(new_cluster):
+    members = new_cluster(["kvorum"], ["--quota-backend-bytes=-1"])
+    member = members.members[0]
+    member.preexec = lambda: resource.setrlimit(resource.RLIMIT_AS, (512 << 30, 512 << 30))  # as with 39-bit addresses
+    members.start()
+    member.client().put("k", "v")
+    assert ctl(member, "defrag").returncode == 0
+    assert member.client().get("k") == "v"
+
+
 def test_a_member_that_has_moved_says_how_to_tell_the_cluster(new_cluster):
     members = new_cluster(["kvorum"])
     member = members.start().members[0]
