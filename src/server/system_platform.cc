@@ -140,6 +140,7 @@ Platform::Network SystemPlatform::OpenNetwork(const bootstrap::Prepared& prepare
   options.local = prepared.start.id;
   options.cluster = prepared.start.cluster_id;
   options.advertise_peer_urls = config::Texts(config_.initial_advertise_peer_urls);
+  options.has_join = !config_.join.empty();
   options.dial_timeout = DialTimeout(config_);
   options.tls = parts_.peer_tls;
   options.snap_dir = prepared.layout.snap_dir;

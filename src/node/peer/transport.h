@@ -26,6 +26,7 @@ struct TransportOptions {
   MemberId local;
   ClusterId cluster;
   std::vector<std::string> advertise_peer_urls;
+  bool has_join = false;  ///< the member was started with --join, and so expects autopilot
   /// 1 s and the election timeout.
   std::chrono::nanoseconds dial_timeout = std::chrono::seconds(2);
   std::shared_ptr<const http::TlsContext> tls;  ///< for URLs of https; null: as the system trusts

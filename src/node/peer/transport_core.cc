@@ -403,8 +403,8 @@ void TransportCore::OnRefused(raft::NodeId remote, raft::NodeId sender, const st
   if (who.empty()) return;
   client().CloseIdle(url);
   // A new member may have its predecessor's address. Autopilot also corrects the URLs of members that move.
-  if (who == kAnotherMember && (std::ranges::count(options_.advertise_peer_urls, url) > 0 ||
-                                cluster_->abilities_in_use().contains(cluster::kAutopilot)))
+  if (who == kAnotherMember &&
+      (options_.has_join || std::ranges::count(options_.advertise_peer_urls, url) > 0))
     return;
   const MonotonicTime now = loop().clock().Now();
   absl::erase_if(wrong_address_logged_at_,
