@@ -93,8 +93,8 @@ StateObserver::Hooks MemberImpl::HooksOfState() {
             if (ready_.load() && !is_shadow()) digests_.Take(index);
           },
       .on_v2_time =
-          [this](raft::Index index, WallTime time) {
-            if (!shared_->is_leader()) v2_clock_.Follow(index, time);
+          [this](const raft::Entry& entry, WallTime time) {
+            if (!shared_->is_leader()) v2_clock_.Follow(entry, raft::Term(shared_->term.load()), time);
           },
       .on_quota_exceeded = [this] { RaiseNoSpace(); }};
 }

@@ -18,7 +18,7 @@ class StateObserver final : public apply::Observer {
     std::function<void()> on_cluster_change;  ///< of members, their capabilities, or the version
     std::function<void()> on_compaction;
     std::function<void(uint64_t index)> on_digest_request;
-    std::function<void(raft::Index, WallTime)> on_v2_time;
+    std::function<void(const raft::Entry&, WallTime)> on_v2_time;
     std::function<void()> on_quota_exceeded;  ///< on any thread
   };
   /// `transport` is null if there are no other members.
@@ -56,7 +56,7 @@ class StateObserver final : public apply::Observer {
   void OnRemoved() override { hooks_.on_removed(); }
   void OnCompaction() override { hooks_.on_compaction(); }
   void OnDigestRequest(uint64_t index) override { hooks_.on_digest_request(index); }
-  void OnV2Time(raft::Index index, WallTime time) override { hooks_.on_v2_time(index, time); }
+  void OnV2Time(const raft::Entry& entry, WallTime time) override { hooks_.on_v2_time(entry, time); }
   void OnQuotaExceeded() override { hooks_.on_quota_exceeded(); }
 
  private:

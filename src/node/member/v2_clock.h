@@ -44,11 +44,12 @@ class V2Clock final : public Clock {
 
   /// Ignores the times in entries up to `last`, which predate this process by an unknown amount.
   void BeginBehind(raft::Index last) { last_at_start_ = last; }
-  /// Adopts the leader's time from the entry at `index`. The entry may have waited long for a quorum, so the
-  /// clock moves back at no more than twice a leader's correction rate. The first call prefers the local wall
-  /// clock if that is only slightly ahead.
-  void Follow(raft::Index index, WallTime time) {
-    if (index <= last_at_start_) return;
+  /// Adopts the leader's time from `entry`. The entry may have waited long for a quorum, so the clock moves
+  /// back at no more than twice a leader's correction rate. The first time has no such bound, so it must come
+  /// from the current term: an earlier entry may predate an outage. The local wall clock is preferred to the
+  /// first time if that clock is only slightly ahead.
+  void Follow(const raft::Entry& entry, raft::Term current_term, WallTime time) {
+    if (entry.index <= last_at_start_ || (!followed_at_ && entry.term < current_term)) return;
     const MonotonicTime now = clock_.Now();
     if (followed_at_) {
       time = std::max(time, WallNow() - (now - *followed_at_) / 10);

@@ -63,6 +63,52 @@ TEST(ClockScenario, AKeyOfTheV2ApiEndsInItsTimeWhereverClocksAreSet) {
   ASSERT_TRUE(scene.Until([&] { return !HasV2(follower, "/1/first"); }, 12 * kSecond));
 }
 
+/// A follower misses some entries with the leader's time, and receives them after all members were down.
+/// Returns that follower as soon as it serves clients. All wall clocks are correct.
+Node& CatchUpAfterAnOutage(Scene& scene, Instant outage) {
+  Node& follower = scene.Other(scene.Leader());
+  follower.Kill(false);
+  scene.Let(2 * kSecond);
+  for (Node* node : scene.nodes()) {
+    if (node->up()) node->Kill(false);
+  }
+  scene.Let(outage);
+  for (Node* node : scene.nodes()) EXPECT_TRUE(node->Start().ok());
+  EXPECT_TRUE(scene.Until([&] { return follower.ready(); }));
+  return follower;
+}
+
+TEST(ClockScenario, AV2KeyThatIsWrittenRightAfterAnOutageKeepsItsTtl) {
+  for (const Instant outage : {10 * kSecond, 100 * kSecond, kHour}) {
+    SCOPED_TRACE(outage / kSecond);
+    Scene scene;
+    PutV2(scene, scene.Leader(), "/1/before", 7'200);
+    Node& follower = CatchUpAfterAnOutage(scene, outage);
+    PutV2(scene, follower, "/1/after", 10);
+    scene.Let(9 * kSecond);
+    EXPECT_TRUE(HasV2(follower, "/1/after"));
+    scene.Let(kSecond + kMaxExpiryDelay);
+    EXPECT_FALSE(HasV2(follower, "/1/after"));
+  }
+}
+
+TEST(ClockScenario, AV2KeyExpiresOnTimeAfterAnOutageAndALeadershipTransfer) {
+  for (const Instant outage : {10 * kSecond, 100 * kSecond, kHour}) {
+    SCOPED_TRACE(outage / kSecond);
+    Scene scene;
+    PutV2(scene, scene.Leader(), "/1/before", outage / kSecond + 30);
+    const Instant due = scene.scheduler().now() + outage + 30 * kSecond;
+    Node& follower = CatchUpAfterAnOutage(scene, outage);
+    scene.Leader().member()->membership().MoveLeader(follower.id(), MonotonicTime::max(),
+                                                     [](const absl::Status&) {});
+    ASSERT_TRUE(scene.Until([&] { return follower.member()->status().is_leader; }));
+    scene.Let(due - kSecond - scene.scheduler().now());
+    EXPECT_TRUE(HasV2(follower, "/1/before"));
+    scene.Let(kSecond + kMaxExpiryDelay);
+    EXPECT_FALSE(HasV2(follower, "/1/before"));
+  }
+}
+
 /// Whether a lease of 10 s is there after 7 s, and gone after 13, on machines whose clocks were set.
 bool ALeaseEndsInItsTime() {
   Scene scene;

@@ -57,7 +57,7 @@ absl::StatusOr<EntryApplier::Outcome> EntryApplier::ApplyV2(const raft::Entry& e
                                                             IsAwaited is_awaited) {
   KVORUM_RETURN_IF_ERROR(requests_.ApplyMembershipPut(request));
   if (request.method == "SYNC") {
-    state_.observer().OnV2Time(entry.index, WallTime(std::chrono::nanoseconds(request.time)));
+    state_.observer().OnV2Time(entry, WallTime(std::chrono::nanoseconds(request.time)));
   }
   v2store::Result done = state_.v2().Apply(request);
   Outcome outcome{.kind = kV2Kind, .result = {}, .for_core = std::nullopt};

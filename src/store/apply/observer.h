@@ -31,8 +31,8 @@ class Observer {
   virtual void OnCompaction() {}
   /// See DigestRequest.
   virtual void OnDigestRequest(uint64_t /*index*/) {}
-  /// The entry at `index` contains the leader's time, by which v2 keys expire.
-  virtual void OnV2Time(raft::Index /*index*/, WallTime /*time*/) {}
+  /// The entry contains the leader's time, by which v2 keys expire.
+  virtual void OnV2Time(const raft::Entry& /*entry*/, WallTime /*time*/) {}
   /// The observer must propose the NOSPACE alarm. Called on any thread, once until Quota::RaiseEnded.
   virtual void OnQuotaExceeded() {}
 };
