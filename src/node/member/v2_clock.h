@@ -52,7 +52,7 @@ class V2Clock final : public Clock {
     if (entry.index <= last_at_start_ || (!followed_at_ && entry.term < current_term)) return;
     const MonotonicTime now = clock_.Now();
     if (followed_at_) {
-      time = std::max(time, WallNow() - (now - *followed_at_) / 10);
+      time = std::max(time, WallNow() - std::min((now - *followed_at_) / 10, kMaxStepBack));
     } else if (const auto ahead = clock_.WallNow() - time; ahead > ahead.zero() && ahead < kMaxEntryDelay) {
       time += ahead;
     }
@@ -64,6 +64,8 @@ class V2Clock final : public Clock {
   static constexpr int64_t kAsWallClock = INT64_MIN;
   /// The longest plausible delay of an entry. A wall clock that is further ahead counts as wrong.
   static constexpr std::chrono::minutes kMaxEntryDelay{1};
+  /// Bounds the step after an outage, when the next entry is as old as the outage was long.
+  static constexpr std::chrono::nanoseconds kMaxStepBack = std::chrono::milliseconds(100);
 
   void Set(WallTime now) {
     ahead_.store((now.time_since_epoch() - clock_.Now().time_since_epoch()).count(),

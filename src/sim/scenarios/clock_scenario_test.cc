@@ -1,5 +1,6 @@
 #include <memory>
 #include <string>
+#include <tuple>
 #include <variant>
 
 #include "gtest/gtest.h"
@@ -63,51 +64,60 @@ TEST(ClockScenario, AKeyOfTheV2ApiEndsInItsTimeWhereverClocksAreSet) {
   ASSERT_TRUE(scene.Until([&] { return !HasV2(follower, "/1/first"); }, 12 * kSecond));
 }
 
-/// A follower misses some entries with the leader's time, and receives them after all members were down.
-/// Returns that follower as soon as it serves clients. All wall clocks are correct.
-Node& CatchUpAfterAnOutage(Scene& scene, Instant outage) {
-  Node& follower = scene.Other(scene.Leader());
-  follower.Kill(false);
-  scene.Let(2 * kSecond);
-  for (Node* node : scene.nodes()) {
-    if (node->up()) node->Kill(false);
+/// A follower misses some entries with the leader's time, and receives them after the other members were
+/// down. All wall clocks are correct. The parameters are the seconds of the outage, and whether the follower
+/// restarts.
+class V2OutageScenario : public ::testing::TestWithParam<std::tuple<int64_t, bool>> {
+ protected:
+  static int64_t outage_seconds() { return std::get<0>(GetParam()); }
+
+  /// Returns the follower as soon as it has caught up.
+  Node& CatchUpAfterTheOutage() {
+    Node& follower = scene_.Other(scene_.Leader());
+    scene_.Let(2 * kSecond);
+    scene_.CutOff(follower);
+    scene_.Put(scene_.Leader(), "missed", "v");
+    scene_.Let(2 * kSecond);
+    for (Node* node : scene_.nodes()) {
+      if (node != &follower || std::get<1>(GetParam())) node->Kill(false);
+    }
+    scene_.Let(outage_seconds() * kSecond);
+    scene_.network().HealAll();
+    for (Node* node : scene_.nodes()) EXPECT_TRUE(node->up() || node->Start().ok());
+    EXPECT_TRUE(scene_.Until([&] { return follower.ready(); }));
+    EXPECT_EQ(scene_.Get(follower, "missed"), "v");
+    return follower;
   }
-  scene.Let(outage);
-  for (Node* node : scene.nodes()) EXPECT_TRUE(node->Start().ok());
-  EXPECT_TRUE(scene.Until([&] { return follower.ready(); }));
-  return follower;
+
+  Scene scene_;
+};
+
+TEST_P(V2OutageScenario, AKeyThatIsWrittenRightAfterwardsKeepsItsTtl) {
+  PutV2(scene_, scene_.Leader(), "/1/before", 7'200);
+  Node& follower = CatchUpAfterTheOutage();
+  PutV2(scene_, follower, "/1/after", 10);
+  scene_.Let(9 * kSecond);
+  EXPECT_TRUE(HasV2(follower, "/1/after"));
+  scene_.Let(kSecond + kMaxExpiryDelay);
+  EXPECT_FALSE(HasV2(follower, "/1/after"));
 }
 
-TEST(ClockScenario, AV2KeyThatIsWrittenRightAfterAnOutageKeepsItsTtl) {
-  for (const Instant outage : {10 * kSecond, 100 * kSecond, kHour}) {
-    SCOPED_TRACE(outage / kSecond);
-    Scene scene;
-    PutV2(scene, scene.Leader(), "/1/before", 7'200);
-    Node& follower = CatchUpAfterAnOutage(scene, outage);
-    PutV2(scene, follower, "/1/after", 10);
-    scene.Let(9 * kSecond);
-    EXPECT_TRUE(HasV2(follower, "/1/after"));
-    scene.Let(kSecond + kMaxExpiryDelay);
-    EXPECT_FALSE(HasV2(follower, "/1/after"));
-  }
+TEST_P(V2OutageScenario, AKeyExpiresOnTimeIfTheFollowerBecomesLeader) {
+  const int64_t ttl_seconds = outage_seconds() + 30;
+  PutV2(scene_, scene_.Leader(), "/1/before", ttl_seconds);
+  const Instant due = scene_.scheduler().now() + ttl_seconds * kSecond;
+  Node& follower = CatchUpAfterTheOutage();
+  scene_.Leader().member()->membership().MoveLeader(follower.id(), MonotonicTime::max(),
+                                                    [](const absl::Status&) {});
+  ASSERT_TRUE(scene_.Until([&] { return follower.member()->status().is_leader; }));
+  scene_.Let(due - kSecond - scene_.scheduler().now());
+  EXPECT_TRUE(HasV2(follower, "/1/before"));
+  scene_.Let(kSecond + kMaxExpiryDelay);
+  EXPECT_FALSE(HasV2(follower, "/1/before"));
 }
 
-TEST(ClockScenario, AV2KeyExpiresOnTimeAfterAnOutageAndALeadershipTransfer) {
-  for (const Instant outage : {10 * kSecond, 100 * kSecond, kHour}) {
-    SCOPED_TRACE(outage / kSecond);
-    Scene scene;
-    PutV2(scene, scene.Leader(), "/1/before", outage / kSecond + 30);
-    const Instant due = scene.scheduler().now() + outage + 30 * kSecond;
-    Node& follower = CatchUpAfterAnOutage(scene, outage);
-    scene.Leader().member()->membership().MoveLeader(follower.id(), MonotonicTime::max(),
-                                                     [](const absl::Status&) {});
-    ASSERT_TRUE(scene.Until([&] { return follower.member()->status().is_leader; }));
-    scene.Let(due - kSecond - scene.scheduler().now());
-    EXPECT_TRUE(HasV2(follower, "/1/before"));
-    scene.Let(kSecond + kMaxExpiryDelay);
-    EXPECT_FALSE(HasV2(follower, "/1/before"));
-  }
-}
+INSTANTIATE_TEST_SUITE_P(Outages, V2OutageScenario,
+                         ::testing::Combine(::testing::Values(10, 100, 3'600), ::testing::Bool()));
 
 /// Whether a lease of 10 s is there after 7 s, and gone after 13, on machines whose clocks were set.
 bool ALeaseEndsInItsTime() {
