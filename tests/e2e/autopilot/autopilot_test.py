@@ -303,7 +303,10 @@ def test_a_clone_is_refused():
         assert clone.wait() == 1 and f"member {old:x} is already running at {original.peer_url}" in clone.log()
         original.kill()
         fleet.boot(clone)
-        assert clone.id() == old  # the member has moved
+        assert clone.id() == old
+        # Until the move is recorded, the original starts too, and either process stops when the two meet.
+        wait_until(lambda: all([clone.peer_url] in [entry["peerURLs"] for entry in member.client().members()]
+                               for member in fleet.members if member.alive()), "the member has moved")
         fleet.boot(original, wait=False)
         assert original.wait() == 1 and f"member {old:x} is already running at {clone.peer_url}" in original.log()
 
