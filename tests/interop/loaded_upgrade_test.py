@@ -35,7 +35,7 @@ def roll(members, load, program):
 
 
 @pytest.mark.parametrize("release", [pytest.param(release, marks=pytest.mark.needs(f"kvorum_release_{release}"))
-                                     for release in ("0.3", "0.4", "1.0.0-rc.1", "1.0.0")])
+                                     for release in ("0.3", "0.4", "1.0.0-rc.1", "1.0.0", "1.1.0")])
 def test_there_and_back(new_cluster, release):
     released = kvorum_release.program(release)
     members, load = start_under_load(new_cluster, released)

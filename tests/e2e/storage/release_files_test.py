@@ -3,6 +3,7 @@
 write_release_files.py has written the files and recorded the responses.
 """
 
+import contextlib
 import io
 import json
 import subprocess
@@ -10,10 +11,11 @@ from pathlib import Path
 
 import pytest
 from autopilot_test import logs
-from calls import call, metric, request
-from forced_start_test import is_forced_out
+from calls import call, metric, refusal, request
+from forced_start_test import FORCE, is_forced_out
+from shadows import SHADOW
 from storage_helpers import BIN, ctl, restore
-from stored_files import ran_in_own_network, stored_cluster, stored_members, unpacked
+from stored_files import FIRST_PEER_PORT, ran_in_own_network, stored_cluster, stored_members, unpacked
 
 import cluster
 
@@ -22,7 +24,7 @@ REVISION_AGES_FIELD = 22  # of proto/record.proto
 
 each_release = pytest.mark.parametrize("release", [
     pytest.param(f"release-{version}", marks=pytest.mark.ctest_prefix(f"release_{version.replace('.', '_')}_files"))
-    for version in ("0.4", "1.0.0-rc.1", "1.0.0")])
+    for version in ("0.4", "1.0.0-rc.1", "1.0.0", "1.1.0")])
 
 
 def read_varint(stream):
@@ -123,7 +125,7 @@ def test_both_archives_are_restored(release):
 def test_the_snapshot_is_restored(release):
     with unpacked(release) as folder, cluster.Cluster(["kvorum"]) as single:
         (member,) = single.members
-        restore(single, member, folder / "snapshot.db")
+        restore(single, member, folder / "snapshot.db", "--bump-revision=0")
         single.start()
         check_responses(member, expected(folder)["snapshot"])
 
@@ -144,10 +146,11 @@ def test_the_revision_ages_of_the_release_candidate_continue():
             cluster.wait_until(lambda: revision_ages(member.directory).get(revision, 0) > stored_age, "the age has grown")
 
 
-def test_the_forced_starts_of_1_0_0_are_remembered():
+@pytest.mark.parametrize("version", ["1.0.0", "1.1.0"], ids=["the_forced_starts_of_1_0_0_are_remembered", "the_forced_starts_of_1_1_0_are_remembered"])
+def test_forced_starts_are_remembered(version):
     if ran_in_own_network():
         return
-    with unpacked("release-1.0.0") as folder:
+    with unpacked(f"release-{version}") as folder:
         with stored_members(folder / "forced-twice") as three:
             forced, yielded, unaware = three.members
             yielded.start()
@@ -163,3 +166,54 @@ def test_the_forced_starts_of_1_0_0_are_remembered():
                 logs(member, "now serving peer")
             three.wait_ready()
             assert [member.client().get("k") for member in three.members] == ["forced", "old", "old"]
+
+
+def test_a_flag_that_1_1_0_has_refused_is_spent():
+    if ran_in_own_network():
+        return
+    with unpacked("release-1.1.0") as folder, stored_members(folder / "refused") as three:
+        refused, *others = three.members
+        refused.start(extra=[FORCE])
+        logs(refused, "ignoring force-new-cluster")
+        for member in others:
+            member.start()
+        three.wait_ready()
+        assert refused.client().get("k") == "new"
+
+
+def test_the_prefix_quota_of_1_1_0_holds():
+    if ran_in_own_network():
+        return
+    with unpacked("release-1.1.0") as folder, stored_cluster(folder) as three:
+        assert "prefix quota exceeded" in refusal(three.leader(), "kv/put", {"key": cluster.text64("full/2")})
+
+
+@contextlib.contextmanager
+def stored_etcd(folder):
+    with cluster.Cluster(["etcd"]) as etcd:
+        (member,) = etcd.members
+        member.directory = str(folder / member.name)
+        member.listen_port = member.advertised_port = FIRST_PEER_PORT
+        yield etcd
+
+
+def place_shadow(member, folder):
+    member.directory = str(folder / member.name)
+
+
+def test_the_shadow_of_1_1_0_keeps_its_evidence():
+    if ran_in_own_network():
+        return
+    with unpacked("release-1.1.0") as folder, stored_etcd(folder / "shadow") as etcd:
+        stored = expected(folder / "shadow")
+        (listed,) = (one for one in etcd.start().members_listed() if one.get("isLearner"))
+        shadow = etcd.new_member("kvorum", "trial", SHADOW)
+        place_shadow(shadow, folder / "shadow")
+        shadow.listen_port = shadow.advertised_port = int(listed["peerURLs"][0].rpartition(":")[2])
+        shadow.start(etcd.initial_cluster(), "existing")
+        report = json.loads(cluster.wait_until(lambda: subprocess.run(
+            [BIN / "kvorumctl", "--endpoints", shadow.endpoint, "shadow", "report", "-w", "json"], capture_output=True, check=False).stdout,
+            "the shadow reports"))
+        assert report["since_unix_seconds"] == stored["since_unix_seconds"] and not report["passed"]
+        assert report["comparisons"] >= stored["comparisons"] and report["differences"] >= stored["differences"] > 0
+        assert b"wrong-value" in Path(shadow.directory, "shadow/difference.db").read_bytes() and report["kept_file"]

@@ -15,12 +15,15 @@ from pathlib import Path
 sys.path[:0] = [str(Path(__file__).resolve().parents[2] / folder) for folder in ("support", "e2e/autopilot")]
 from calls import call, metric, request
 from compression_test import fill, value_of
-from forced_start_test import force_after_outage, recover_twice
+from forced_start_test import await_identity_files, force_after_outage, recover_twice, refusal_of
 from release_files_test import (
     COMPACTED_REVISION,
     check_epochs_and_parity,
+    place_shadow,
     revision_ages,
+    stored_etcd,
 )
+from shadows import Shadow, falsify
 from storage_helpers import ctl
 from stored_files import ran_in_own_network, stored_cluster, stored_members
 
@@ -56,7 +59,8 @@ def write_everything(member):
     call(member, "kv/deleterange", {"key": text64("pod/003")})
     call(member, "kv/compaction", {"revision": COMPACTED_REVISION, "physical": True})
     for command in ("user add app:password", "role add reader", "role grant-permission reader read pod/ --prefix", "user grant-role app reader",
-                    "settings set quota-backend-bytes 8GiB", "settings set auto-compaction-retention 720h"):
+                    "settings set quota-backend-bytes 8GiB", "settings set auto-compaction-retention 720h", "quota set full/ --keys 1",
+                    "put full/1 v"):
         ctl(member, *command.split()).check_returncode()
     assert request(member.client_port, "PUT", "/v2/keys/old?value=api")[0] == 201
 
@@ -107,6 +111,31 @@ def write_forced_starts(folder):
             member.terminate()
 
 
+def write_refusal(folder):
+    """The first member lacks the last write, and has been refused."""
+    with stored_members(folder / "refused") as three:
+        refused, *others = three.start().members
+        await_identity_files(three.members)
+        refused.terminate()
+        three.wait_ready(others)
+        others[0].client().put("k", "new")
+        assert "would cause split brain" in refusal_of(refused)
+        assert Path(refused.directory, "member/refused-force").exists()
+
+
+def write_shadow(folder):
+    """The shadow has found a difference, and has kept its database."""
+    (folder / "shadow").mkdir()
+    with stored_etcd(folder / "shadow") as etcd, Shadow(etcd.start(), before_start=lambda member: place_shadow(member, folder / "shadow")) as shadow:
+        etcd.members[0].client().put("key", "right-value")
+        shadow.await_comparisons(2)
+        falsify(shadow.member)
+        shadow.start()
+        wait_until(lambda: shadow.report().get("kept_file"), "the database is kept")
+        (folder / "shadow/expected.json").write_text(json.dumps(shadow.await_comparisons(0)), encoding="utf-8")
+        shadow.member.terminate()
+
+
 def main():
     if ran_in_own_network():
         return
@@ -129,6 +158,8 @@ def main():
             fill(single.leader())
             write_tail(single, restored)
         write_forced_starts(folder)
+        write_refusal(folder)
+        write_shadow(folder)
         subprocess.run(["find", folder, "-size", "+1M", "-exec", "fallocate", "--dig-holes", "{}", ";"], check=True)
         subprocess.run(["tar", "--sparse", "--sort=name", "-I", "xz -9", "-cf", "release.tar.xz", "-C", folder, "."], check=True)
 
