@@ -41,7 +41,7 @@ def drop_page_cache() -> None:
 def restore(server: Server, arguments: list[str]) -> Figures:
     """Times a restore, and compares the time with that of copying the restored directory on the same disk."""
     directory = os.path.join(server.directory, "restored")
-    command = [tool(server, "utl"), *arguments, f"--data-dir={directory}"]
+    command = [tool(server, "utl"), *arguments, "--bump-revision=0", f"--data-dir={directory}"]
     drop_page_cache()
     begin = time.monotonic()
     done = subprocess.run(command, capture_output=True, text=True, check=False)

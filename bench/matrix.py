@@ -100,7 +100,7 @@ def cost(server: Server, operation: Callable[[], object], writes: bool = False) 
 def restore_cost(server: Server) -> float:
     snapshot = f"{server.directory}/snapshot"
     backups.save(server, snapshot)
-    command = [backups.tool(server, "utl"), "snapshot", "restore", snapshot, f"--data-dir={server.directory}/restored"]
+    command = [backups.tool(server, "utl"), "snapshot", "restore", snapshot, "--bump-revision=0", f"--data-dir={server.directory}/restored"]
     before = resource.getrusage(resource.RUSAGE_CHILDREN)
     subprocess.run(command, check=True, capture_output=True)
     after = resource.getrusage(resource.RUSAGE_CHILDREN)

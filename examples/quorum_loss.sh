@@ -11,7 +11,7 @@ export ETCDCTL_ENDPOINTS=127.0.0.1:2379
 retry kvorumctl put greeting hello
 destroy m2 m3
 
-# Start the survivor once with --force-new-cluster, and then without the flag.
+# Start the survivor with --force-new-cluster, and then without the flag.
 stop m1
 start m1 127.0.0.1 --join "$join" --force-new-cluster
 retry kvorumctl endpoint health

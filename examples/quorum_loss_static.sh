@@ -11,7 +11,7 @@ retry kvorumctl put greeting hello
 destroy m2 m3
 kvorumctl endpoint status -w table
 
-# Start the survivor once with --force-new-cluster, and then without the flag.
+# Start the survivor with --force-new-cluster, and then without the flag.
 stop m1
 start m1 127.0.0.1 --force-new-cluster
 retry kvorumctl endpoint health

@@ -1,6 +1,7 @@
 kvorum_library(server COLD
   SRCS
     apis.cc
+    archive_lookup.cc
     certificate_metrics.cc
     initial_cluster.cc
     joining.cc

@@ -10,7 +10,7 @@
 #include "base/status.h"
 #include "fmt/format.h"
 #include "net/http/io/host_lookup.h"
-#include "operations/archive/format/catalog.h"
+#include "operations/archive/target/target.h"
 #include "server/restore_time.h"
 #include "server/routes.h"
 
@@ -18,7 +18,6 @@ namespace kvorum::server {
 namespace {
 
 constexpr std::chrono::seconds kLookupInterval(1);
-constexpr std::chrono::seconds kArchiveInterval(10);
 constexpr uint64_t kMaxSecretFileBytes = 64 << 10;
 
 class InitHandler final : public http::Handler {
@@ -136,8 +135,7 @@ bootstrap::JoinOptions Joining::Options(const member::MemberOptions& member) {
                 member::Terms terms = TermsOf(config_);
                 terms.restore_unix_seconds = restore_unix_seconds_;
                 return terms;
-              },
-          .find_archived = [this] { return FindArchived(); }};
+              }};
 }
 
 void Joining::OnRunning(maintenance::Maintenance* member) {
@@ -190,19 +188,6 @@ void Joining::LookUp(bool with_fixed_names) {
   const absl::MutexLock lock(&mutex_);
   list_ = std::move(list);
   if (with_fixed_names) next_lookup_ = SystemClock().Now() + kLookupInterval;
-}
-
-absl::StatusOr<std::optional<ClusterId>> Joining::FindArchived() {
-  // An operator who restores already knows of the earlier cluster.
-  if (config_.archive.empty() || !config_.restore_from.empty()) return std::nullopt;
-  if (SystemClock().Now() < archived_until_) return archived_;
-  archived_ = [this]() -> absl::StatusOr<std::optional<ClusterId>> {
-    KVORUM_ASSIGN_OR_RETURN(const auto target,
-                            archive::OpenTarget(config_.archive, config_.archive_key_file, &PosixEnv()));
-    return archive::FindCluster(*target);
-  }();
-  if (!archived_.ok() || archived_->has_value()) archived_until_ = SystemClock().Now() + kArchiveInterval;
-  return archived_;
 }
 
 }  // namespace kvorum::server

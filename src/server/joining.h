@@ -22,7 +22,7 @@ inline constexpr std::string_view kInitPath = "/kvorum/init";
 /// Errors: InvalidArgument, with the flag and the file.
 absl::StatusOr<peer::JoinSecrets> ReadJoinSecrets(const config::Config& config);
 
-/// --join on the real system: DNS, the archive, and the handlers for join handshakes and `kvorumctl init`.
+/// --join on the real system: DNS, and the handlers for join handshakes and `kvorumctl init`.
 class Joining {
  public:
   /// Queries DNS once if there are names without a scheme. Borrows `config`.
@@ -46,7 +46,6 @@ class Joining {
   bootstrap::JoinList List();
   void LookUp(bool with_fixed_names);
   void AddMachinesOf(const config::Url& name, bootstrap::JoinList& list) const;
-  absl::StatusOr<std::optional<ClusterId>> FindArchived();
 
   const config::Config& config_;
   const config::JoinList given_;
@@ -56,9 +55,6 @@ class Joining {
   std::unique_ptr<http::Handler> init_;
   std::atomic<maintenance::Maintenance*> running_{nullptr};
   int64_t restore_unix_seconds_ = 0;
-  // Cached, so that the bucket is not listed at each attempt.
-  absl::StatusOr<std::optional<ClusterId>> archived_;
-  MonotonicTime archived_until_{};
 
   absl::Mutex mutex_;
   bootstrap::JoinList list_ ABSL_GUARDED_BY(mutex_);

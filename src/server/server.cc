@@ -1,4 +1,5 @@
 #include "server/server.h"
+#include "server/archive_lookup.h"
 
 #include <thread>
 #include <utility>
@@ -77,6 +78,8 @@ absl::Status Server::OpenParts() {
   const std::unique_ptr<member::PeerCalls> first_calls = platform_.NewCalls(ClusterId(0));
   bootstrap.needs_etcd_quota = config_.quota_backend_bytes == 0 && config_.role == "member";
   bootstrap.calls = first_calls.get();
+  bootstrap.is_reopened = host_.is_reopened;
+  bootstrap.find_archived = ArchiveLookup(&config_);
   bootstrap.resolve = host_.resolve;
   bootstrap.election_timeout = options.member.election_timeout;
   if (options.member.abilities.contains(cluster::kPeerEncryption))

@@ -26,6 +26,7 @@ struct Host {
   JsonLogger* logger = nullptr;        ///< borrowed
   std::vector<std::string> arguments;  ///< the command line, for /debug/vars
   int client_descriptors = 0;          ///< how many the clients' connections may take; 0 means any number
+  bool is_reopened = false;            ///< see bootstrap::Options
   /// See bootstrap::Options; may be null.
   std::function<absl::StatusOr<std::string>(const std::string& host)> resolve;
   /// For --restore-from: see bootstrap::JoinOptions.

@@ -6,6 +6,7 @@
 #include "base/status.h"
 #include "node/member/inspect.h"
 #include "operations/archive/format/catalog.h"
+#include "operations/bootstrap/force_flag.h"
 #include "operations/bootstrap/repair.h"
 #include "operations/restore/at_start.h"
 #include "sim/storage/memory_databases.h"
@@ -139,8 +140,6 @@ bootstrap::JoinOptions Node::JoinOptions() {
           },
       .terms = [this] { return member::Terms{.restore_place = options_.restore != nullptr ? "backup" : ""}; },
       .restore = std::bind_front(&Node::Restore, this)};
-  if (options_.vault != nullptr && options_.restore == nullptr)
-    join.find_archived = [this] { return archive::FindCluster(*options_.vault->NewTarget()); };
   return join;
 }
 
@@ -168,6 +167,8 @@ bootstrap::Options Node::BootstrapOptions() {
   options.calls = endpoints_->first_calls();
   options.election_timeout = options_.member.election_timeout;
   if (options_.join) options.join = JoinOptions();
+  if (checks_archive_ && options_.vault != nullptr && options_.vault != options_.restore)
+    options.find_archived = [this] { return archive::FindCluster(*options_.vault->NewTarget()); };
   options.verify_database = [this](const std::string&) -> absl::StatusOr<uint64_t> {
     if (!rotten_.empty()) return absl::DataLossError("a record is damaged");
     return backend_->applied().index;
@@ -443,6 +444,14 @@ void Node::PutImage(Image image) {
   disk_.PutFiles(image.files);
   KVORUM_CHECK(env().CreateDirectories(kDatabaseMarker).ok());
   PutDatabase(std::move(image.database));
+}
+
+void Node::SetFlagSpent(bool is_spent) {
+  KVORUM_CHECK(!up());
+  bootstrap::Options options;
+  options.wal.env = &env();
+  const auto change = is_spent ? &bootstrap::MarkFlagSpent : &bootstrap::ClearSpentFlag;
+  KVORUM_CHECK(change(options, bootstrap::LayoutOf(kDataDirectory, "")).ok());
 }
 
 recovery::IdentityRecord Node::SavedRecord() {

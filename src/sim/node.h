@@ -122,6 +122,10 @@ class Node final : server::Platform {
   void SetPeerUrls(std::vector<std::string> urls);
   /// --force-new-cluster of the next starts.
   void SetForceNewCluster(bool force) { force_new_cluster_ = force; }
+  /// Creates or deletes the file that says that a start has spent --force-new-cluster. REQUIRES: !up()
+  void SetFlagSpent(bool is_spent);
+  /// A bootstrap no longer looks for an earlier cluster in the archive, as after a start without --archive.
+  void BootstrapDespiteArchive() { checks_archive_ = false; }
   /// For others, before it can start.
   bool HasWaitedLong() const {
     return waiting_since_ && scheduler_->now() - *waiting_since_ > 10'000'000'000;
@@ -219,6 +223,7 @@ class Node final : server::Platform {
   uint64_t apply_tasks_ = 0;
   bool has_run_ = false;
   bool force_new_cluster_ = false;
+  bool checks_archive_ = true;
   bool rehearses_ = false;
   std::string rotten_;                    // see RecordingBackend
   std::optional<Instant> waiting_since_;  // for others, before a repair

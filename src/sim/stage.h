@@ -72,8 +72,12 @@ class Stage {
   void HarmMember(Node& node, absl::FunctionRef<void()> harm);
   /// Something is done to a running member, which must repair it by itself.
   void NoteSick(const Node& node) { suspects_[node.id()] = Owed::kRepair; }
-  /// From now on the member may be removed.
-  void ExpectRemoval(MemberId id) { removable_.insert(id); }
+  /// From now on the member may be removed. The operator also removes any leftover --force-new-cluster, which
+  /// would force one of two voters.
+  void ExpectRemoval(MemberId id) {
+    removable_.insert(id);
+    for (Node* node : present_) node->SetForceNewCluster(false);
+  }
   /// The member that has been forced at its own address, so that the others may yield; 0 if there is none.
   void SetForced(MemberId id) { forced_ = id; }
   /// Its disk is gone, or it does not start from what is there.

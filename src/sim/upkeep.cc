@@ -17,7 +17,8 @@ void Upkeep::TakeSnapshot() {
   Node& node = stage_.Any();
   if (!node.published()) return;
   stage_.Say("a snapshot is taken of {}", node.name());
-  node.member()->database().Read([this, id = node.id()](absl::StatusOr<member::DatabaseView> view) {
+  node.member()->database().Read(/*with_v2_keys=*/false, [this, id = node.id()](
+                                                             absl::StatusOr<member::DatabaseView> view) {
     if (!view.ok()) return;
     // It is on its way for as long as a slow client takes.
     auto held = std::make_shared<member::DatabaseView>(*std::move(view));

@@ -6,6 +6,7 @@ import os
 import signal
 import tempfile
 from pathlib import Path
+from urllib.parse import urlencode
 
 import daemons
 import pytest
@@ -13,6 +14,7 @@ from calls import request
 from disruptions import disruptions
 from migration import Migration
 from python_packages import python_with
+from storage_helpers import ctl, restore_all
 from tool import Process, run
 
 import cluster
@@ -110,6 +112,29 @@ def test_a_leader_kill_and_a_rolling_restart(new_cluster, api):
         for _ in disruptions(members):
             patroni.wait_for(IS_LEADER, patroni.output().count(IS_LEADER) + 3)
         assert "demot" not in patroni.output().lower()
+
+
+@with_both_apis("restore")
+def test_a_default_restore_needs_no_restart(new_cluster, api):
+    """The restored cluster has the same ID, under which Patroni rejects a lower term."""
+    members = new_cluster(["kvorum"] * 3).start()
+    snapshot = f"{members.folder}/backup.db"
+    with running_patroni(api, members.members) as patroni:
+        patroni.wait_for(IS_LEADER, 2)
+        assert ctl(members.leader(), "snapshot", "save", snapshot, *cluster.LONG_TIMEOUTS).returncode == 0
+        for _ in range(3):
+            members.move_leader(members.followers()[0])
+        patroni.wait_for(IS_LEADER, patroni.output().count(IS_LEADER) + 2)
+        restore_all(members, snapshot)
+        patroni.wait_for(IS_LEADER, patroni.output().count(IS_LEADER) + 3)
+        # Patroni must also see the changes of the restored cluster.
+        config = "/service/shop/config"
+        paused = json.dumps({"ttl": TTL_SECONDS, "loop_wait": 2, "retry_timeout": 9, "pause": True})
+        if api == "etcd3":
+            members.leader().client().put(config, paused)
+        else:
+            assert request(members.leader().client_port, "PUT", f"/v2/keys{config}?{urlencode({'value': paused})}")[0] == 200
+        patroni.wait_for(f"PAUSE: no action. I am (primary), {IS_LEADER}")
 
 
 def test_debians_patroni_survives_a_migration_and_restarts(new_cluster):

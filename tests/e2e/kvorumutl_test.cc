@@ -18,7 +18,8 @@ CommandResult Kvorumutl(const std::string& arguments) {
 }
 
 /// The directory of a server that does not run becomes what is restored from the file.
-void RestoreInPlace(const Server& server, const std::string& file, const std::string& flags = "") {
+void RestoreInPlace(const Server& server, const std::string& file,
+                    const std::string& flags = "--bump-revision 0") {
   const std::string data = Quote(server.data_dir());
   ASSERT_EQ(Shell("rm -r " + data).exit_code, 0);
   Kvorumutl("snapshot restore " + Quote(file) + " --data-dir " + data + " " + flags);

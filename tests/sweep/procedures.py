@@ -227,6 +227,15 @@ def run_forced(rig):
     rig.write(1)
 
 
+def force_again(rig):
+    """An attempt that fails before its decision has spent the flag. Any later failure is repeated without an operator."""
+    rig.start(rig.victim, flags=["--force-new-cluster", *UNSCRUBBED])
+    rig.until(lambda: "ignoring force-new-cluster" in rig.victim.log() or rig.has_everything(rig.victim), "it is forced, or ignores the flag")
+    rig.kill(rig.victim)
+    Path(rig.victim.directory, "member/refused-force").unlink()
+    run_forced(rig)
+
+
 def force(rig):
     rig.arm()
     run_forced(rig)
@@ -271,7 +280,7 @@ PROCEDURES = {
     "take-over": Procedure(of_etcd, start),
     "leave": Procedure(stopped, leave, (1,), after_leaving),
     "restore": Procedure(saved, restore, (1,), after_restoring),
-    "force": Procedure(stopped, force, (3,), run_forced),
+    "force": Procedure(stopped, force, (3,), force_again),
     "found": Procedure(empty_with_join, start),
     "restart-with-join": Procedure(joined, start, (3,)),
     "join": Procedure(emptied, start, (3,)),

@@ -41,7 +41,7 @@ kvorum_library(api_v3
     user_limits.cc
     watch_response.cc watch_sender.cc
     watch_service.cc
-  USES base api_methods admission config auth backend bbolt lock mvcc lease cluster http grpc tracing replication apply quotas reads member
+  USES base api_methods admission config auth backend bbolt lock mvcc lease cluster v2store health http grpc tracing replication apply quotas reads member
   LIBS kvorum_proto OpenSSL::Crypto
   TESTS
     audit_test.cc

@@ -10,7 +10,10 @@
 #include "base/alive.h"
 #include "base/status.h"
 #include "base/wire.h"
+#include "store/bbolt/appendix.h"
 #include "store/bbolt/bbolt.h"
+#include "store/mvcc/stored_revision.h"
+#include "store/v2store/store.h"
 
 namespace kvorum::api_v3 {
 namespace {
@@ -19,10 +22,18 @@ namespace {
 constexpr uint32_t kRemainingBytes = 2;
 constexpr uint32_t kBlob = 3;
 constexpr uint32_t kVersion = 4;
+constexpr uint32_t kWarning = 100;
 
 constexpr size_t kChunkBytes = 32 << 10;
 /// Read at a time, on the reading thread.
 constexpr size_t kChunksInTurn = 8;
+
+bool HasV2Authentication(const v2store::Store& store) {
+  if (!store.HasUserKeys()) return false;
+  const v2store::Result enabled = store.Get("/2/enabled", /*recursive=*/false, /*sorted=*/false);
+  const auto* const event = std::get_if<v2store::EventPtr>(&enabled);
+  return event != nullptr && (*event)->node.value.view() == "true";
+}
 
 /// A view that can be told to fail: a walk over everything may take minutes, and nobody may want it any more.
 class AbortableView final : public backend::ReadView {
@@ -58,7 +69,12 @@ class Source {
 
   Executor& executor() const { return *executor_; }
 
-  absl::Status Open(member::DatabaseView database) {
+  absl::Status Open(member::DatabaseView database, const health::LastSnapshot& snapshot) {
+    flaws_ = snapshot.Flaws();
+    if (!database.v2_tree.is_null() || snapshot.lacks_v2_keys) {
+      KVORUM_ASSIGN_OR_RETURN(const int64_t revision, mvcc::StoredRevision(*database.view));
+      appendix_ = bbolt::EncodeAppendix(database.position.index, revision, database.v2_tree.view());
+    }
     KVORUM_ASSIGN_OR_RETURN(const auto version, database.view->Get(backend::Bucket::kMeta, "storageVersion"));
     if (version) {
       std::string field;
@@ -76,9 +92,13 @@ class Source {
     std::vector<grpc::Payload> messages;
     while (messages.size() < kChunksInTurn && file_ != nullptr) {
       KVORUM_ASSIGN_OR_RETURN(Bytes blob, file_->Next(kChunkBytes));
+      if (blob.empty()) {
+        blob = Bytes::Copy(std::string_view(appendix_).substr(appendix_sent_, kChunkBytes));
+        appendix_sent_ += blob.size();
+      }
       if (!blob.empty()) {
         EVP_DigestUpdate(digest_.get(), blob.data(), blob.size());
-        messages.push_back(Message(file_->left_bytes(), std::move(blob)));
+        messages.push_back(Message(file_->left_bytes() + appendix_.size() - appendix_sent_, std::move(blob)));
         continue;
       }
       file_.reset();
@@ -86,6 +106,10 @@ class Source {
       unsigned size = 0;
       EVP_DigestFinal_ex(digest_.get(), sum, &size);
       messages.push_back(Message(0, Bytes::Copy({reinterpret_cast<const char*>(sum), size})));
+      if (flaws_.empty()) break;
+      std::string warning;
+      wire::AppendBytes(warning, kWarning, "the snapshot " + flaws_);
+      messages.back().shared.push_back(Bytes::Copy(warning));
     }
     return messages;
   }
@@ -106,6 +130,9 @@ class Source {
   const std::unique_ptr<EVP_MD_CTX, decltype(&EVP_MD_CTX_free)> digest_;
   Bytes version_field_;                      ///< as it stands in each message; null where no version is known
   std::unique_ptr<bbolt::FileStream> file_;  ///< null at the end
+  std::string appendix_;
+  size_t appendix_sent_ = 0;
+  std::string flaws_;
 };
 
 /// One Maintenance.Snapshot. The member gives a view, a thread of its own turns it into the bytes of a file,
@@ -132,17 +159,13 @@ class SnapshotHandler final : public grpc::StreamHandler {
     reading_ = true;
     KVORUM_LOG(core_->logger(), kInfo, "sending database snapshot to client",
                {"remote", std::string(writer_.info().remote)});
-    core_->member().database().Read([this, source = source_, &loop = writer_.loop(), alive = alive_.handle()](
-                                        absl::StatusOr<member::DatabaseView> database) mutable {
-      Executor& executor = source->executor();
-      executor.Post([this, source = std::move(source), &loop, alive = std::move(alive),
-                     database = std::move(database)]() mutable {
-        absl::Status status = database.status();
-        if (status.ok()) status = source->Open(*std::move(database));
-        if (!status.ok()) return Deliver(loop, alive, std::move(status));
-        Deliver(loop, alive, source->Next());
-      });
-    });
+    // A survivor without a leader must still serve, because recoveries begin with its snapshot.
+    const member::MemberStatus status = core_->member().status();
+    if (status.leader == MemberId(0) && !status.is_electing) return ReadDatabase(/*is_confirmed=*/false);
+    core_->member().reads().ConfirmOn(writer_.loop(), core_->Deadline(writer_.info(), core_->Now()),
+                                      [this, alive = alive_.handle()](const absl::Status& confirmed) {
+                                        if (alive && !ended_) OnConfirmed(confirmed);
+                                      });
   }
   void OnHalfClose() override {}
   void OnCancel() override { ended_ = true; }
@@ -152,6 +175,31 @@ class SnapshotHandler final : public grpc::StreamHandler {
 
  private:
   using Messages = absl::StatusOr<std::vector<grpc::Payload>>;
+
+  void OnConfirmed(const absl::Status& confirmed) {
+    const member::MemberStatus status = core_->member().status();
+    // A learner never forgets its leader.
+    const bool has_leader = status.leader != MemberId(0) && status.role == cluster::Role::kVoter;
+    confirmed.ok() || !has_leader ? ReadDatabase(confirmed.ok()) : End(ToClientError(confirmed));
+  }
+
+  void ReadDatabase(bool is_confirmed) {
+    const bool may_read_v2 = is_root_ || !HasV2Authentication(core_->member().v2_store());
+    snapshot_ = {
+        .time = SystemClock().WallNow(), .is_unconfirmed = !is_confirmed, .lacks_v2_keys = !may_read_v2};
+    auto open = [this, source = source_, snapshot = snapshot_, &loop = writer_.loop(),
+                 alive = alive_.handle()](absl::StatusOr<member::DatabaseView> database) mutable {
+      Executor& executor = source->executor();
+      executor.Post([this, source = std::move(source), snapshot, &loop, alive = std::move(alive),
+                     database = std::move(database)]() mutable {
+        absl::Status status = database.status();
+        if (status.ok()) status = source->Open(*std::move(database), snapshot);
+        if (!status.ok()) return Deliver(loop, alive, std::move(status));
+        Deliver(loop, alive, source->Next());
+      });
+    };
+    core_->member().database().Read(may_read_v2, std::move(open));
+  }
 
   /// On any thread, also when this is gone: it uses nothing of it.
   void Deliver(http::Loop& loop, const Alive::Handle& alive, Messages messages) {
@@ -168,6 +216,7 @@ class SnapshotHandler final : public grpc::StreamHandler {
       duration_.Observe(took);
       KVORUM_LOG(core_->logger(), kInfo, "successfully sent database snapshot to client",
                  {"remote", std::string(writer_.info().remote)}, {"took", took});
+      core_->member().notices().SetLastSnapshot(snapshot_);
       return End(absl::OkStatus());
     }
     for (grpc::Payload& message : *messages) {
@@ -198,7 +247,9 @@ class SnapshotHandler final : public grpc::StreamHandler {
   StreamCounter counter_;
   const MonotonicTime start_ = SystemClock().Now();
   const std::shared_ptr<std::atomic<bool>> aborted_ = std::make_shared<std::atomic<bool>>(false);
-  std::shared_ptr<Source> source_;  // shared with the tasks that read it
+  std::shared_ptr<Source> source_;               // shared with the tasks that read it
+  const bool is_root_ = core_->gate().closed();  ///< a closed gate admits only root to this method
+  health::LastSnapshot snapshot_;
   bool begun_ = false;
   bool reading_ = false;
   bool ended_ = false;

@@ -28,6 +28,19 @@ class ApiV3Snapshot : public ::testing::Test {
     return stream;
   }
 
+  /// The file, and the warning of the last message.
+  std::pair<std::string, std::string> Save() {
+    const auto stream = Begin();
+    std::string file;
+    for (;;) {
+      const SnapshotResponse message = stream->Next();
+      file += message.blob();
+      if (message.blob().size() != SHA256_DIGEST_LENGTH) continue;
+      EXPECT_TRUE(stream->End().ok());
+      return {file, message.warning()};
+    }
+  }
+
   metrics::Registry registry_;
   FakeMember member_;
   TestServer server_{{.member = &member_, .metrics = &registry_}};
@@ -76,6 +89,20 @@ TEST_F(ApiV3Snapshot, SaysWhatIsStillToCome) {
     remaining -= message.blob().size();
     EXPECT_EQ(message.remaining_bytes(), remaining);
   }
+}
+
+TEST_F(ApiV3Snapshot, HasTheV2KeysUnlessTheCallerMayNotReadThem) {
+  member_.v2_store().Set("/1/key", false, "a v2 value", {});
+  EXPECT_THAT(Save(), ::testing::Pair(::testing::HasSubstr("a v2 value"), ""));
+  member_.v2_store().Set("/2/enabled", false, "true", {});
+  EXPECT_THAT(Save(), ::testing::Pair(::testing::Not(::testing::HasSubstr("a v2 value")),
+                                      ::testing::HasSubstr("lacks the v2 keys")));
+}
+
+TEST_F(ApiV3Snapshot, FailsIfAMemberWithALeaderCannotConfirmARead) {
+  member_.confirm_at_once = false;
+  member_.read_status = absl::UnavailableError("etcdserver: request timed out");
+  EXPECT_EQ(Begin()->End(), member_.read_status);
 }
 
 TEST_F(ApiV3Snapshot, EndsWithTheMembersError) {

@@ -497,8 +497,8 @@ FlagSection UnsafeSection() {
   return {"Unsafe",
           {
               {"force-new-cluster", Kind::kBool, "false", "force-new-cluster", &Config::force_new_cluster,
-               "Start a new single-member cluster from the data directory, to recover from quorum loss. Use "
-               "this flag for one start only."},
+               "Start a new single-member cluster from the data directory, to recover from quorum loss. The "
+               "flag works once, until a start without the flag."},
               {"unsafe-no-fsync", Kind::kBool, "false", "unsafe-no-fsync", &Config::unsafe_no_fsync,
                "Do not wait for writes to reach the disk. Acknowledged data may be lost in a crash."},
           }};

@@ -27,6 +27,7 @@ namespace {
 constexpr uint32_t kRemaining = 2;
 constexpr uint32_t kBlob = 3;
 constexpr uint32_t kVersion = 4;
+constexpr uint32_t kWarning = 100;
 
 constexpr size_t kChecksumBytes = 32;
 
@@ -51,6 +52,7 @@ class Receiver {
       if (field.number == kRemaining && field.type == wire::Type::kVarint) remaining = field.varint;
       if (field.number == kBlob && field.type == wire::Type::kLength) TakeBytes(field.bytes);
       if (field.number == kVersion && field.type == wire::Type::kLength) version_ = field.bytes;
+      if (field.number == kWarning && field.type == wire::Type::kLength) warning_ = field.bytes;
     }
     if (status_.ok() && !reader.ok()) status_ = absl::DataLossError("received a malformed snapshot message");
     progress_.Set(size_, size_ + remaining);
@@ -74,6 +76,7 @@ class Receiver {
 
   uint64_t size() const { return size_; }
   const std::string& version() const { return version_; }
+  const std::string& warning() const { return warning_; }
 
  private:
   /// Resets the stream, or the program would report the error again, with another thread's errno.
@@ -102,15 +105,18 @@ class Receiver {
   uint64_t size_ = 0;
   std::string tail_;
   std::string version_;
+  std::string warning_;
 };
 
-absl::Status Receive(Connection& connection, Receiver& receiver) {
+absl::Status Receive(Connection& connection, Receiver& receiver, Logger& logger) {
   const Settings& settings = connection.settings();
   KVORUM_RETURN_IF_ERROR(connection.ReadStream(
       "/etcdserverpb.Maintenance/Snapshot", "",
       settings.command_timeout_given ? std::optional(settings.command_timeout) : std::nullopt,
       [&receiver](std::string_view message) { receiver.Take(message); }));
-  return receiver.Finish();
+  KVORUM_RETURN_IF_ERROR(receiver.Finish());
+  if (!receiver.warning().empty()) KVORUM_LOG(logger, kWarn, receiver.warning());
+  return absl::OkStatus();
 }
 
 /// The finished file is renamed over `path`, which must not be a device such as /dev/null.
@@ -135,7 +141,7 @@ absl::StatusOr<std::string> Save(Connection& connection, const std::string& path
   KVORUM_LOG(logger, kInfo, "created temporary db file", {"path", part});
   KVORUM_LOG(logger, kInfo, "fetching snapshot", {"endpoint", endpoint});
   Receiver receiver(std::move(file));
-  absl::Status received = Receive(connection, receiver);
+  absl::Status received = Receive(connection, receiver, logger);
   if (!received.ok()) {
     env.RemoveFile(part).IgnoreError();
     return received;
@@ -186,7 +192,7 @@ absl::Status SaveToStandardOutput(const Settings& settings, Logger& logger, std:
                     "Redirect the output to a file. With `kubectl exec` or `docker exec`, leave out -t.");
   KVORUM_ASSIGN_OR_RETURN(const auto connection, ConnectToNewest(settings, logger));
   Receiver receiver(nullptr, &out);
-  if (const absl::Status received = Receive(*connection, receiver); !received.ok())
+  if (const absl::Status received = Receive(*connection, receiver, logger); !received.ok())
     return ExitWith(kExitInterrupted, std::string(received.message()), AdviceOf(received));
   KVORUM_LOG(logger, kInfo, "fetched snapshot", {"endpoint", connection->settings().cluster.endpoints[0]},
              {"size", HumanBytes(receiver.size())});

@@ -144,8 +144,7 @@ class FileChecks {
     if (const absl::Status names = dns::Resolver::Create({.server = config_.dns_server}).status();
         !names.ok())
       findings_.Error(fmt::format("--dns-server: {}", std::string(names.message())));
-    if (config_.force_new_cluster)
-      findings_.Warn("--force-new-cluster forces a new cluster at every start: remove it after the recovery");
+    if (config_.force_new_cluster) findings_.Warn("--force-new-cluster is set: remove it after the recovery");
     if (!is_valid) return;
     Ports();
     // A member with a WAL ignores the settings for its first start.

@@ -84,6 +84,7 @@ class MemberProcess {
         config_, {.logger = &logger_,
                   .arguments = std::move(arguments),
                   .client_descriptors = FilesForClients(ProcessKind::kMember, config_.io_threads).value_or(0),
+                  .is_reopened = restart_.has_happened(),
                   .resolve = [deadline = SystemClock().Now() + kResolveTimeout](
                                  const std::string& host) { return ResolveHostUntil(host, deadline); },
                   .restore = std::bind_front(&restore::RestoreAtStart, std::cref(config_),
@@ -120,8 +121,8 @@ class MemberProcess {
       const std::string seen = better ? better->Text() : "";
       const bool serves = serving_.load() != nullptr;
       // A start in the same process does not force again.
-      if (seen.empty() || seen != seen_before || (config_.force_new_cluster && !serves))
-        return WatchAddress(thread, seen);
+      const bool may_be_forcing = config_.force_new_cluster && !restart_.has_happened() && !serves;
+      if (seen.empty() || seen != seen_before || may_be_forcing) return WatchAddress(thread, seen);
       KVORUM_LOG(logger_, kWarn, "the route to the other machines has changed; switching to a new peer URL",
                  {"from", config_.initial_advertise_peer_urls.front().Text()}, {"to", seen});
       Reopen(/*can_stop=*/serves);
@@ -235,10 +236,8 @@ class MemberProcess {
 
 }  // namespace
 
-int RunMember(config::Config config, JsonLogger& logger, std::vector<std::string> arguments,
+int RunMember(const config::Config& config, JsonLogger& logger, std::vector<std::string> arguments,
               const Restart& restart) {
-  // The first run has already forced the cluster, and members may have joined since.
-  if (restart.has_happened()) config.force_new_cluster = false;
   return MemberProcess(config, logger, restart).Run(std::move(arguments));
 }
 

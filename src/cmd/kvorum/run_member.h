@@ -11,7 +11,7 @@ namespace kvorum::cmd {
 
 /// Runs a member until a signal ends the process, the start fails, or the member is removed. Returns the exit
 /// status. `arguments` must be safe to display.
-int RunMember(config::Config config, JsonLogger& logger, std::vector<std::string> arguments,
+int RunMember(const config::Config& config, JsonLogger& logger, std::vector<std::string> arguments,
               const Restart& restart);
 
 }  // namespace kvorum::cmd

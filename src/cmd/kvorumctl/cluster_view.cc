@@ -177,6 +177,14 @@ std::string MissingPeers(const Metrics& metrics) {
   return missing.empty() ? "" : fmt::format("; no connection to member {}", fmt::join(missing, " and "));
 }
 
+/// etcd and release 1.1.0 show only the commit index.
+health::LogReach LogEndIn(const health::Samples& metrics) {
+  const double index = std::max(metrics.Sum("kvorum_server_last_log_index"),
+                                metrics.Sum("etcd_server_proposals_committed_total"));
+  return {.last_term = static_cast<uint64_t>(metrics.Sum("kvorum_server_last_log_term")),
+          .last_index = static_cast<uint64_t>(index)};
+}
+
 }  // namespace
 
 absl::StatusOr<ClusterView> ReadView(Session& session) {
@@ -265,7 +273,7 @@ std::optional<PublicStatus> ReadPublicStatus(const cli::Settings& settings) {
                                  : "The other members may still have quorum: pass all members in "
                                    "--endpoints. If no member has a leader: ") +
                         health::AdviceOn(health::ClusterHealth::Service::kUnknown),
-              .committed_index = static_cast<uint64_t>(metrics->Sum("etcd_server_proposals_committed_total")),
+              .log = LogEndIn(*metrics),
               .voters =
                   metrics->Sum("etcd_server_is_learner") > 0 ? 0 : metrics->Sum("kvorum_cluster_voters")};
         }
@@ -287,7 +295,7 @@ std::optional<PublicStatus> ReadPublicStatus(const cli::Settings& settings) {
   }
   // A quorum that responds here is running, so its members only cannot reach each other.
   const auto leaderless = std::ranges::count_if(
-      statuses, [](const auto& one) { return one && one->voters > 0 && one->committed_index > 0; });
+      statuses, [](const auto& one) { return one && one->voters > 0 && one->log.last_index > 0; });
   if (best && best->voters > 0 && 2 * static_cast<double>(leaderless) > best->voters) {
     best->code = health::Code::kNoLeader;
     best->advice = health::AdviceOn(health::ClusterHealth::Service::kNoLeader);
@@ -296,8 +304,8 @@ std::optional<PublicStatus> ReadPublicStatus(const cli::Settings& settings) {
     const std::string& endpoint = settings.cluster.endpoints[i];
     if (!statuses[i]) {
       best->summary += fmt::format(". {} is unreachable", endpoint);
-    } else if (!best->works && statuses[i]->committed_index > 0) {
-      best->summary += fmt::format(". {} has committed index {}", endpoint, statuses[i]->committed_index);
+    } else if (!best->works && statuses[i]->log.last_index > 0) {
+      best->summary += ". " + health::DescribeLogEnd(endpoint, statuses[i]->log);
     }
   }
   return best && best->works && !settings.cluster.user.empty() ? std::nullopt : best;

@@ -35,8 +35,8 @@ struct PublicStatus {
   std::optional<int> failure_tolerance{};
   std::string summary;  ///< "10.0.0.1:2379 has no leader: …"
   std::string advice;
-  uint64_t committed_index = 0;  ///< of an endpoint without a leader, to choose the survivor by
-  double voters = 0;             ///< of the cluster, if the endpoint is a voter without a leader
+  health::LogReach log{};  ///< the last entry of an endpoint without a leader, to choose the survivor by
+  double voters = 0;       ///< of the cluster, if the endpoint is a voter without a leader
 };
 /// The fallback after ReadView has failed. Returns nullopt for other failures, such as a wrong password.
 std::optional<PublicStatus> ReadPublicStatus(const cli::Settings& settings);

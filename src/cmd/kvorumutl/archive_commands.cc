@@ -14,6 +14,7 @@
 #include "fmt/format.h"
 #include "fmt/ostream.h"
 #include "operations/archive/reader/verify.h"
+#include "operations/bootstrap/force_new_cluster.h"
 
 namespace kvorum::utl {
 namespace {
@@ -38,10 +39,16 @@ std::string TitleOf(const Timeline& timeline) {
   } else if (parting.has_common()) {
     title += fmt::format(" branches from timeline {} after log entry {} ({})", parting.parent(),
                          parting.common().index(), TimeText(parting.common().unix_ms()));
+  } else if (parting.is_raised()) {
+    title += fmt::format(" follows timeline {} after a recovery", parting.parent());
   } else if (!parting.parent().empty()) {
     title += fmt::format(" replaces timeline {}; no common log entry is known", parting.parent());
   }
-  if (!timeline.head.origin().empty()) title += "; the cluster was restored to " + timeline.head.origin();
+  if (const std::string& origin = timeline.head.origin(); !origin.empty()) {
+    title += origin.starts_with(std::string(bootstrap::kForcedOrigin)) ? "; the cluster continues from "
+                                                                       : "; the cluster was restored to ";
+    title += origin;
+  }
   return cli::ReadableKey(title);
 }
 

@@ -109,6 +109,26 @@ int SnapshotStatusCommand(const Arguments& arguments, const Context& with) {
   });
 }
 
+/// By default, a restore raises the revision and marks it compacted. REQUIRES: `options` has the members
+absl::Status ChooseRevision(const Arguments& arguments, const Context& with,
+                            restore::RestoreOptions& options) {
+  options.mark_compacted = arguments.IsOn("mark-compacted");
+  if (arguments.IsGiven("bump-revision")) {
+    KVORUM_ASSIGN_OR_RETURN(options.raise.amount, arguments.Number("bump-revision"));
+    if (options.raise && !options.mark_compacted)
+      return absl::InvalidArgumentError("--mark-compacted required if --revision-bump > 0");
+    return absl::OkStatus();
+  }
+  if (with.has_etcds_name) return absl::OkStatus();
+  if (arguments.IsGiven("mark-compacted") && !options.mark_compacted)
+    return absl::InvalidArgumentError("to keep the revision and the history, use --bump-revision 0");
+  // Restores that run separately on each machine must compute the same numbers.
+  options.raise = options.all_members || options.initial_cluster.size() == 1
+                      ? bootstrap::Raise::ByTime(SystemClock())
+                      : bootstrap::Raise{.amount = bootstrap::Raise::kDefaultAmount};
+  return absl::OkStatus();
+}
+
 /// What `snapshot restore` and `restore` have in common: the new member, and what becomes of the revisions.
 int RestoreFrom(restore::RestoreOptions options, const Arguments& arguments, const Context& with) {
   options.all_members = arguments.IsOn("all-members");
@@ -128,17 +148,12 @@ int RestoreFrom(restore::RestoreOptions options, const Arguments& arguments, con
   options.wal_dir = arguments.Text("wal-dir");
   if (!options.has_own_ids) options.initial_cluster_token = arguments.Text("initial-cluster-token");
   options.advertise_peer_urls = SplitList(arguments.Text("initial-advertise-peer-urls"));
-  options.mark_compacted = arguments.IsOn("mark-compacted");
   if (arguments.IsGiven("compression")) options.compression = arguments.IsOn("compression");
-  const absl::StatusOr<uint64_t> bump = arguments.Number("bump-revision");
-  if (!bump.ok()) return Fail(with, bump.status());
-  options.bump_revision = *bump;
-  if (options.bump_revision > 0 && !options.mark_compacted) {
-    return Fail(with, "--mark-compacted required if --revision-bump > 0", cli::kExitBadArguments);
-  }
   auto cluster = restore::ParseInitialCluster(arguments.Text("initial-cluster"));
   if (!cluster.ok()) return Fail(with, cluster.status(), cli::kExitBadArguments);
   options.initial_cluster = *std::move(cluster);
+  if (const absl::Status chosen = ChooseRevision(arguments, with, options); !chosen.ok())
+    return Fail(with, chosen, cli::kExitBadArguments);
   const FileOwner owner(options.data_dir, with.logger);
   owner.CheckAccess(options.wal_dir, with.logger);
   const absl::Status restored = restore::Restore(options, {.env = with.env, .logger = with.logger});
@@ -416,7 +431,9 @@ std::vector<CommandFlag> NewMemberFlags(std::vector<CommandFlag> more) {
        "Create one data directory under --data-dir for each member of --initial-cluster, named after the "
        "member",
        true},
-      {"bump-revision", "0", "How much to increase the latest revision after restore"},
+      {"bump-revision", "",
+       "How much to increase the latest revision (default: at least 1000000000, with --mark-compacted; 0 "
+       "keeps the revision and the history)"},
       {"compression", "", "Whether to compress the values (default: as the source did)", true},
       {"mark-compacted", "false", "Mark the latest revision after restore as the point of compaction", true}};
   flags.insert(flags.end(), more.begin(), more.end());

@@ -18,6 +18,7 @@ struct Context {
   std::ostream& error;
   Env& env;
   Logger& logger;
+  bool has_etcds_name = false;  ///< the program was started as `etcdutl`, and so has etcd's defaults
 };
 
 struct Command {

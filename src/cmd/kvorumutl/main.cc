@@ -37,7 +37,11 @@ int main(int argc, char** argv) {
                                                                                 : kvorum::LogLevel::kWarn);
   kvorum::Logger& chosen = kvorum::cli::IsTerminal(2) ? static_cast<kvorum::Logger&>(plain) : logger;
   int status = kvorum::utl::RunCommand(
-      words, {.out = std::cout, .error = error, .env = kvorum::PosixEnv(), .logger = chosen});
+      words, {.out = std::cout,
+              .error = error,
+              .env = kvorum::PosixEnv(),
+              .logger = chosen,
+              .has_etcds_name = std::string_view(program_invocation_short_name).starts_with("etcdutl")});
   logger.Flush();
   std::cout.flush();
   if (!std::cout.good()) {

@@ -71,6 +71,7 @@ class MemberProblems {
     Database(report);
     FreeSpace(report);
     IgnoredSettings(report.profile);
+    if (report.last_snapshot) Snapshot(*report.last_snapshot);
     if (!report.vitals) return;
     Latency(*report.vitals);
     Process(*report.vitals);
@@ -232,6 +233,19 @@ class MemberProblems {
                                                   : "the configuration file " + profile.config_file,
                       CheckCommand(profile)));
     }
+  }
+
+  /// Only the cluster's newest snapshot counts.
+  void Snapshot(const LastSnapshot& snapshot) {
+    const auto has_newer = [&snapshot](const MemberHealth& other) {
+      return other.report && other.report->last_snapshot && other.report->last_snapshot->time > snapshot.time;
+    };
+    const std::string flaws = snapshot.Flaws();
+    if (flaws.empty() || std::ranges::any_of(health_.members, has_newer)) return;
+    Add(Code::kSnapshotIncomplete, Severity::kWarning,
+        fmt::format("the last snapshot, which {} has sent, {}", name_, flaws),
+        snapshot.lacks_v2_keys ? "Enable the authentication of the v3 API, and save a new snapshot as root."
+                               : "Save a new snapshot from a member that has a leader.");
   }
 
   void TlsFiles(const Vitals& vitals) {

@@ -39,6 +39,11 @@ void NoticeBoard::SetReclaimsSpace(bool reclaims_space) {
   reclaims_space_ = reclaims_space;
 }
 
+void NoticeBoard::SetLastSnapshot(const LastSnapshot& snapshot) {
+  const absl::MutexLock lock(&mutex_);
+  last_snapshot_ = snapshot;
+}
+
 void NoticeBoard::MarkReady() {
   const absl::MutexLock lock(&mutex_);
   has_been_ready_ = true;
@@ -54,6 +59,7 @@ void NoticeBoard::AddTo(ClusterHealth::Local& local) const {
   local.report.ancestors = ancestors_;
   local.report.disks = disks_;
   local.report.vitals = vitals_;
+  local.report.last_snapshot = last_snapshot_;
   local.report.reclaims_space = local.leading_for && reclaims_space_;
   local.has_been_ready = has_been_ready_;
 }

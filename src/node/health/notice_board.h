@@ -24,6 +24,7 @@ class NoticeBoard {
   void SetDisks(const Disks& disks);
   void SetVitals(Vitals vitals);
   void SetReclaimsSpace(bool reclaims_space);
+  void SetLastSnapshot(const LastSnapshot& snapshot);
   /// See ClusterHealth::Local::has_been_ready.
   void MarkReady();
 
@@ -37,6 +38,7 @@ class NoticeBoard {
   std::vector<uint64_t> ancestors_ ABSL_GUARDED_BY(mutex_);
   Disks disks_ ABSL_GUARDED_BY(mutex_);
   std::optional<Vitals> vitals_ ABSL_GUARDED_BY(mutex_);
+  std::optional<LastSnapshot> last_snapshot_ ABSL_GUARDED_BY(mutex_);
   bool reclaims_space_ ABSL_GUARDED_BY(mutex_) = false;
   bool has_been_ready_ ABSL_GUARDED_BY(mutex_) = false;
 };

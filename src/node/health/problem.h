@@ -52,6 +52,7 @@ enum class Code : uint8_t {
   kSettingIgnored,
   kTlsFilesRejected,
   kShadowPromoted,
+  kSnapshotIncomplete,
   // Only `kvorumctl doctor` can find these.
   kEmptyPassword,
   kOlderClients,
@@ -76,9 +77,9 @@ inline constexpr auto kCodeNames =
                                      "certificate-expires", "archive-failing",     "archive-behind",
                                      "archive-cut-short",   "archive-stopped",     "v2-open",
                                      "prefix-full",         "setting-ignored",     "tls-files-rejected",
-                                     "shadow-promoted",     "empty-password",      "older-clients",
-                                     "clock-skew",          "member-error",        "not-checked",
-                                     "no-backup",           "archive-range"});
+                                     "shadow-promoted",     "snapshot-incomplete", "empty-password",
+                                     "older-clients",       "clock-skew",          "member-error",
+                                     "not-checked",         "no-backup",           "archive-range"});
 static_assert(kCodeNames.size() == static_cast<size_t>(Code::kArchiveRange) + 1);
 constexpr std::string_view NameOf(Code code) { return kCodeNames[static_cast<size_t>(code)]; }
 

@@ -182,6 +182,15 @@ std::vector<Row> RowsOfMember() {
          for (MemberHealth& member : all.members) member.report->vitals->lacks_archive = true;
        },
        {"critical archive-stopped 0"}},
+      {"VVV",
+       [](auto&, auto& m2) { m2.last_snapshot = {.is_unconfirmed = true}; },
+       {"warning snapshot-incomplete 2"}},
+      {"VVV",
+       [](auto& all, auto& m2) {
+         m2.last_snapshot = {.lacks_v2_keys = true};
+         all.members[0].report->last_snapshot = {.time = WallTime(std::chrono::seconds(1))};
+       },
+       {}},
       {"VVV", [](auto&, auto& m2) { m2.profile.is_shadow = true; }, {"critical shadow-promoted 2"}},
       {"VVV", [](auto&, auto& m2) { m2.vitals->is_v2_open = true; }, {"warning v2-open 2"}},
       {"VVV",

@@ -83,8 +83,6 @@ struct LogReach {
   bool is_refilling = false;  ///< the member lost its log and has not yet received as much again
   /// No later entry of the log changes the membership. 0 from releases up to 0.4.
   uint64_t membership_index = 0;
-  /// No later entry of the log is a client's write. `last_index` from releases up to 1.0.0.
-  uint64_t last_write_index = 0;
 };
 
 /// The flags that give a member's location and intended role.
@@ -121,6 +119,21 @@ struct Progress {
   // Whether `since_contact` and `behind_for`, respectively, are below the leader's limit.
   bool is_heard = false;
   bool confirms = false;
+};
+
+/// The last snapshot that a member has sent to a client.
+struct LastSnapshot {
+  WallTime time{};
+  bool is_unconfirmed = false;  ///< the member had no leader, so the snapshot may be stale
+  bool lacks_v2_keys = false;   ///< the client may not read them
+
+  /// What the snapshot lacks or may lack, as a predicate of "the snapshot"; empty if the snapshot is
+  /// complete.
+  std::string Flaws() const {
+    const std::string stale = "may be stale, because the member had no leader";
+    const std::string v2 = "lacks the v2 keys, because the caller may not read them";
+    return is_unconfirmed ? stale + (lacks_v2_keys ? ", and " + v2 : "") : lacks_v2_keys ? v2 : "";
+  }
 };
 
 /// What a member reports about its own state.
@@ -164,6 +177,7 @@ struct Report {
   std::optional<Vitals> vitals{};
   bool reclaims_space = false;   ///< only from the leader: compactions can keep the database within the quota
   RevisionAges revision_ages{};  ///< only with a retention by age
+  std::optional<LastSnapshot> last_snapshot{};
 
   bool IsOfHistory(const identity::HistoryId& id) const { return !history || identity::Match(*history, id); }
   /// The space for a second database, whose file can be twice the size of the bytes in use.

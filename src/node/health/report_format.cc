@@ -192,6 +192,19 @@ void AddReport(const kvorumpb::MemberReport& encoded, MemberHealth& member) {
                                .abilities = {encoded.abilities().begin(), encoded.abilities().end()}};
 }
 
+void Encode(const LastSnapshot& snapshot, kvorumpb::LastSnapshot& encoded) {
+  encoded.set_unix_milliseconds(snapshot.time.time_since_epoch() / std::chrono::milliseconds(1));
+  encoded.set_is_unconfirmed(snapshot.is_unconfirmed);
+  encoded.set_lacks_v2_keys(snapshot.lacks_v2_keys);
+}
+
+LastSnapshot Decode(const kvorumpb::LastSnapshot& encoded) {
+  const int64_t milliseconds = encoded.unix_milliseconds();
+  return {.time = TimeOf(milliseconds / 1000) + std::chrono::milliseconds(milliseconds % 1000),
+          .is_unconfirmed = encoded.is_unconfirmed(),
+          .lacks_v2_keys = encoded.lacks_v2_keys()};
+}
+
 }  // namespace
 
 std::vector<std::string> Abridged(std::vector<std::string> ignored_settings) {
@@ -274,7 +287,6 @@ kvorumpb::MemberReport EncodeReport(const MemberHealth& member) {
   log.set_is_waiting(report.log->is_waiting);
   log.set_is_refilling(report.log->is_refilling);
   log.set_membership_index(report.log->membership_index);
-  log.set_last_write_index(report.log->last_write_index);
   Encode(report.stall, *encoded.mutable_stall());
   *encoded.mutable_profile() = EncodeProfile(report.profile);
   encoded.set_is_starting(report.is_starting);
@@ -306,6 +318,7 @@ kvorumpb::MemberReport EncodeReport(const MemberHealth& member) {
     added.set_revision(age.revision);
     added.set_nanoseconds(age.age.count());
   }
+  if (report.last_snapshot) Encode(*report.last_snapshot, *encoded.mutable_last_snapshot());
   if (report.repair.count == 0) return encoded;
   kvorumpb::Repair& repair = *encoded.mutable_repair();
   repair.set_count(report.repair.count);
@@ -316,14 +329,12 @@ kvorumpb::MemberReport EncodeReport(const MemberHealth& member) {
 
 Report DecodeReport(const kvorumpb::MemberReport& encoded) {
   const kvorumpb::LogReach& log = encoded.log();
-  const LogReach reach{
-      .last_term = log.last_term(),
-      .last_index = log.last_index(),
-      .acked_index = log.mark(),
-      .is_waiting = log.is_waiting(),
-      .is_refilling = log.is_refilling(),
-      .membership_index = log.membership_index(),
-      .last_write_index = log.last_write_index() != 0 ? log.last_write_index() : log.last_index()};
+  const LogReach reach{.last_term = log.last_term(),
+                       .last_index = log.last_index(),
+                       .acked_index = log.mark(),
+                       .is_waiting = log.is_waiting(),
+                       .is_refilling = log.is_refilling(),
+                       .membership_index = log.membership_index()};
   std::map<MemberId, Progress> followers;
   for (const kvorumpb::Progress& progress : encoded.followers())
     followers[MemberId(progress.id())] = Decode(progress);
@@ -371,7 +382,9 @@ Report DecodeReport(const kvorumpb::MemberReport& encoded) {
           .clock = TimeOf(encoded.clock_unix_seconds()),
           .vitals = encoded.has_vitals() ? std::optional(Decode(encoded.vitals())) : std::nullopt,
           .reclaims_space = encoded.makes_room(),
-          .revision_ages = std::move(revision_ages)};
+          .revision_ages = std::move(revision_ages),
+          .last_snapshot =
+              encoded.has_last_snapshot() ? std::optional(Decode(encoded.last_snapshot())) : std::nullopt};
 }
 
 kvorumpb::MembersResponse EncodeView(const ClusterHealth& health) {

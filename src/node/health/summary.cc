@@ -39,8 +39,14 @@ std::vector<std::string> Activities(const ClusterHealth& health) {
 std::string DescribeService(const ClusterHealth& health) {
   const Service service = health.service();
   if (service == Service::kNoLeader) return "The cluster has no leader.";
-  if (service != Service::kAvailable)
-    return fmt::format("The cluster {}. {}", DescribeOutage(health), AdviceOn(service));
+  if (service != Service::kAvailable) {
+    std::string text = fmt::format("The cluster {}. {}", DescribeOutage(health), AdviceOn(service));
+    for (const MemberHealth& member : health.members) {
+      if (member.report && member.report->log && !member.report->log->is_refilling)
+        text += fmt::format(" {}.", DescribeLogEnd(member.label(), *member.report->log));
+    }
+    return text;
+  }
   const std::vector<std::string> activities = Activities(health);
   return fmt::format("The cluster {}{}{}.", DescribeTolerance(health.FailureTolerance()),
                      activities.empty() ? "" : "; ", fmt::join(activities, "; "));
@@ -199,6 +205,11 @@ std::string AdviceOn(Service service) {
           ? "a quorum of voters cannot be brought back"
           : "you have confirmed that the other voters' machines or data are gone for good",
       InManual("Disaster recovery", "guide/disaster-recovery.md"));
+}
+
+std::string DescribeLogEnd(std::string_view member, const LogReach& log) {
+  if (log.last_term == 0) return fmt::format("{} has committed index {}", member, log.last_index);
+  return fmt::format("The Raft log of {} ends at term {}, index {}", member, log.last_term, log.last_index);
 }
 
 std::string DescribeTolerance(int failures) {

@@ -55,5 +55,8 @@ std::string Summary(const ClusterHealth& health);
 bool IsBetterView(const ClusterHealth& a, const ClusterHealth& b);
 /// Whether the other members need not be asked for a better view.
 bool IsSufficientView(const ClusterHealth& view);
+/// What an operator needs to choose the member for a forced start. Without a term, the index is a commit
+/// index.
+std::string DescribeLogEnd(std::string_view member, const LogReach& log);
 
 }  // namespace kvorum::health

@@ -6,7 +6,6 @@ kvorum_library(member
     digests.cc
     downgrades.cc
     errors.cc
-    last_write.cc
     lease_keeper.cc
     lease_requests.cc
     local_database.cc
@@ -39,7 +38,6 @@ kvorum_library(member
     group_property_test.cc
     group_test.cc
     key_tree_test.cc
-    last_write_test.cc
     lease_requests_test.cc
     member_test.cc
     membership_test.cc

@@ -144,7 +144,6 @@ absl::Status ApplyLoop::ApplyEntry(const raft::Entry& entry) {
     return applied.status();
   }
   apply::EntryApplier::Outcome& outcome = *applied;
-  parts_.shared->last_write.OnApplied(entry, outcome.kind);
   if (outcome.revision != 0) RecordRevision(entry, outcome);
   if (entry.type == raft::EntryType::kNormal && entry.data.empty()) {
     OnFirstOfTerm(entry.term);
@@ -252,6 +251,11 @@ void ApplyLoop::Copy(absl::AnyInvocable<void(StateCopy)> done) {
     // Later v2 requests depend on the tree's index, even if the tree has no keys now.
     CopyApplied(/*with_v2_keys=*/true, std::move(done));
   });
+}
+
+void ApplyLoop::CopyV2Keys(absl::AnyInvocable<void(Bytes)> done) {
+  if (!parts_.state->v2().store().HasUserKeys()) return done({});
+  WithData({}, [done = std::move(done)](SnapshotPoint point) mutable { done(std::move(point.data)); });
 }
 
 void ApplyLoop::CopyApplied(bool with_v2_keys, absl::AnyInvocable<void(StateCopy)> done) {

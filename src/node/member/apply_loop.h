@@ -54,6 +54,8 @@ class ApplyLoop final : public replication::StateMachine {
   void Install(raft::Snapshot snapshot, absl::AnyInvocable<void()> installed) override;
   /// Database::CopyState.
   void Copy(absl::AnyInvocable<void(StateCopy)> done);
+  /// DatabaseView::v2_tree as of now. Apply thread only. `done` is not called if the member stops.
+  void CopyV2Keys(absl::AnyInvocable<void(Bytes)> done);
 
  private:
   using SnapshotPoint = replication::SnapshotPoint;

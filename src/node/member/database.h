@@ -17,6 +17,7 @@ namespace kvorum::member {
 struct DatabaseView {
   std::unique_ptr<backend::ReadView> view;
   backend::AppliedPosition position;
+  Bytes v2_tree{};  ///< as the data of a Raft snapshot; null unless asked for, and if there are no v2 keys
 };
 
 /// This member's database as a whole, for operators, backups and checks. See Member for threads.
@@ -53,7 +54,7 @@ class Database {
   /// Hashes all buckets (docs/internals/etcd/v3-api.md, "Hash").
   virtual void Hash(absl::AnyInvocable<void(absl::StatusOr<uint32_t>)> done) = 0;
 
-  virtual void Read(absl::AnyInvocable<void(absl::StatusOr<DatabaseView>)> done) = 0;
+  virtual void Read(bool with_v2_keys, absl::AnyInvocable<void(absl::StatusOr<DatabaseView>)> done) = 0;
   /// Copies the current or a later state. `done` is not called if the member stops.
   virtual void CopyState(absl::AnyInvocable<void(StateCopy)> done) = 0;
 };

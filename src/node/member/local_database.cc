@@ -113,15 +113,20 @@ void LocalDatabase::Hash(absl::AnyInvocable<void(absl::StatusOr<uint32_t>)> done
   });
 }
 
-void LocalDatabase::Read(absl::AnyInvocable<void(absl::StatusOr<DatabaseView>)> done) {
+void LocalDatabase::Read(bool with_v2_keys, absl::AnyInvocable<void(absl::StatusOr<DatabaseView>)> done) {
   if (stopped_.load()) return done(StoppedError());
-  backend_.Commit([this, done = std::move(done)](absl::Status status) mutable {
+  backend_.Commit([this, with_v2_keys, done = std::move(done)](absl::Status status) mutable {
     if (!status.ok()) return done(std::move(status));
     // On the apply thread no entry is half applied, so the view and the position belong together.
-    apply_executor_.Post([this, done = std::move(done)]() mutable {
+    apply_executor_.Post([this, with_v2_keys, done = std::move(done)]() mutable {
       if (stopped_.load()) return done(StoppedError());
       times_.Seal(store_.current_revision());
-      done(DatabaseView{.view = backend_.NewReadView(), .position = backend_.applied()});
+      DatabaseView database{.view = backend_.NewReadView(), .position = backend_.applied()};
+      if (!with_v2_keys) return done(std::move(database));
+      apply_loop_.CopyV2Keys([database = std::move(database), done = std::move(done)](Bytes tree) mutable {
+        database.v2_tree = std::move(tree);
+        done(std::move(database));
+      });
     });
   });
 }

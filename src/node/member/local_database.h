@@ -57,7 +57,7 @@ class LocalDatabase final : public Database {
   void WaitCompacted(int64_t revision, absl::AnyInvocable<void(absl::Status)> done) override;
   void HashKv(int64_t revision, absl::AnyInvocable<void(absl::StatusOr<mvcc::HashResult>)> done) override;
   void Hash(absl::AnyInvocable<void(absl::StatusOr<uint32_t>)> done) override;
-  void Read(absl::AnyInvocable<void(absl::StatusOr<DatabaseView>)> done) override;
+  void Read(bool with_v2_keys, absl::AnyInvocable<void(absl::StatusOr<DatabaseView>)> done) override;
   void CopyState(absl::AnyInvocable<void(StateCopy)> done) override { apply_loop_.Copy(std::move(done)); }
 
  private:

@@ -77,6 +77,12 @@ Metrics::Metrics(metrics::Registry* registry, MemberId id, std::shared_ptr<const
   registry_.NewGaugeCallback("etcd_server_proposals_applied_total",
                              "The total number of consensus proposals applied.",
                              [state] { return AsDouble(state->applied); });
+  registry_.NewGaugeCallback("kvorum_server_last_log_index",
+                             "Index of the last entry in the member's Raft log.",
+                             [state] { return AsDouble(state->last_index); });
+  registry_.NewGaugeCallback("kvorum_server_last_log_term",
+                             "Term of the last entry in the member's Raft log.",
+                             [state] { return AsDouble(state->last_term); });
   quota_bytes.Set(first_quota_bytes);
   registry_
       .NewGaugeFamily("etcd_server_id",

@@ -6,7 +6,6 @@
 
 #include "consensus/replication/shared_state.h"
 #include "node/health/cluster_health.h"
-#include "node/member/last_write.h"
 
 namespace kvorum::member {
 
@@ -16,7 +15,6 @@ struct SharedState : replication::SharedState {
   std::atomic<health::Integrity> integrity{};  ///< see Member::SetIntegrity
   std::atomic<bool> is_restored{false};        ///< see recovery::Position
   std::atomic<bool> wants_snapshot{false};     ///< see Member::RequestSnapshot
-  LastWrite last_write;
   /// The bytes of the proposals that somebody waits for, but for what PendingRequests has not told yet.
   std::atomic<int64_t> pending_bytes{0};
   /// How many there are, by its shards: each is written under its shard's lock.

@@ -92,7 +92,10 @@ struct IdentityRecord {
   identity::HistoryId history{};
   /// The latest histories before the parent of `history`. Only a machine that was forced knows any.
   std::vector<uint64_t> ancestors{};
-  bool is_forcing = false;    ///< the WAL may already belong to the next history
+  bool is_forcing = false;  ///< the WAL may already belong to the next history
+  /// False if release 1.1.0 or an earlier one has started the member last. Those releases do not record that
+  /// a start had --force-new-cluster.
+  bool spends_force_flag = false;
   std::string token{};        ///< see member::Terms
   bool requires_tls = false;  ///< settings::kPeerEncryption, for the time before the database is open
 

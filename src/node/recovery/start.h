@@ -10,7 +10,9 @@ bool IsIncomplete(const Repair& repair);
 struct LogEnd {
   raft::Index index;
   bool is_only_voter = false;  ///< whether this member is the only voter at that index
-  raft::Index commit{};        ///< a forced start drops the later entries
+  /// Whether the other voters cannot form a quorum without this member, at any index from the commit index
+  /// on. The log then has every committed entry. False if the membership is unknown.
+  bool is_in_every_quorum = false;
 };
 
 /// The only voter needs no vote to lead, so nothing else keeps a stale data directory from being served.

@@ -32,7 +32,7 @@ struct Layout {
   std::string wal_dir;      ///< data_dir/member/wal, or --wal-dir
   std::string snap_dir;     ///< data_dir/member/snap
   std::string backend_dir;  ///< data_dir/member/backend
-  std::string refusal;      ///< data_dir/member/refused-force: see LocalState::refused_at
+  std::string spent_flag;   ///< data_dir/member/refused-force: see force_flag.h
   std::string restoring;    ///< data_dir/restoring: a file that is there until a restore is whole
 };
 /// `wal_dir` empty: the default.
@@ -75,7 +75,6 @@ struct JoinOptions {
   Greetings* greetings = nullptr;        ///< borrowed
   std::function<JoinList()> list;        ///< any thread; must not wait
   std::function<member::Terms()> terms;  ///< a file to restore from may come later
-  decltype(Heard::find_archived) find_archived = nullptr;
   /// Writes the data and the log of a new cluster's only founder, if `self` has a place to restore from.
   std::function<absl::Status(const Place&)> restore = nullptr;
 };
@@ -94,8 +93,10 @@ struct Options {
   std::function<absl::StatusOr<ClusterMap>(MemberId own, Attempt attempt)> discover;
   std::optional<JoinOptions> join;  ///< counts instead of the four above
   std::vector<std::string> advertise_peer_urls;
-  /// --force-new-cluster: a restart goes on as the only member, whoever else there was.
+  /// --force-new-cluster: a restart goes on as the only member, whoever else there was. See force_flag.h.
   bool force_new_cluster = false;
+  bool is_reopened = false;  ///< this process has started the member before, and so never forces
+  FindArchived find_archived = nullptr;
   bool is_shadow = false;  ///< --role shadow
   size_t max_learners = 1;
   std::function<uint64_t()> entropy;  ///< for IDs. REQUIRES: not null with `join` or `force_new_cluster`
@@ -137,6 +138,7 @@ struct Prepared {
   bool initialized = false;        ///< the directory held a member already: a restart
   std::shared_ptr<IdentityFile> record;
   std::optional<member::Greeting> greeting;  ///< with --join
+  bool forces = false;                       ///< Options::force_new_cluster is set, and takes effect
   bool is_being_repaired = false;
   bool compressed_before = false;  ///< that repair
   bool wal_is_compressed = false;  ///< the WAL has a compressed entry

@@ -13,6 +13,7 @@
 #include "node/health/etcd_facts.h"
 #include "operations/bootstrap/answers.h"
 #include "operations/bootstrap/config_check.h"
+#include "operations/bootstrap/repair.h"
 #include "operations/bootstrap/shadow_directory.h"
 #include "store/cluster/version.h"
 
@@ -221,14 +222,18 @@ absl::StatusOr<Place> AskRunningCluster(const Options& options) {
   return joined;
 }
 
-/// Members that do not answer in time know nothing.
-absl::Status CheckNotBootstrapped(const Options& options, MemberId id) {
-  if (options.calls == nullptr) return absl::OkStatus();
+/// Returns whether the new cluster is running already, and awaits this member. Members that do not answer in
+/// time know nothing. Errors: the member has run before.
+absl::StatusOr<bool> IsAwaited(const Options& options, const Place& place) {
+  if (options.calls == nullptr) return false;
+  const MemberId id = place.id;
+  bool is_awaited = false;
   const Urls urls = OtherUrls(options);
   for (const absl::StatusOr<member::PeerMembers>& answer :
        PollMembers(options, urls, options.ask_timeout)->All()) {
     if (!answer.ok()) continue;
     for (const cluster::Member& member : answer->members) {
+      is_awaited = is_awaited || (member.id == id && answer->cluster_id == place.cluster);
       if (member.id == id && !member.client_urls.empty()) {
         KVORUM_LOG(*options.wal.logger, kWarn,
                    "this member has run before, but its data directory is empty; if the data is lost, start "
@@ -238,7 +243,7 @@ absl::Status CheckNotBootstrapped(const Options& options, MemberId id) {
       }
     }
   }
-  return absl::OkStatus();
+  return is_awaited;
 }
 
 Place NewCluster(const Options& options, const ClusterMap& cluster) {
@@ -257,7 +262,11 @@ Place NewCluster(const Options& options, const ClusterMap& cluster) {
 
 absl::StatusOr<Place> PlaceInNewCluster(const Options& options, Attempt attempt) {
   Place listed = NewCluster(options, options.initial_cluster);
-  KVORUM_RETURN_IF_ERROR(CheckNotBootstrapped(options, listed.id));
+  KVORUM_ASSIGN_OR_RETURN(const bool is_awaited, IsAwaited(options, listed));
+  if (attempt == Attempt::kFirst && !is_awaited) {
+    if (const std::optional<Plan> wait = AwaitArchivedCluster(options.find_archived))
+      return WaitingError(wait->reason + ". " + wait->advice);
+  }
   if (!options.discover) return listed;
   KVORUM_ASSIGN_OR_RETURN(const ClusterMap cluster, options.discover(listed.id, attempt));
   if (HasDuplicateUrl(cluster))

@@ -10,6 +10,7 @@
 #include "consensus/wal/stored_log.h"
 #include "fmt/format.h"
 #include "operations/bootstrap/etcd_start.h"
+#include "operations/bootstrap/force_flag.h"
 #include "operations/bootstrap/force_new_cluster.h"
 #include "operations/bootstrap/identify.h"
 #include "operations/bootstrap/identity_file.h"
@@ -176,6 +177,7 @@ absl::Status RecordMembership(const Options& options, bool is_forced, Prepared& 
       record.stage = IdentityRecord::Stage::kMember;
     record.id = prepared.start.id;
     record.cluster = prepared.start.cluster_id;
+    record.spends_force_flag = true;
     if (is_forced) {
       record.CompleteForcedStart(prepared.start.history);
     } else {
@@ -258,14 +260,15 @@ absl::Status Finish(const Options& options, backend::Backend& backend, Prepared&
       old.id != MemberId(0) && !IsOwn(options, old, prepared))
     KVORUM_RETURN_IF_ERROR(prepared.record->Update([](IdentityRecord& record) { record = {}; }));
   KVORUM_RETURN_IF_ERROR(IdentifyDirectory(options, backend, prepared));
-  const bool is_forced = options.force_new_cluster && !empty;
+  const bool is_forced = prepared.forces && !empty;
   if (is_forced) KVORUM_RETURN_IF_ERROR(ForceNewCluster(options, backend, prepared));
   if (prepared.wal == nullptr) {
     const wal::Metadata owner{.node_id = prepared.start.id.value(),
                               .cluster_id = prepared.start.cluster_id.value()};
     KVORUM_ASSIGN_OR_RETURN(prepared.wal, wal::Wal::Create(prepared.layout.wal_dir, owner, options.wal));
   }
-  return RecordMembership(options, is_forced, prepared);
+  KVORUM_RETURN_IF_ERROR(RecordMembership(options, is_forced, prepared));
+  return options.force_new_cluster ? MarkFlagSpent(options, prepared.layout) : absl::OkStatus();
 }
 
 }  // namespace kvorum::bootstrap

@@ -6,11 +6,16 @@
 #include "base/manual.h"
 #include "base/status.h"
 #include "consensus/raft/codec.h"
+#include "consensus/raft/membership.h"
+#include "consensus/snap/snapshotter.h"
 #include "fmt/format.h"
 #include "node/recovery/forced_start.h"
 #include "operations/bootstrap/follow.h"
 #include "operations/bootstrap/identify.h"
 #include "operations/bootstrap/identity_file.h"
+#include "operations/bootstrap/raise.h"
+#include "operations/bootstrap/salvage.h"
+#include "store/apply/entry_applier.h"
 #include "store/apply/errors.h"
 #include "store/cluster/cluster.h"
 
@@ -36,116 +41,219 @@ bool IsOnlyStartedMember(const Cluster& cluster) {
   return IsSingleVoter(members, cluster.local());
 }
 
-raft::Entry EntryOf(ConfChangeType type, MemberId id, std::string_view context) {
+raft::Entry EntryOf(ConfChangeType type, MemberId id, std::string_view context = {}) {
   const raft::ConfChange change{
       .type = type, .node_id = raft::NodeId(id.value()), .context = Bytes::Copy(context)};
   return {.type = raft::EntryType::kConfChange, .data = Bytes::Copy(raft::Encode(change))};
 }
 
-/// The entries that leave nobody but `self`; without terms and indexes.
-std::vector<raft::Entry> TakingOthersOut(const Cluster& cluster, const cluster::Member& self) {
+/// The entries that leave only the local member; without terms and indexes.
+std::vector<raft::Entry> TakingOthersOut(const Cluster& cluster, const std::vector<std::string>& own_urls) {
+  const MemberId id = cluster.local();
   std::vector<raft::Entry> entries;
-  const std::optional<cluster::Member> known = cluster.Find(self.id);
+  const std::optional<cluster::Member> known = cluster.Find(id);
   if (!known) {
-    entries.push_back(EntryOf(ConfChangeType::kAddNode, self.id, cluster::ToJson(self)));
-  } else if (known->role == cluster::Role::kLearner) {
-    entries.push_back(EntryOf(ConfChangeType::kAddNode, self.id,
-                              cluster::ToJson(cluster::ChangeContext{.member = self, .is_promote = true})));
+    // The URLs follow last, because the member that this one replaces may still have them.
+    entries.push_back(EntryOf(ConfChangeType::kAddNode, id, cluster::ToJson(cluster::Member{.id = id})));
+  } else if (!known->votes()) {
+    const cluster::ChangeContext promotion{.member = *known, .is_promote = true};
+    entries.push_back(EntryOf(ConfChangeType::kAddNode, id, cluster::ToJson(promotion)));
   }
   for (const cluster::Member& member : cluster.members()) {
-    if (member.id != self.id) entries.push_back(EntryOf(ConfChangeType::kRemoveNode, member.id, {}));
+    if (member.id != id) entries.push_back(EntryOf(ConfChangeType::kRemoveNode, member.id));
+  }
+  if (!known || known->peer_urls.empty()) {
+    const cluster::Member self{.id = id, .peer_urls = own_urls};
+    entries.push_back(EntryOf(ConfChangeType::kUpdateNode, id, cluster::ToJson(self)));
   }
   return entries;
 }
 
-absl::Status WriteMembership(backend::Backend& backend, const Cluster& before, const cluster::Member& self) {
-  Cluster after(before.local(), before.id(), &backend);
-  KVORUM_RETURN_IF_ERROR(after.Load());
-  for (const cluster::Member& member : before.members()) {
-    if (member.id != self.id) after.RemoveMember(member.id, Cluster::Persist::kYes);
-  }
-  after.AddMember(self, Cluster::Persist::kYes);
-  return CommitAndWait(backend);
+bool Removes(const raft::Entry& entry, MemberId id) {
+  if (entry.type == raft::EntryType::kNormal) return false;
+  const raft::ConfChangeV2 change =
+      entry.type == raft::EntryType::kConfChange
+          ? raft::ToV2(raft::DecodeConfChange(entry.data.view()).value_or(raft::ConfChange()))
+          : raft::DecodeConfChangeV2(entry.data.view()).value_or(raft::ConfChangeV2());
+  return std::ranges::any_of(change.changes, [id](const raft::ConfChangeSingle& one) {
+    return one.type == ConfChangeType::kRemoveNode && one.node_id.value() == id.value();
+  });
 }
 
-/// Where the log ends for the forced cluster; `cluster` becomes the membership there. A member that is alone
-/// has agreed to whatever it wrote down.
-absl::StatusOr<Index> FindCommit(const raft::MemoryStorage& log, Index applied, Index logged_commit,
-                                 Cluster* cluster) {
-  Index commit = applied;
-  while (commit < log.LastIndex()) {
-    if (commit >= logged_commit && !IsAlone(*cluster)) break;
-    KVORUM_ASSIGN_OR_RETURN(const std::vector<raft::Entry> entries,
-                            log.Entries(commit + 1, log.LastIndex() + 1, uint64_t{1} << 20));
-    for (const raft::Entry& entry : entries) {
-      if (commit >= logged_commit && !IsAlone(*cluster)) break;
-      KVORUM_RETURN_IF_ERROR(FollowConfChange(entry, cluster));
-      commit = entry.index;
+/// One forced start. Every step may be repeated after a crash.
+class ForcedStart {
+ public:
+  ForcedStart(const Options& options, backend::Backend& backend, Prepared& prepared)
+      : options_(options),
+        logger_(*options.wal.logger),
+        backend_(backend),
+        prepared_(prepared),
+        start_(prepared.start),
+        before_(prepared.record->Get()) {}
+
+  absl::Status Run() {
+    const Index applied(backend_.applied().index);
+    const Index last = log().LastIndex();
+    if (applied > last || applied + 1 < log().FirstIndex()) {
+      return absl::DataLossError(
+          fmt::format("the database is at log index {}, but the WAL has entries {} to {}", applied,
+                      log().FirstIndex(), last));
     }
+    KVORUM_ASSIGN_OR_RETURN(const raft::Storage::InitialState initial, log().GetInitialState());
+    hard_state_ = initial.hard_state;
+    // An interrupted attempt may have committed the whole log.
+    KVORUM_RETURN_IF_ERROR(
+        VoidOwnRemoval(before_.is_forcing ? log().FirstIndex() : std::max(applied, hard_state_.commit) + 1));
+    Cluster cluster(start_.id, start_.cluster_id, &backend_, options_.max_learners);
+    KVORUM_RETURN_IF_ERROR(cluster.Load());
+    const bool was_alone = IsAlone(cluster);
+    KVORUM_RETURN_IF_ERROR(raft::ForEachEntry(log(), applied + 1, last + 1, [&](const raft::Entry& entry) {
+      return FollowConfChange(entry, &cluster);
+    }));
+    if (cluster.IsRemoved(start_.id)) return apply::RemovedError();
+
+    const Raise raise = HasAllCommitted() ? Raise() : Raise::ByTime(*options_.wal.clock);
+    if (raise || !was_alone || !IsAlone(cluster)) {
+      KVORUM_RETURN_IF_ERROR(
+          prepared_.record->Update([](IdentityRecord& record) { record.is_forcing = true; }));
+      KVORUM_RETURN_IF_ERROR(Append(TakingOthersOut(cluster, options_.advertise_peer_urls), raise));
+      KVORUM_RETURN_IF_ERROR(Apply(raise));
+    }
+    // An interrupted attempt may have removed the others already.
+    const bool removes_members = !IsOnlyStartedMember(cluster) || before_.is_forcing;
+    // The member writes the new ID to the Raft log once it leads.
+    start_.history = recovery::ForcedHistory(start_.history, removes_members, options_.entropy() | 1);
+    KVORUM_LOG(
+        logger_, kInfo, "forcing restart member", LogField::Id("cluster-id", start_.cluster_id.value()),
+        LogField::Id("local-member-id", start_.id.value()), {"commit-index", hard_state_.commit.value()});
+    if (!raise) return absl::OkStatus();
+    KVORUM_LOG(
+        logger_, kWarn,
+        "recent writes may be missing, even if they were acknowledged: the forced cluster continues from "
+        "this member's data alone. See " +
+            InManual("Disaster recovery", "guide/disaster-recovery.md"),
+        {"last-kept-index", last.value()});
+    return absl::OkStatus();
   }
-  return commit;
-}
+
+ private:
+  raft::MemoryStorage& log() const { return *start_.log; }
+
+  bool HasAllCommitted() const {
+    const bool has_sign_of_loss = before_.is_forcing || before_.yielded_to != MemberId(0) ||
+                                  before_.stage == IdentityRecord::Stage::kRemoved || has_voided_;
+    return !has_sign_of_loss &&
+           ReadSalvage(prepared_.layout, options_.wal).log_end.value_or(LogEnd()).is_in_every_quorum;
+  }
+
+  /// Changes only the log in memory, because a rewrite of the WAL could lose the later entries in a crash.
+  absl::Status VoidOwnRemoval(Index from) {
+    std::vector<raft::Entry> tail;
+    KVORUM_RETURN_IF_ERROR(
+        raft::ForEachEntry(log(), from, log().LastIndex() + 1, [&](const raft::Entry& entry) {
+          if (Removes(entry, start_.id)) {
+            raft::Entry& of_nobody = tail.emplace_back(EntryOf(ConfChangeType::kRemoveNode, MemberId(0)));
+            of_nobody.term = entry.term;
+            of_nobody.index = entry.index;
+          } else if (!tail.empty()) {
+            tail.push_back(entry);
+          }
+          return absl::OkStatus();
+        }));
+    has_voided_ = !tail.empty();
+    log().Append(std::move(tail));
+    return absl::OkStatus();
+  }
+
+  /// Commits the whole log, followed by `entries`.
+  absl::Status Append(std::vector<raft::Entry> entries, const Raise& raise) {
+    if (raise) {
+      hard_state_ = {.term = raft::Term(raise.Of(hard_state_.term.value())), .vote = {}, .commit = {}};
+      entries.emplace_back();  // gives the snapshot an index and a term that no other state has
+    }
+    hard_state_.commit = log().LastIndex();
+    for (raft::Entry& entry : entries) {
+      entry.index = ++hard_state_.commit;
+      entry.term = hard_state_.term;
+    }
+    const wal::Batch batch{.hard_state = hard_state_, .entries = entries};
+    KVORUM_RETURN_IF_ERROR(prepared_.wal->Save(std::span(&batch, 1)));
+    KVORUM_RETURN_IF_ERROR(prepared_.wal->Sync());
+    log().Append(std::move(entries));
+    log().SetHardState(hard_state_);
+    return absl::OkStatus();
+  }
+
+  absl::Status Apply(const Raise& raise) {
+    apply::Observer nobody;
+    apply::State state({.local = start_.id,
+                        .cluster = start_.cluster_id,
+                        .max_learners = options_.max_learners,
+                        .quota_bytes = -1,
+                        .backend = &backend_,
+                        .clock = options_.wal.clock,
+                        .v2_clock = options_.wal.clock,
+                        .logger = &logger_},
+                       &nobody);
+    KVORUM_RETURN_IF_ERROR(state.Open(log()));
+    apply::EntryApplier applier(&state);
+    KVORUM_RETURN_IF_ERROR(
+        raft::ForEachEntry(log(), Index(backend_.applied().index + 1), log().LastIndex() + 1,
+                           [&applier](const raft::Entry& entry) {
+                             return applier.Apply(entry, [](apply::RequestId) { return false; }).status();
+                           }));
+    if (!IsAlone(state.cluster()))
+      return absl::DataLossError(
+          "--force-new-cluster: the other members cannot be removed from the database");
+    return raise ? RaiseAndSnapshot(state, raise) : CommitAndWait(backend_);
+  }
+
+  absl::Status RaiseAndSnapshot(apply::State& state, const Raise& raise) {
+    const int64_t revision = state.store().current_revision();
+    backend_.BeginEntry();
+    KVORUM_ASSIGN_OR_RETURN(const int64_t raised, RaiseRevisions(backend_, revision, raise, logger_));
+    MarkCompacted(backend_, raised, logger_);
+    state.times().Interrupt(revision);
+    backend_.EndEntry(backend_.applied());
+    KVORUM_RETURN_IF_ERROR(CommitAndWait(backend_));
+    // The archive sees from a new origin that this history continues none of its timelines.
+    prepared_.origin = fmt::format("{} at revision {} plus {}", kForcedOrigin, revision, raised - revision);
+    KVORUM_RETURN_IF_ERROR(WriteOrigin(*options_.wal.env, prepared_.layout.member_dir, prepared_.origin));
+    v2store::Store& v2 = state.v2().store();
+    v2.SkipTo(raise.Of(v2.index()));
+    return ReplaceLog(
+        {.data = Bytes::Copy(v2.SaveView()->ToJson()),
+         .metadata = {
+             .conf_state = state.conf_state(), .index = hard_state_.commit, .term = hard_state_.term}});
+  }
+
+  /// The leader serves followers and the archive from the WAL, so the earlier entries must be gone.
+  absl::Status ReplaceLog(raft::Snapshot snapshot) {
+    const wal::SnapshotRecord record{.index = snapshot.metadata.index,
+                                     .term = snapshot.metadata.term,
+                                     .conf_state = snapshot.metadata.conf_state};
+    KVORUM_RETURN_IF_ERROR(
+        snap::Snapshotter(options_.wal.env, prepared_.layout.snap_dir, &logger_, nullptr).Save(snapshot));
+    start_.log = std::make_unique<raft::MemoryStorage>();
+    KVORUM_RETURN_IF_ERROR(log().ApplySnapshot(std::move(snapshot)));
+    log().SetHardState(hard_state_);
+    return prepared_.wal->RewritePlain(record, log());
+  }
+
+  const Options& options_;
+  Logger& logger_;
+  backend::Backend& backend_;
+  Prepared& prepared_;
+  member::StartState& start_;
+  const IdentityRecord before_;
+  raft::HardState hard_state_;
+  bool has_voided_ = false;
+};
 
 }  // namespace
 
 absl::Status ForceNewCluster(const Options& options, backend::Backend& backend, Prepared& prepared) {
-  member::StartState& start = prepared.start;
-  raft::MemoryStorage& log = *start.log;
-  const Index applied(backend.applied().index);
-  if (applied > log.LastIndex() || applied + 1 < log.FirstIndex()) {
-    return absl::DataLossError(
-        fmt::format("the database is at log index {}, but the WAL has entries {} to {}", applied,
-                    log.FirstIndex(), log.LastIndex()));
-  }
-  KVORUM_ASSIGN_OR_RETURN(raft::Storage::InitialState initial, log.GetInitialState());
-  Cluster cluster(start.id, start.cluster_id, &backend);
-  KVORUM_RETURN_IF_ERROR(cluster.Load());
-  KVORUM_ASSIGN_OR_RETURN(const Index commit, FindCommit(log, applied, initial.hard_state.commit, &cluster));
-  if (cluster.IsRemoved(start.id)) {
-    return apply::RemovedError();
-  }
-
-  const Index last = log.LastIndex();
-  if (commit < last) {
-    KVORUM_LOG(*options.wal.logger, kInfo, "discarding uncommitted WAL entries",
-               {"commit-index", commit.value()},
-               {"number-of-discarded-entries", last.value() - commit.value()});
-  }
-  // An interrupted attempt may have removed the others already.
-  const bool removes_members = !IsOnlyStartedMember(cluster) || prepared.record->Get().is_forcing;
-  if (!IsAlone(cluster)) {
-    cluster::Member self = cluster.Find(start.id).value_or(
-        cluster::Member{.id = start.id, .peer_urls = options.advertise_peer_urls});
-    self.role = cluster::Role::kVoter;
-    std::vector<raft::Entry> entries = TakingOthersOut(cluster, self);
-    Index index = commit;
-    for (raft::Entry& entry : entries) {
-      entry.index = ++index;
-      entry.term = initial.hard_state.term;
-    }
-    initial.hard_state.commit = index;
-    const wal::Batch batch{.hard_state = initial.hard_state, .entries = entries};
-    KVORUM_RETURN_IF_ERROR(prepared.record->Update([](IdentityRecord& record) { record.is_forcing = true; }));
-    KVORUM_RETURN_IF_ERROR(prepared.wal->Save(std::span(&batch, 1)));
-    KVORUM_RETURN_IF_ERROR(prepared.wal->Sync());
-    log.Append(std::move(entries));
-    log.SetHardState(initial.hard_state);
-    // A database without a past gets its members from the log alone.
-    if (applied > Index(0)) KVORUM_RETURN_IF_ERROR(WriteMembership(backend, cluster, self));
-  }
-  // The member writes the new ID to the Raft log once it leads.
-  start.history = recovery::ForcedHistory(start.history, removes_members, options.entropy() | 1);
-  KVORUM_LOG(*options.wal.logger, kInfo, "forcing restart member",
-             LogField::Id("cluster-id", start.cluster_id.value()),
-             LogField::Id("local-member-id", start.id.value()),
-             {"commit-index", initial.hard_state.commit.value()});
-  KVORUM_LOG(
-      *options.wal.logger, kWarn,
-      "recent writes may be missing, even if they were acknowledged: the forced cluster continues from "
-      "this member's data alone. See " +
-          InManual("Disaster recovery", "guide/disaster-recovery.md"),
-      {"last-kept-index", commit.value()});
-  return absl::OkStatus();
+  return ForcedStart(options, backend, prepared).Run();
 }
 
 }  // namespace kvorum::bootstrap

@@ -1,15 +1,19 @@
 #pragma once
 
+#include <string_view>
+
 #include "absl/status/status.h"
 #include "operations/bootstrap/bootstrap.h"
 
 namespace kvorum::bootstrap {
 
-/// Makes of `prepared` the only voter of its cluster, with all data up to the commit index: drops what is not
-/// committed, appends to the log the conf changes that take every other member out
-/// (docs/internals/etcd/wal-and-snap.md, "Forcing a new cluster"), and takes them out of the database too, so
-/// that the member never speaks to them. The ids stay. What is alone already stays as it is. Errors:
-/// DataLoss; those of log and database. REQUIRES: a log with entries or a snapshot
+/// The beginning of the origin (ReadOrigin) after a forced start that has raised the revision.
+inline constexpr std::string_view kForcedOrigin = "a forced start";
+
+/// Makes `prepared` the only member of its cluster, under the same IDs. Appends the entries that remove all
+/// other members, and applies the whole log, so that the member never contacts the others. If the log can
+/// lack committed entries, also raises the revision (raise.h), and replaces the log by a snapshot. Errors:
+/// DataLoss; apply::RemovedError; those of the log and the database. REQUIRES: the log is not empty
 absl::Status ForceNewCluster(const Options& options, backend::Backend& backend, Prepared& prepared);
 
 }  // namespace kvorum::bootstrap

@@ -1,14 +1,19 @@
 #include "operations/bootstrap/force_new_cluster.h"
 
+#include <algorithm>
+
 #include "base/testing/fault_env.h"
 #include "consensus/raft/codec.h"
 #include "gtest/gtest.h"
+#include "operations/bootstrap/raise.h"
+#include "proto/raft_internal.pb.h"
+#include "store/apply/entry_applier.h"
+#include "store/apply/errors.h"
 #include "store/backend/memory_backend.h"
 
 namespace kvorum::bootstrap {
 namespace {
 
-using cluster::Cluster;
 using raft::Index;
 using raft::Term;
 
@@ -33,18 +38,33 @@ class ForceNewClusterTest : public ::testing::Test {
     if (absl::Status status = Finish(options_, *backend_, *prepared); !status.ok()) return status;
     return prepared;
   }
-  /// A first run, whose log knows of `commit`, and whose database has everything up to `applied`.
-  void Run(uint64_t commit, uint64_t applied) {
+  /// A first run, whose log knows of `commit`, and whose database has everything up to `applied`. The first
+  /// put may be preceded by a removal of this member.
+  void Run(uint64_t commit, uint64_t applied, bool removes_self = false) {
     absl::StatusOr<Prepared> first = Start();
     ASSERT_TRUE(first.ok()) << first.status();
     self_ = first->start.id;
     std::vector<raft::Entry> entries;
-    for (const cluster::Member& member : first->start.bootstrap_members) {
-      const raft::ConfChange change{.node_id = raft::NodeId(member.id.value()),
-                                    .context = Bytes::Copy(cluster::ToJson(member))};
+    const auto add = [&entries](const raft::ConfChange& change) {
       entries.push_back({.type = raft::EntryType::kConfChange, .data = Bytes::Copy(raft::Encode(change))});
+    };
+    for (cluster::Member member : first->start.bootstrap_members) {
+      if (member.id == self_) member.role = own_role_;
+      add({.type = member.votes() ? raft::ConfChangeType::kAddNode : raft::ConfChangeType::kAddLearnerNode,
+           .node_id = raft::NodeId(member.id.value()),
+           .context = Bytes::Copy(cluster::ToJson(member))});
     }
-    for (uint64_t i = 0; i < kData; ++i) entries.push_back({.data = Bytes::Copy("x")});
+    // Raft needs a voter first.
+    std::ranges::stable_partition(entries, [](const raft::Entry& entry) {
+      return raft::DecodeConfChange(entry.data.view())->type == raft::ConfChangeType::kAddNode;
+    });
+    if (removes_self)
+      add({.type = raft::ConfChangeType::kRemoveNode, .node_id = raft::NodeId(self_.value())});
+    for (uint64_t i = 0; i < kData; ++i) {
+      etcdserverpb::InternalRaftRequest request;
+      request.mutable_put()->set_key(std::to_string(i));
+      entries.push_back({.data = Bytes::Copy(request.SerializeAsString())});
+    }
     for (size_t i = 0; i < entries.size(); ++i) {
       entries[i].term = Term(2);
       entries[i].index = Index(i + 1);
@@ -52,96 +72,94 @@ class ForceNewClusterTest : public ::testing::Test {
     const wal::Batch batch{.hard_state = {.term = Term(2), .commit = Index(commit)}, .entries = entries};
     ASSERT_TRUE(first->wal->Save(std::span(&batch, 1)).ok());
     ASSERT_TRUE(first->wal->Sync().ok());
-    Cluster cluster(self_, first->start.cluster_id, backend_.get());
-    for (uint64_t i = 1; i <= applied; ++i) {
-      backend_->BeginEntry();
-      if (i <= 3) cluster.AddMember(first->start.bootstrap_members[i - 1], Cluster::Persist::kYes);
-      backend_->EndEntry({.index = i, .term = 2});
-    }
+    apply::State state(StateOptions(), &nobody_);
+    ASSERT_TRUE(state.Open(raft::MemoryStorage()).ok());
+    apply::EntryApplier applier(&state);
+    for (const raft::Entry& entry : std::span(entries).first(applied))
+      ASSERT_TRUE(applier.Apply(entry, [](apply::RequestId) { return false; }).ok());
+    options_.force_new_cluster = true;
   }
-  /// The members in the database.
-  std::vector<cluster::Member> Members() {
-    Cluster cluster(self_, ClusterId(1), backend_.get());
-    EXPECT_TRUE(cluster.Load().ok());
-    removed_ = cluster.removed().size();
-    return cluster.members();
+  apply::StateOptions StateOptions() const {
+    return {.local = self_,
+            .cluster = ClusterId(1),
+            .quota_bytes = -1,
+            .backend = backend_.get(),
+            .clock = &SystemClock(),
+            .v2_clock = &SystemClock()};
   }
-  static raft::HardState HardStateOf(const Prepared& prepared) {
-    return prepared.start.log->GetInitialState()->hard_state;
+  /// The member is alone, and has all puts.
+  void ExpectForced(const absl::StatusOr<Prepared>& forced, bool is_raised) {
+    ASSERT_TRUE(forced.ok()) << forced.status();
+    const raft::MemoryStorage& log = *forced->start.log;
+    const raft::HardState hard_state = log.GetInitialState()->hard_state;
+    EXPECT_EQ(hard_state.commit, log.LastIndex());
+    apply::State state(StateOptions(), &nobody_);
+    ASSERT_TRUE(state.Open(log).ok());
+    EXPECT_EQ(state.conf_state().voters, std::vector{raft::NodeId(self_.value())});
+    ASSERT_EQ(state.cluster().members().size(), 1U);
+    EXPECT_EQ(state.cluster().members()[0].peer_urls, options_.advertise_peer_urls);
+    EXPECT_EQ(state.store().key_count(), kData);
+    const auto revision = static_cast<uint64_t>(state.store().current_revision());
+    for (const uint64_t number :
+         {revision, hard_state.term.value(), state.auth().revision(), state.v2().store().index()})
+      EXPECT_EQ(number >= Raise::kDefaultAmount, is_raised) << number;
+    EXPECT_EQ(state.store().compact_revision() == state.store().current_revision(), is_raised);
+    EXPECT_EQ(log.FirstIndex() > log.LastIndex(), is_raised);
   }
 
   kvorum::testing::FaultEnv env_;
   Options options_;
   MemberId self_;
-  size_t removed_ = 0;
+  cluster::Role own_role_ = cluster::Role::kVoter;
+  apply::Observer nobody_;
   std::unique_ptr<backend::MemoryBackend> backend_ = backend::MemoryBackend::Create();
 };
 
-TEST_F(ForceNewClusterTest, TakesTheOthersOutAndDropsWhatIsNotCommitted) {
+TEST_F(ForceNewClusterTest, KeepsTheWholeLogAndRaisesTheRevisionOnce) {
   Run(/*commit=*/4, /*applied=*/5);
-  options_.force_new_cluster = true;
-  {
-    const absl::StatusOr<Prepared> forced = Start();
-    ASSERT_TRUE(forced.ok()) << forced.status();
-    EXPECT_EQ(forced->start.log->LastIndex(), Index(7));  // 5 applied, two members taken out
-    EXPECT_EQ(HardStateOf(*forced).commit, Index(7));
-    const auto entries = forced->start.log->Entries(Index(6), Index(8), raft::kNoLimit);
-    ASSERT_EQ(entries->size(), 2u);
-    for (const raft::Entry& entry : *entries) {
-      EXPECT_EQ(entry.term, Term(2));
-      const absl::StatusOr<raft::ConfChange> change = raft::DecodeConfChange(entry.data.view());
-      EXPECT_EQ(change->type, raft::ConfChangeType::kRemoveNode);
-      EXPECT_NE(change->node_id, raft::NodeId(self_.value()));
-    }
-    const std::vector<cluster::Member> members = Members();
-    ASSERT_EQ(members.size(), 1u);
-    EXPECT_EQ(members[0].id, self_);
-    EXPECT_EQ(members[0].name, "a");
-    EXPECT_EQ(removed_, 2u);
-  }
+  ExpectForced(Start(), /*is_raised=*/true);
+  const backend::AppliedPosition position = backend_->applied();
   for (const bool again : {true, false}) {
     options_.force_new_cluster = again;
-    const absl::StatusOr<Prepared> next = Start();
-    ASSERT_TRUE(next.ok()) << next.status();
-    EXPECT_EQ(next->start.log->LastIndex(), Index(7));
-    EXPECT_EQ(HardStateOf(*next).commit, Index(7));
-    EXPECT_EQ(next->start.id, self_);
+    ExpectForced(Start(), /*is_raised=*/true);
+    EXPECT_EQ(backend_->applied().index, position.index);
   }
 }
 
 TEST_F(ForceNewClusterTest, ADatabaseWithoutAPastLearnsItFromTheLog) {
   Run(/*commit=*/7, /*applied=*/0);
-  options_.force_new_cluster = true;
-  const absl::StatusOr<Prepared> forced = Start();
-  ASSERT_TRUE(forced.ok()) << forced.status();
-  EXPECT_EQ(forced->start.log->LastIndex(), Index(9));
-  EXPECT_TRUE(Members().empty());
+  ExpectForced(Start(), /*is_raised=*/true);
+}
+
+TEST_F(ForceNewClusterTest, OneOfTwoVotersKeepsItsRevisions) {
+  options_.initial_cluster.erase("c");
+  Run(/*commit=*/3, /*applied=*/2);
+  ExpectForced(Start(), /*is_raised=*/false);
 }
 
 TEST_F(ForceNewClusterTest, AMemberThatIsAloneKeepsItsWholeLog) {
   options_.initial_cluster = {{"a", {"http://a:1"}}};
   Run(/*commit=*/2, /*applied=*/1);
-  options_.force_new_cluster = true;
   const absl::StatusOr<Prepared> forced = Start();
   ASSERT_TRUE(forced.ok()) << forced.status();
+  EXPECT_EQ(forced->start.log->FirstIndex(), Index(1));
   EXPECT_EQ(forced->start.log->LastIndex(), Index(1 + kData));
-  EXPECT_EQ(Members().size(), 1u);
 }
 
 TEST_F(ForceNewClusterTest, ALearnerBecomesTheVoter) {
+  own_role_ = cluster::Role::kLearner;
   Run(/*commit=*/7, /*applied=*/7);
-  cluster::Member self;
-  for (const cluster::Member& member : Members()) {
-    if (member.id == self_) self = member;
-  }
-  self.role = cluster::Role::kLearner;
-  Cluster(self_, ClusterId(1), backend_.get()).AddMember(self, Cluster::Persist::kYes);
-  options_.force_new_cluster = true;
-  const absl::StatusOr<Prepared> forced = Start();
-  ASSERT_TRUE(forced.ok()) << forced.status();
-  EXPECT_EQ(forced->start.log->LastIndex(), Index(10));  // promoted, and two taken out
-  ASSERT_EQ(Members().size(), 1u);
-  EXPECT_EQ(Members()[0].role, cluster::Role::kVoter);
+  ExpectForced(Start(), /*is_raised=*/true);
+}
+
+TEST_F(ForceNewClusterTest, AnUncommittedRemovalOfTheMemberIsVoid) {
+  Run(/*commit=*/3, /*applied=*/3, /*removes_self=*/true);
+  ExpectForced(Start(), /*is_raised=*/true);
+}
+
+TEST_F(ForceNewClusterTest, ACommittedRemovalOfTheMemberHolds) {
+  Run(/*commit=*/4, /*applied=*/3, /*removes_self=*/true);
+  EXPECT_EQ(Start().status(), apply::RemovedError());
 }
 
 TEST_F(ForceNewClusterTest, WithoutALogItIsANewClusterAsConfigured) {

@@ -200,18 +200,8 @@ std::optional<Plan> CheckNoEarlierCluster(const StartContext& start, const Machi
                     record.proposal.value()),
         kEmptyAllAdvice);
   }
-  const absl::StatusOr<std::optional<ClusterId>> archived =
-      start.heard.find_archived ? start.heard.find_archived() : std::nullopt;
-  if (!archived.ok())
-    return start.Wait(
-        fmt::format("for the archive to become readable, because it may hold an earlier cluster: {}",
-                    std::string(archived.status().message())));
-  if (const std::optional<ClusterId> cluster = *archived) {
-    return start.Wait(
-        fmt::format("for existing cluster {:x}, whose data is in the archive", cluster->value()),
-        "To restore that cluster, start all machines with --restore-from set to the archive's "
-        "location. To bootstrap a new cluster, use a different --archive");
-  }
+  if (const std::optional<Plan> wait = AwaitArchivedCluster(start.heard.find_archived))
+    return start.Wait(wait->reason, wait->advice);
   if (!start.heard.has_listened)
     return start.Wait("briefly in case members of an existing cluster contact this machine");
   return std::nullopt;

@@ -4,10 +4,13 @@
 #include <utility>
 
 #include "absl/synchronization/notification.h"
+#include "base/crc32c.h"
 #include "base/status.h"
 #include "fmt/format.h"
 #include "operations/bootstrap/identity_file.h"
 #include "store/cluster/stored_settings.h"
+#include "store/mvcc/record_format.h"
+#include "store/mvcc/stored_revision.h"
 
 namespace kvorum::bootstrap {
 namespace {
@@ -17,7 +20,7 @@ bool HasServed(const cluster::Member& member) { return !member.client_urls.empty
 /// A directory that was copied to another member's machine would run under the original member's ID.
 absl::Status CheckOwner(const Options& options, const cluster::Cluster& cluster) {
   const std::optional<cluster::Member> owner = cluster.Find(cluster.local());
-  if (options.join || options.force_new_cluster || !owner) return absl::OkStatus();
+  if (options.join || !owner) return absl::OkStatus();
   for (const cluster::Member& other : cluster.members()) {
     const bool is_described = other.name == options.name &&
                               std::ranges::is_permutation(other.peer_urls, options.advertise_peer_urls);
@@ -41,14 +44,11 @@ identity::StoredHistory ReadUse(const std::vector<cluster::Member>& members, Mem
           .has_served = own != members.end() && HasServed(*own)};
 }
 
-absl::StatusOr<bool> HasKeys(backend::Backend& backend) {
-  bool has_keys = false;
-  const auto take_first = [&has_keys](std::string_view, std::string_view) {
-    has_keys = true;
-    return false;
-  };
-  KVORUM_RETURN_IF_ERROR(backend.NewReadView()->Scan(backend::Bucket::kKey, "", "", take_first));
-  return has_keys;
+/// Empty if the database has no keys.
+absl::StatusOr<std::string> PointOfKeys(backend::Backend& backend) {
+  const std::unique_ptr<backend::ReadView> view = backend.NewReadView();
+  KVORUM_ASSIGN_OR_RETURN(const int64_t revision, mvcc::StoredRevision(*view));
+  return revision > 1 ? DescribePoint(*view, revision) : std::string();
 }
 
 /// A member that bootstraps alone has nobody to agree with.
@@ -71,12 +71,12 @@ identity::HistoryId HistoryOf(const Salvage& salvage, const std::string& origin)
 absl::Status IdentifyDirectory(const Options& options, backend::Backend& backend, Prepared& prepared) {
   cluster::Cluster cluster(prepared.start.id, prepared.start.cluster_id, &backend);
   KVORUM_RETURN_IF_ERROR(cluster.Load());
-  KVORUM_RETURN_IF_ERROR(CheckOwner(options, cluster));
+  if (!prepared.forces) KVORUM_RETURN_IF_ERROR(CheckOwner(options, cluster));
   const raft::MemoryStorage& log = *prepared.start.log;
   const raft::Term last_term = log.GetTerm(log.LastIndex()).value_or(raft::Term());
   identity::StoredHistory stored = ReadUse(cluster.members(), cluster.local(), last_term);
   if (last_term == raft::Term(1)) {
-    KVORUM_ASSIGN_OR_RETURN(stored.has_restored_keys, HasKeys(backend));
+    KVORUM_ASSIGN_OR_RETURN(stored.restored_point, PointOfKeys(backend));
   }
   stored.recorded = prepared.record->Get().history;
   if (const size_t initial = prepared.start.bootstrap_members.size(); initial > 0 && stored.recorded.empty())
@@ -91,6 +91,16 @@ absl::Status IdentifyDirectory(const Options& options, backend::Backend& backend
   if (settings::Settings kept = cluster::KeptByRestore(cluster.settings()); kept != cluster.settings())
     cluster.SetSettings(std::move(kept));
   return CommitAndWait(backend);
+}
+
+absl::StatusOr<std::string> DescribePoint(backend::ReadView& view, int64_t revision) {
+  uint32_t sum = 0;
+  KVORUM_RETURN_IF_ERROR(view.Scan(backend::Bucket::kKey, mvcc::RevisionKey({.main = revision}).view(), {},
+                                   [&sum](std::string_view, std::string_view value) {
+                                     sum = Crc32c(sum, value);
+                                     return true;
+                                   }));
+  return fmt::format("revision {} ({:08x})", revision, sum);
 }
 
 absl::Status CommitAndWait(backend::Backend& backend) {

@@ -15,6 +15,10 @@ identity::HistoryId HistoryOf(const Salvage& salvage, const std::string& origin)
 absl::Status IdentifyDirectory(const Options& options, backend::Backend& backend, Prepared& prepared);
 
 /// Commits what was written to `backend` outside of a Raft log entry, and waits for the disk.
+/// Names the data that a restore begins with. Ignores the history before `revision`, so that members whose
+/// databases were compacted differently can still be restored together.
+absl::StatusOr<std::string> DescribePoint(backend::ReadView& view, int64_t revision);
+
 absl::Status CommitAndWait(backend::Backend& backend);
 
 }  // namespace kvorum::bootstrap

@@ -156,6 +156,7 @@ std::string EncodeIdentity(const IdentityRecord& record) {
   if (!record.history.empty()) out.set_history(identity::Encode(record.history));
   out.mutable_ancestors()->Add(record.ancestors.begin(), record.ancestors.end());
   out.set_is_forcing(record.is_forcing);
+  out.set_spends_force_flag(record.spends_force_flag);
   out.set_token(record.token);
   out.set_requires_tls(record.requires_tls);
   out.mutable_peer_urls()->Add(record.peer_urls.begin(), record.peer_urls.end());
@@ -189,6 +190,7 @@ std::optional<IdentityRecord> DecodeIdentity(std::string_view content) {
                         .history = identity::ParseHistoryId(in->history()).value_or(identity::HistoryId()),
                         .ancestors = {in->ancestors().begin(), in->ancestors().end()},
                         .is_forcing = in->is_forcing(),
+                        .spends_force_flag = in->spends_force_flag(),
                         .token = in->token(),
                         .requires_tls = in->requires_tls(),
                         .peer_urls = {in->peer_urls().begin(), in->peer_urls().end()},
@@ -305,20 +307,6 @@ absl::StatusOr<std::string> ReadOrigin(Env& env, const std::string& member_dir) 
 
 absl::Status WriteOrigin(Env& env, const std::string& member_dir, std::string_view origin) {
   return Replace(env, member_dir + "/origin", Seal(origin));
-}
-
-uint64_t ReadRefusal(Env& env, const std::string& path) {
-  const std::optional<std::string> content = ReadSmallFile(env, path).value_or("");
-  uint64_t index = 0;
-  return !content || absl::SimpleAtoi(Unseal(*content).value_or(""), &index) ? index : kUnknownIndex;
-}
-
-absl::Status WriteRefusal(Env& env, const std::string& path, uint64_t index) {
-  if (index == 0) KVORUM_RETURN_IF_ERROR(env.RemoveTree(path));
-  // A full disk still takes an empty file, which reads as unknown.
-  if (index != 0 && !Replace(env, path, Seal(std::to_string(index))).ok())
-    KVORUM_RETURN_IF_ERROR(env.OpenForWriting(path, Env::Create::kTruncate).status());
-  return env.SyncDirectory(ParentDirectory(path));
 }
 
 }  // namespace kvorum::bootstrap

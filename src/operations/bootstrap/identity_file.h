@@ -54,13 +54,9 @@ std::optional<IdentityRecord> DecodeIdentity(std::string_view content);
 absl::StatusOr<std::string> ReadSealedFile(Env& env, const std::string& path);
 absl::Status WriteSealedFile(Env& env, const std::string& path, std::string_view data);
 
-/// Describes the point that this member was restored from; empty if there was no restore, or the file is
-/// corrupt.
+/// Describes the point that this member was restored from, or at which a forced start has raised the
+/// revision. Empty if neither has happened, or the file is corrupt.
 absl::StatusOr<std::string> ReadOrigin(Env& env, const std::string& member_dir);
 absl::Status WriteOrigin(Env& env, const std::string& member_dir, std::string_view origin);
-
-/// The file for LocalState::refused_at, which is absent for 0. An unreadable file gives kUnknownIndex.
-uint64_t ReadRefusal(Env& env, const std::string& path);
-absl::Status WriteRefusal(Env& env, const std::string& path, uint64_t index);
 
 }  // namespace kvorum::bootstrap

@@ -5,6 +5,7 @@
 #include "base/check.h"
 #include "base/status.h"
 #include "fmt/format.h"
+#include "operations/bootstrap/force_new_cluster.h"
 #include "operations/bootstrap/identify.h"
 #include "operations/bootstrap/identity_file.h"
 #include "operations/bootstrap/salvage.h"
@@ -63,12 +64,13 @@ absl::Status ForgetHistoryBeforeRestore(const Options& options, Prepared& prepar
              {"earlier-history", identity::Describe(record.history)});
   Env& env = *options.wal.env;
   if (restorer == Restorer::kEtcd) KVORUM_RETURN_IF_ERROR(SetDatabaseAside(env, layout));
-  if (restorer == Restorer::kEtcd || prepared.origin == record.history.source) {
+  if (restorer == Restorer::kEtcd || prepared.origin == record.history.source ||
+      prepared.origin.starts_with(kForcedOrigin)) {
     prepared.origin.clear();
     KVORUM_RETURN_IF_ERROR(env.RemoveTree(layout.member_dir + "/origin"));
   }
   KVORUM_RETURN_IF_ERROR(env.RemoveTree(layout.member_dir + "/moments"));
-  KVORUM_RETURN_IF_ERROR(env.RemoveTree(layout.refusal));
+  KVORUM_RETURN_IF_ERROR(env.RemoveTree(layout.spent_flag));
   KVORUM_RETURN_IF_ERROR(env.SyncDirectory(layout.member_dir));
   return prepared.record->Update([](IdentityRecord& changed) { changed = {}; });
 }
@@ -86,6 +88,7 @@ void Adopt(const Options& options, const Prepared& prepared, const JoinOptions& 
               .id = MemberId(owner.node_id),
               .cluster = ClusterId(owner.cluster_id),
               .history = record.history.empty() ? HistoryOf(salvage, prepared.origin) : record.history,
+              .spends_force_flag = record.spends_force_flag,
               .requires_tls = cluster::AllHave(salvage.members, cluster::kPeerEncryption),
               .initial_members = salvage.members,
               .repair = record.repair,
@@ -104,7 +107,7 @@ Layout LayoutOf(const std::string& data_dir, const std::string& wal_dir) {
   layout.wal_dir = wal_dir.empty() ? layout.member_dir + "/wal" : wal_dir;
   layout.snap_dir = layout.member_dir + "/snap";
   layout.backend_dir = layout.member_dir + "/backend";
-  layout.refusal = layout.member_dir + "/refused-force";
+  layout.spent_flag = layout.member_dir + "/refused-force";
   layout.restoring = data_dir + "/" + std::string(kRestoringName);
   return layout;
 }
@@ -136,9 +139,8 @@ absl::StatusOr<LocalState> Inspect(const Options& options, Prepared& prepared) {
   KVORUM_RETURN_IF_ERROR(ForgetHistoryBeforeRestore(options, prepared));
   LocalState local{.record = prepared.record->Get(),
                    .read_log = [&options, layout] { return ReadSalvage(layout, options.wal).log_end; },
-                   .refused_at = ReadRefusal(env, layout.refusal),
                    .record_path = prepared.record->path(),
-                   .refusal_path = layout.refusal,
+                   .spent_flag_path = layout.spent_flag,
                    .wal_dir = layout.wal_dir};
   KVORUM_ASSIGN_OR_RETURN(local.has_log, wal::Exists(env, layout.wal_dir));
   KVORUM_ASSIGN_OR_RETURN(local.has_database, env.Exists(layout.backend_dir));

@@ -43,8 +43,10 @@ std::optional<Plan> RefuseIfInterrupted(StartContext& start) {
                     "Start the member with --join");
   if (record.is_forcing && !start.flags.force_new_cluster && start.local.has_log) {
     return start.Do(Action::kRefuse, "an earlier start with --force-new-cluster did not complete",
-                    "Start with --force-new-cluster again. If the cluster is still running on the other "
-                    "members, move this data directory away instead");
+                    fmt::format("Delete {} if that file exists, and start with --force-new-cluster again. If "
+                                "the cluster is still running on the other members, move this data directory "
+                                "away instead",
+                                start.local.spent_flag_path));
   }
   return std::nullopt;
 }
@@ -86,7 +88,8 @@ std::optional<Plan> ForceIfRequested(StartContext& start) {
                     "--force-new-cluster needs an existing member's data, but this data directory has no WAL",
                     "Use another member");
   if (std::optional<Plan> refusal = CheckForcedStart(start)) return refusal;
-  start.refused_at = 0;
+  // The pending repair was the only sign that this data may be incomplete.
+  start.record.is_forcing = start.record.is_forcing || repair.is_pending();
   start.record.repair = {};
   return start.Do(Action::kForce);
 }
@@ -368,6 +371,26 @@ std::string DescribeForcedOut(const IdentityRecord& record, const std::string& r
       "was a mistake, stop the forced cluster, remove {} and the same file of the other old members, "
       "unless they are being repaired, and start the old members",
       record.yielded_to.value(), record.yielded_to_url, record_path);
+}
+
+std::optional<Plan> AwaitArchivedCluster(const FindArchived& find_archived) {
+  const absl::StatusOr<std::optional<ClusterId>> archived = find_archived ? find_archived() : std::nullopt;
+  if (!archived.ok()) {
+    return Plan{.reason = fmt::format("for the archive to become readable, because it may hold an earlier "
+                                      "cluster: {}",
+                                      std::string(archived.status().message())),
+                .advice = "To bootstrap a new cluster without that check, start once without --archive"};
+  }
+  const std::optional<ClusterId>& cluster = *archived;
+  if (!cluster) return std::nullopt;
+  return Plan{
+      .reason = fmt::format("for existing cluster {:x}, whose data is in the archive", cluster->value()),
+      .advice =
+          fmt::format("Check that the data directory's volume is mounted. To restore that cluster, start "
+                      "all machines with --restore-from set to the archive's location, and "
+                      "--restore-cluster {:x}. To begin with other data or with none, use a different "
+                      "--archive",
+                      cluster->value())};
 }
 
 Plan Decide(const LocalState& local, const Flags& flags, const Heard& heard) {

@@ -20,9 +20,6 @@ using recovery::LogEnd;
 using recovery::Peers;
 using recovery::Repair;
 
-/// See LocalState::refused_at.
-inline constexpr uint64_t kUnknownIndex = UINT64_MAX;
-
 struct LocalState {
   IdentityRecord record{};
   bool has_log = false;
@@ -30,12 +27,9 @@ struct LocalState {
   bool has_served = false;
   /// Reads the whole WAL. Nothing if that fails.
   std::function<std::optional<LogEnd>()> read_log = [] { return std::optional<LogEnd>(); };
-  /// 0 unless a forced start has been refused, and no other start has followed. Then the Raft log index of
-  /// the newest write that another member has reported at the refusal or later.
-  uint64_t refused_at = 0;
   // For messages.
   std::string record_path{};
-  std::string refusal_path{};
+  std::string spent_flag_path{};
   std::string wal_dir{};
 };
 
@@ -52,6 +46,7 @@ struct JoinList {
 
 struct Flags {
   bool force_new_cluster = false;
+  bool is_force_spent = false;  ///< see force_flag.h; a refusal then leads to an ordinary start
   bool uses_join = false;
   std::vector<std::string> peer_urls{};  ///< --initial-advertise-peer-urls
   /// The other members of --initial-cluster, if --initial-cluster-state is "existing".
@@ -64,6 +59,10 @@ struct Flags {
   MemberId unused_id{};
 };
 
+/// Returns the newest cluster in the member's own archive, unless the member restores that cluster from
+/// there. Called only before a bootstrap. May be null.
+using FindArchived = std::function<absl::StatusOr<std::optional<ClusterId>>()>;
+
 /// What one iteration of the startup loop has learned about the other machines.
 struct Heard {
   struct Reply {
@@ -71,9 +70,8 @@ struct Heard {
     absl::StatusOr<member::Greeting> greeting;
   };
   struct Process : member::Greeting {
-    bool reports_conflict = false;              ///< see maintenance::ConflictReporter
-    std::vector<uint64_t> ancestors{};          ///< see IdentityRecord::ancestors
-    uint64_t last_write_index = kUnknownIndex;  ///< see health::LogReach; etcd reports no index
+    bool reports_conflict = false;      ///< see maintenance::ConflictReporter
+    std::vector<uint64_t> ancestors{};  ///< see IdentityRecord::ancestors
   };
   std::vector<Reply> replies{};
   std::vector<member::Greeting> calls{};  ///< received from members since the process started
@@ -84,8 +82,7 @@ struct Heard {
   /// The processes at the addresses of ProbeTargets (rivals.h), which need not support the join handshake. A
   /// starting process reports no ID, and is listed under the ID from this member's identity file.
   std::vector<Process> probed{};
-  /// Returns the cluster in the archive. Called only before a bootstrap. May be null.
-  std::function<absl::StatusOr<std::optional<ClusterId>>()> find_archived = nullptr;
+  FindArchived find_archived = nullptr;
 
   /// The first matching reply, or null.
   const member::Greeting* Find(absl::FunctionRef<bool(const member::Greeting&)> which) const;
@@ -111,7 +108,6 @@ struct Plan {
   };
   Action action = Action::kWait;
   IdentityRecord record{};  ///< must be saved before the action, and before the next handshake
-  uint64_t refused_at = 0;  ///< the next LocalState::refused_at
   std::string reason{};
   std::string advice{};  ///< for the operator; set for every wait that may last
 };
@@ -127,6 +123,9 @@ inline constexpr std::string_view kAdviceOnRemoval =
 std::string DescribeYielding(MemberId leader);
 /// The same for IdentityRecord::is_forced_out, without --join.
 std::string DescribeForcedOut(const IdentityRecord& record, const std::string& record_path);
+/// The rule for every bootstrap. Returns what to wait for, with advice, if the archive may hold newer data
+/// than the new cluster would begin with.
+std::optional<Plan> AwaitArchivedCluster(const FindArchived& find_archived);
 Plan Decide(const LocalState& local, const Flags& flags, const Heard& heard);
 
 }  // namespace kvorum::bootstrap

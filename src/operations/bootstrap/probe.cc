@@ -46,7 +46,6 @@ std::vector<Heard::Process> Probe(const Options& options, const IdentityRecord& 
                       .leader = report.leader},
                      !report.conflicts.empty(),
                      report.ancestors});
-    if (report.log) found.back().last_write_index = report.log->last_write_index;
   }
   return found;
 }

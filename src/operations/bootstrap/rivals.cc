@@ -84,53 +84,11 @@ std::optional<Plan> RefuseBesideRival(const StartContext& start) {
       fmt::format("--force-new-cluster would cause split brain: {} is running, and {}", rival->url(),
                   has_removed ? "has recorded the removal of this member"
                               : "its cluster has or may regain a quorum without this member"),
-      "Start without --force-new-cluster. To force a new cluster on purpose, stop the other members "
-      "first. To examine a copy, start the copy without --join, and with other peer URLs");
-}
-
-/// Raises `index` to the newest write that a running member reports. Indexes of two histories do not compare.
-uint64_t NewestWrite(const StartContext& start, uint64_t index) {
-  const std::vector<Heard::Process>& probed = start.heard.probed;
-  const auto add = [&](const Greeting& peer, uint64_t reported) {
-    const bool compares = start.own.SharesHistoryWith(peer) && !start.record.is_forcing;
-    if (peer.cluster == start.own.cluster && peer.stage == Greeting::Stage::kRunning)
-      index = std::max(index, compares ? reported : kUnknownIndex);
-  };
-  for (const Heard::Process& peer : probed) add(peer, peer.last_write_index);
-  for (const Heard::Reply& reply : start.heard.replies) {
-    if (reply.greeting.ok() && std::ranges::count(probed, reply.greeting->id, &Greeting::id) == 0)
-      add(*reply.greeting, reply.greeting->applied_index.value());
-  }
-  return index;
-}
-
-/// After a recovery, a forgotten flag repeats a command that is as old as a refused one. The member with the
-/// longest log can still be forced.
-bool IsStaleAfterRecovery(const StartContext& start) {
-  const IdentityRecord& record = start.record;
-  return record.history.is_forced() &&
-         IsQuorum(RememberedMembers(record), [&](MemberId id) { return id != record.id; }) &&
-         NewestWrite(start, 0) > start.local.read_log().value_or(LogEnd()).index.value();
-}
-
-/// A supervisor repeats a refused start until the others are down, and the others take writes meanwhile.
-/// `refusal` is the present one, if any.
-std::optional<Plan> RefuseIfBehind(StartContext& start, std::optional<Plan> refusal) {
-  start.refused_at = NewestWrite(start, std::max<uint64_t>(start.refused_at, 1));
-  if (refusal) refusal->refused_at = start.refused_at;
-  const uint64_t kept = start.local.read_log().value_or(LogEnd()).commit.value();
-  if (start.refused_at <= kept) return refusal;
-  Plan plan = refusal.value_or(
-      start.Do(Plan::Action::kRefuse, "--force-new-cluster would discard newer data",
-               "Start without --force-new-cluster, or force the member with the newest data"));
-  plan.reason +=
-      start.refused_at == kUnknownIndex
-          ? ". The other members may have any number of writes that this member lacks"
-          : fmt::format(". This member is up to {} Raft log entries behind the other members' writes",
-                        start.refused_at - kept);
-  plan.advice += ". To force this member and discard those writes, stop the other members, and then delete " +
-                 start.local.refusal_path;
-  return plan;
+      fmt::format(
+          "The flag is now spent, so the next start is an ordinary one. To force a new cluster on "
+          "purpose, stop the other members, and delete {}. To examine a copy, delete that file in the "
+          "copy, and start the copy without --join and with other peer URLs",
+          start.local.spent_flag_path));
 }
 
 /// The handshake has already waited for a dead peer.
@@ -206,10 +164,13 @@ std::optional<Plan> RefuseDuplicate(const StartContext& start) {
 
 std::optional<Plan> CheckForcedStart(StartContext& start) {
   if (IsSeparateCopy(start)) return std::nullopt;
-  std::optional<Plan> refusal = RefuseBesideRival(start);
-  if (refusal || start.refused_at != 0 || IsStaleAfterRecovery(start))
-    refusal = RefuseIfBehind(start, std::move(refusal));
-  if (refusal || (FindLeader(start) == nullptr && !MayGetQuorumSoon(start))) return refusal;
+  if (std::optional<Plan> refusal = RefuseBesideRival(start)) return refusal;
+  const auto is_starting_voter = [&start](const cluster::Member& member) {
+    return member.id != start.record.id && member.votes() && IsStarting(start, member.id);
+  };
+  if (start.flags.is_force_spent && std::ranges::any_of(RememberedMembers(start.record), is_starting_voter))
+    return start.Do(Plan::Action::kRefuse, "another voter is starting, and may have a spent flag too");
+  if (FindLeader(start) == nullptr && !MayGetQuorumSoon(start)) return std::nullopt;
   return start.Wait("before forcing a new cluster, in case the other members are about to form a quorum");
 }
 

@@ -5,6 +5,7 @@
 #include "consensus/snap/snapshotter.h"
 #include "fmt/format.h"
 #include "operations/bootstrap/follow.h"
+#include "operations/bootstrap/rivals.h"
 #include "store/backend/backend_format.h"
 #include "store/backend/database_file.h"
 #include "store/cluster/v2_store_json.h"
@@ -46,8 +47,13 @@ std::vector<cluster::Member> MembersInSnapshots(const Layout& layout, Env& env) 
   return {};
 }
 
-std::vector<cluster::Member> MembersInLog(const Layout& layout, Env& env, const wal::SnapshotRecord& start,
-                                          const wal::Recovered& log) {
+struct LoggedMembers {
+  std::vector<cluster::Member> at_end{};
+  bool needs_owner = false;  ///< see LogEnd::is_in_every_quorum
+};
+
+LoggedMembers MembersInLog(const Layout& layout, Env& env, const wal::SnapshotRecord& start,
+                           const wal::Recovered& log) {
   cluster::Cluster cluster(MemberId(log.metadata.node_id), ClusterId(log.metadata.cluster_id), nullptr,
                            SIZE_MAX);
   if (start.index > raft::Index(0)) {
@@ -57,8 +63,17 @@ std::vector<cluster::Member> MembersInLog(const Layout& layout, Env& env, const 
     for (const cluster::Member& member : roster->members)
       cluster.AddMember(member, cluster::Cluster::Persist::kNo);
   }
-  for (const raft::Entry& entry : log.entries) FollowConfChange(entry, &cluster).IgnoreError();
-  return cluster.members();
+  const auto needs_owner = [&cluster] {
+    return cluster.Find(cluster.local()) &&
+           !IsQuorum(cluster.members(), [&cluster](MemberId id) { return id != cluster.local(); });
+  };
+  bool has_needed_owner = true;
+  for (const raft::Entry& entry : log.entries) {
+    if (entry.type == raft::EntryType::kNormal) continue;
+    if (entry.index > log.hard_state.commit) has_needed_owner = has_needed_owner && needs_owner();
+    FollowConfChange(entry, &cluster).IgnoreError();
+  }
+  return {.at_end = cluster.members(), .needs_owner = has_needed_owner && needs_owner()};
 }
 
 Salvage ReadDatabaseAndLog(const Layout& layout, const wal::Options& options) {
@@ -73,13 +88,13 @@ Salvage ReadDatabaseAndLog(const Layout& layout, const wal::Options& options) {
   if (!log->entries.empty()) last = {.term = log->entries.back().term, .index = log->entries.back().index};
   salvage.owner = log->metadata;
   salvage.log = {std::max(log->hard_state.term, last.term), last};
-  std::vector<cluster::Member> members = MembersInLog(layout, *options.env, start, *log);
+  auto [members, needs_owner] = MembersInLog(layout, *options.env, start, *log);
   const auto votes_as_expected = [self = MemberId(log->metadata.node_id)](const cluster::Member& member) {
     return member.votes() == (member.id == self);
   };
   salvage.log_end = {.index = last.index,
                      .is_only_voter = !members.empty() && std::ranges::all_of(members, votes_as_expected),
-                     .commit = log->hard_state.commit};
+                     .is_in_every_quorum = needs_owner};
   if (salvage.members.empty()) salvage.members = std::move(members);
   return salvage;
 }
@@ -112,8 +127,9 @@ absl::StatusOr<Restorer> FindUnusedRestore(const Layout& layout, const wal::Opti
       !none_has_served(ReadDatabase(layout, *options.env).members))
     return Restorer::kNone;
   const auto log = ReadDatabaseAndLog(layout, options).log;
-  return log && snap::FileName(log->term, log->min_log_end.index) == names->front() ? Restorer::kKvorum
-                                                                                    : Restorer::kNone;
+  return log && snap::FileName(log->min_log_end.term, log->min_log_end.index) == names->front()
+             ? Restorer::kKvorum
+             : Restorer::kNone;
 }
 
 }  // namespace kvorum::bootstrap

@@ -16,14 +16,9 @@ struct StartContext {
   const Heard& heard;
   IdentityRecord record;  ///< saved with the plan
   member::Greeting own;   ///< this machine's handshake; `own.cluster` follows `record.cluster`
-  uint64_t refused_at = flags.force_new_cluster ? local.refused_at : 0;  ///< saved with the plan
 
   Plan Do(Plan::Action action, std::string reason = "", std::string advice = "") const {
-    return {.action = action,
-            .record = record,
-            .refused_at = refused_at,
-            .reason = std::move(reason),
-            .advice = std::move(advice)};
+    return {.action = action, .record = record, .reason = std::move(reason), .advice = std::move(advice)};
   }
   Plan Wait(std::string reason, std::string advice = "") const {
     return Do(Plan::Action::kWait, std::move(reason), std::move(advice));

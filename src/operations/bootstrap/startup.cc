@@ -6,6 +6,7 @@
 #include "base/status.h"
 #include "operations/bootstrap/answers.h"
 #include "operations/bootstrap/execute.h"
+#include "operations/bootstrap/force_flag.h"
 #include "operations/bootstrap/greetings.h"
 #include "operations/bootstrap/identity_file.h"
 #include "operations/bootstrap/inspect.h"
@@ -29,15 +30,14 @@ class Iteration {
  public:
   /// `has_recorded_corruption` outlives the iteration, or corruption that the repair cannot confirm would be
   /// recorded endlessly.
-  Iteration(const Options& options, std::chrono::nanoseconds waited, bool* has_recorded_corruption)
-      : options_(options),
+  Iteration(ForceFlag* force_flag, std::chrono::nanoseconds waited, bool* has_recorded_corruption)
+      : force_flag_(*force_flag),
+        options_(force_flag->options()),
         has_recorded_corruption_(*has_recorded_corruption),
-        join_(options.join ? &*options.join : nullptr),
-        flags_{.force_new_cluster = options.force_new_cluster,
-               .uses_join = join_ != nullptr,
-               .peer_urls = options.advertise_peer_urls},
+        join_(options_.join ? &*options_.join : nullptr),
+        flags_{.uses_join = join_ != nullptr, .peer_urls = options_.advertise_peer_urls},
         waited_(waited) {
-    if (join_ != nullptr || options.initial_cluster_state != ClusterState::kExisting) return;
+    if (join_ != nullptr || options_.initial_cluster_state != ClusterState::kExisting) return;
     for (const auto& [name, urls] : ExtraPeers()) flags_.existing_peers.push_back(urls);
   }
 
@@ -48,6 +48,9 @@ class Iteration {
       return prepared_.record != nullptr && prepared_.record->Get().peers ? OnCorruption(local.status())
                                                                           : local.status();
     local_ = *std::move(local);
+    KVORUM_RETURN_IF_ERROR(force_flag_.Spend(local_, prepared_));
+    flags_.force_new_cluster = prepared_.forces = options_.force_new_cluster;
+    flags_.is_force_spent = force_flag_.was_spent();
     heard_.has_listened = waited_ > ListeningTime();
     heard_.has_waited_long = waited_ > kLongWaitTimeouts * options_.election_timeout;
     if (join_ != nullptr) ExchangeHandshakes();
@@ -55,6 +58,8 @@ class Iteration {
     heard_.probed =
         Probe(options_, local_.record, targets, IsPlainRestart() && !targets.contains(local_.record.id));
     const Plan plan = Decide(local_, flags_, heard_);
+    if (plan.action == Action::kRefuse && force_flag_.IgnoreIfSpent()) return std::nullopt;
+    if (plan.action == Action::kForce) KVORUM_RETURN_IF_ERROR(ClearSpentFlag(options_, prepared_.layout));
     KVORUM_RETURN_IF_ERROR(Save(plan));
     const std::string text = plan.advice.empty() ? plan.reason : plan.reason + ". " + plan.advice;
     switch (plan.action) {
@@ -159,7 +164,7 @@ class Iteration {
     flags_.may_bootstrap = options_.initial_cluster_state != ClusterState::kExisting;
     flags_.is_init_requested = join_->greetings->is_init_requested();
     flags_.unused_id = MemberId(options_.entropy() | 1);
-    heard_.find_archived = join_->find_archived;
+    heard_.find_archived = options_.find_archived;
     heard_.calls = join_->greetings->calls();
     for (int wave = 0; wave < kWaves; ++wave) {
       const std::vector<std::string> urls = HandshakeTargets(local_, flags_, heard_);
@@ -210,8 +215,6 @@ class Iteration {
     if (plan.action == Action::kTakeNewId && was_other_member && (local_.has_log || local_.has_database))
       KVORUM_RETURN_IF_ERROR(
           SetAside(env, prepared_.layout, is_intact ? OldFiles::kMismatched : OldFiles::kKept));
-    if (plan.refused_at != local_.refused_at)
-      KVORUM_RETURN_IF_ERROR(WriteRefusal(env, prepared_.layout.refusal, plan.refused_at));
     if (plan.record != before)
       KVORUM_RETURN_IF_ERROR(
           prepared_.record->Update([&plan](IdentityRecord& record) { record = plan.record; }));
@@ -230,6 +233,7 @@ class Iteration {
     return others;
   }
 
+  ForceFlag& force_flag_;
   const Options& options_;
   bool& has_recorded_corruption_;
   const JoinOptions* const join_;
@@ -245,10 +249,11 @@ class Iteration {
 absl::StatusOr<Prepared> Start(const Options& options, Rest rest) {
   const std::chrono::nanoseconds timeout = options.election_timeout;
   const MonotonicTime began = options.wal.clock->Now();
+  ForceFlag force_flag(options);
   for (bool has_recorded_corruption = false;;) {
     const std::chrono::nanoseconds waited = options.wal.clock->Now() - began;
     absl::StatusOr<std::optional<Prepared>> result =
-        Iteration(options, waited, &has_recorded_corruption).Run();
+        Iteration(&force_flag, waited, &has_recorded_corruption).Run();
     if (result.ok()) {
       if (std::optional<Prepared>& prepared = *result) return *std::move(prepared);
       continue;
@@ -263,6 +268,7 @@ absl::StatusOr<Prepared> Start(const Options& options, Rest rest) {
 
 absl::StatusOr<Prepared> Prepare(const Options& options) {
   Prepared prepared;
+  prepared.forces = options.force_new_cluster;
   KVORUM_ASSIGN_OR_RETURN(const LocalState local, Inspect(options, prepared));
   const Plan plan{
       .action = local.record.repair.stage == Repair::Stage::kResyncing ? Action::kResync : Action::kRestart,

@@ -15,12 +15,13 @@ void DatabaseCopy::Write(std::string path, Done done) {
   if (parts_.env->Exists(path).value_or(false)) return done(absl::OkStatus());
   path_ = std::move(path);
   done_ = std::move(done);
-  parts_.member->database().Read([this](absl::StatusOr<member::DatabaseView> database) {
-    parts_.background->Post([this, database = std::move(database)]() mutable {
-      const absl::Status begun = Begin(std::move(database));
-      Continue(begun.ok() ? WriteChunk() : begun);
-    });
-  });
+  parts_.member->database().Read(/*with_v2_keys=*/false,
+                                 [this](absl::StatusOr<member::DatabaseView> database) {
+                                   parts_.background->Post([this, database = std::move(database)]() mutable {
+                                     const absl::Status begun = Begin(std::move(database));
+                                     Continue(begun.ok() ? WriteChunk() : begun);
+                                   });
+                                 });
 }
 
 absl::Status DatabaseCopy::Begin(absl::StatusOr<member::DatabaseView> database) {

@@ -20,14 +20,6 @@ constexpr archive::FlagNames kFlags{.cluster = "--restore-cluster",
                                     .revision = "--restore-to",
                                     .index = "--restore-to-index"};
 
-/// Derives a revision from the time. The value grows faster than any cluster's revision, so a second restore
-/// of one backup starts above all revisions that followed the first restore. The value stays below 10^14 for
-/// decades; from there on, Lua prints numbers with an exponent.
-int64_t RevisionOfNow(const Clock& clock) {
-  constexpr std::chrono::sys_days kEpoch = std::chrono::year(2026) / 1 / 1;
-  return (clock.WallNow() - kEpoch) / std::chrono::microseconds(10);
-}
-
 absl::StatusOr<archive::Goal> GoalOf(const config::Config& config, const bootstrap::Place& place,
                                      const Clock& clock) {
   if (config.restore_to_index != 0) return archive::Goal{.index = config.restore_to_index};
@@ -57,8 +49,7 @@ absl::Status RestoreByFlags(const config::Config& config, const Ports& ports, co
                          .wal_dir = config.wal_dir,
                          .name = self.name,
                          .advertise_peer_urls = self.peer_urls,
-                         .bump_revision = kRevisionBump,
-                         .bump_to = RevisionOfNow(ports.clock),
+                         .raise = bootstrap::Raise::ByTime(ports.clock),
                          .mark_compacted = true,
                          .place = place};
   if (config.compression_requested) options.compression = true;
@@ -77,17 +68,6 @@ absl::Status RestoreByFlags(const config::Config& config, const Ports& ports, co
   return Restore(options, ports);
 }
 
-/// The flag may be left over from an earlier restore, after which the cluster has archived newer data.
-void WarnOfUnusedArchive(const config::Config& config, const Ports& ports) {
-  if (config.archive.empty() || config.archive == config.restore_from) return;
-  const auto target = ports.open_archive(config.archive, config.archive_key_file, &ports.env);
-  if (!target.ok() || !archive::FindCluster(**target).value_or(std::nullopt)) return;
-  KVORUM_LOG(ports.logger, kWarn,
-             "--archive holds an earlier cluster, whose data may be newer than that of --restore-from. To "
-             "restore that data instead, stop all machines, move their data directories away, and set "
-             "--restore-from to the archive");
-}
-
 }  // namespace
 
 absl::Status CheckRestoreFlags(const config::Config& config, const Ports& ports) {
@@ -99,7 +79,6 @@ absl::Status CheckRestoreFlags(const config::Config& config, const Ports& ports)
 }
 
 absl::Status RestoreAtStart(const config::Config& config, const Ports& ports, const bootstrap::Place& place) {
-  WarnOfUnusedArchive(config, ports);
   absl::Status status = RestoreByFlags(config, ports, place);
   if (status.ok()) return status;
   constexpr absl::string_view kKeyAdvice =

@@ -11,11 +11,12 @@
 #include "consensus/snap/snapshotter.h"
 #include "consensus/wal/wal.h"
 #include "fmt/format.h"
+#include "operations/bootstrap/identify.h"
 #include "operations/bootstrap/identity_file.h"
 #include "store/apply/revision_times.h"
 #include "store/cluster/stored_settings.h"
 #include "store/cluster/v2_store_json.h"
-#include "store/mvcc/record_format.h"
+#include "store/mvcc/stored_revision.h"
 #include "store/v2store/store.h"
 
 namespace kvorum::restore {
@@ -29,31 +30,25 @@ using raft::Term;
 
 constexpr Term kFirstTerm(1);
 
-/// Returns the v2 store `v2_tree` with its members replaced by `members`.
-absl::StatusOr<std::string> WithMembers(const std::string& v2_tree,
-                                        const std::vector<cluster::Member>& members, const Clock& clock) {
-  v2store::Store store(&clock);
-  KVORUM_RETURN_IF_ERROR(store.Recover(v2_tree));
-  store.Delete("/0/members", /*dir=*/true, /*recursive=*/true);
-  store.Delete("/0/removed_members", true, true);
-  // Without v2 keys, the directory is as etcd's restore leaves it, and an older etcd can start from it.
-  if (!store.HasUserKeys()) store.Delete("/0/version", false, false);
-  for (const cluster::Member& member : members) {
-    const std::string folder = fmt::format("/0/members/{:x}", member.id.value());
-    store.Set(folder + "/raftAttributes", false, cluster::RaftAttributesToJson(member), {});
-    store.Set(folder + "/attributes", false, cluster::AttributesToJson({.name = member.name}), {});
-  }
-  return store.SaveView()->ToJson();
+/// A salvage that has lost keys always raises the revision, so that clients drop what they remember.
+bootstrap::Raise RaiseOf(const RestoreOptions& options, const std::optional<RebuiltPoint>& rebuilt) {
+  const bool has_lost_keys = rebuilt && rebuilt->losses.affects_current_keys;
+  return has_lost_keys && !options.raise ? bootstrap::Raise{.amount = bootstrap::Raise::kDefaultAmount}
+                                         : options.raise;
 }
 
 }  // namespace
 
-NewCluster::NewCluster(const RestoreOptions* options, const Ports* ports, std::optional<RebuiltPoint> rebuilt)
+NewCluster::NewCluster(const RestoreOptions* options, const Ports* ports, std::optional<RebuiltPoint> rebuilt,
+                       std::string v2_tree)
     : options_(*options),
       env_(ports->env),
       logger_(ports->logger),
       clock_(ports->clock),
-      rebuilt_(std::move(rebuilt)) {
+      rebuilt_(std::move(rebuilt)),
+      v2_tree_(std::move(v2_tree)),
+      raise_(RaiseOf(*options, rebuilt_)),
+      is_as_in_etcd_(!rebuilt_ && v2_tree_.empty() && !raise_) {
   // The old cluster may still be running. Unless the operator chose a token, derive one from the restored
   // point: the new cluster then gets new IDs, and every member's restore computes the same ones.
   const std::string token =
@@ -75,7 +70,9 @@ NewCluster::NewCluster(const RestoreOptions* options, const Ports* ports, std::o
     members_.front().id = rebuilt_->member;
     id_ = rebuilt_->cluster;
   }
-  position_ = rebuilt_ ? rebuilt_->position : backend::AppliedPosition{.index = members_.size()};
+  // With other data than etcd's, the log must not match that of a member which etcd has restored.
+  position_ = rebuilt_ ? rebuilt_->position
+                       : backend::AppliedPosition{.index = members_.size() + (is_as_in_etcd_ ? 0 : 1)};
   position_.term = std::max(position_.term, kFirstTerm.value());  // etcd 3.4 keeps none in its database
   const auto local = std::ranges::find(members_, options_.name, &cluster::Member::name);
   for (const cluster::Member& member : members_) {
@@ -114,29 +111,24 @@ absl::Status NewCluster::Compress(backend::Backend& database) const {
 
 absl::Status NewCluster::Adapt(backend::Backend& database) {
   std::unique_ptr<backend::ReadView> view = database.NewReadView();
-  KVORUM_ASSIGN_OR_RETURN(int64_t revision, archive::RevisionOf(*view));
+  KVORUM_ASSIGN_OR_RETURN(int64_t revision, mvcc::StoredRevision(*view));
   if (rebuilt_)
     revision = std::max(revision, rebuilt_->revision);  // a salvage may have erased the last records
   KVORUM_RETURN_IF_ERROR(ComputeOrigin(*view, revision));
   database.BeginEntry();
   absl::Status reset = Reset(database, *view, revision);
-  if (reset.ok()) MoveRevision(database, revision);
+  if (reset.ok()) reset = MoveRevision(database, revision);
   database.EndEntry(position_);
   view.reset();
   return reset.ok() ? Compress(database) : reset;
 }
 
-/// Computes the origin, which identifies the restored point. Ignores older history, so that members whose
-/// databases were compacted differently can still be restored together.
+/// Members form a cluster only if their origins are equal.
 absl::Status NewCluster::ComputeOrigin(backend::ReadView& view, int64_t revision) {
-  uint32_t sum = 0;
-  KVORUM_RETURN_IF_ERROR(view.Scan(Bucket::kKey, mvcc::RevisionKey({.main = revision}).view(), {},
-                                   [&sum](std::string_view, std::string_view value) {
-                                     sum = Crc32c(sum, value);
-                                     return true;
-                                   }));
-  origin_ = fmt::format("revision {} ({:08x})", revision, sum);
-  if (bump() > 0) origin_ += fmt::format(" plus {}", bump());
+  KVORUM_ASSIGN_OR_RETURN(origin_, bootstrap::DescribePoint(view, revision));
+  const auto before = static_cast<uint64_t>(revision);
+  if (raise_) origin_ += fmt::format(" plus {}", raise_.Of(before) - before);
+  if (!v2_tree_.empty()) origin_ += fmt::format(" with v2 keys ({:08x})", Crc32c(0, v2_tree_));
   if (rebuilt_) origin_ += fmt::format(" at log entry {}", position_.index);
   return absl::OkStatus();
 }
@@ -173,25 +165,11 @@ absl::Status NewCluster::Reset(backend::Backend& database, backend::ReadView& vi
   return absl::OkStatus();
 }
 
-uint64_t NewCluster::bump() const {
-  const bool has_lost_keys = rebuilt_ && rebuilt_->losses.affects_current_keys;
-  return has_lost_keys && options_.bump_revision == 0 ? kRevisionBump : options_.bump_revision;
-}
-
-void NewCluster::MoveRevision(backend::Backend& database, int64_t revision) const {
-  if (bump() > 0) {
-    const int64_t bumped =
-        revision < options_.bump_to ? options_.bump_to : revision + static_cast<int64_t>(bump());
-    KVORUM_LOG(logger_, kInfo, "bumping latest revision", {"latest-revision", revision},
-               {"bump-amount", bumped - revision}, {"new-latest-revision", bumped});
-    revision = bumped;
-    database.Put(Bucket::kKey, mvcc::RevisionKey({.main = revision}).view(), Bytes::Copy(""));
-  }
-  if (options_.mark_compacted || bump() != options_.bump_revision) {
-    KVORUM_LOG(logger_, kInfo, "marking revision compacted", {"revision", revision});
-    database.Put(Bucket::kMeta, mvcc::kScheduledCompactKey,
-                 Bytes::Copy(mvcc::RevisionKey({.main = revision}).view()));
-  }
+absl::Status NewCluster::MoveRevision(backend::Backend& database, int64_t revision) const {
+  KVORUM_ASSIGN_OR_RETURN(const int64_t raised,
+                          bootstrap::RaiseRevisions(database, revision, raise_, logger_));
+  if (options_.mark_compacted || raise_) bootstrap::MarkCompacted(database, raised, logger_);
+  return absl::OkStatus();
 }
 
 absl::Status NewCluster::WriteFiles(const std::string& name, const bootstrap::Layout& layout) const {
@@ -202,13 +180,30 @@ absl::Status NewCluster::WriteFiles(const std::string& name, const bootstrap::La
   return WriteLog(id, layout);
 }
 
-absl::Status NewCluster::WriteSnapshot(MemberId member_id, const bootstrap::Layout& layout) const {
-  // Write a snapshot that every release can read: etcd 3.4 and 3.5 take the members from it.
+/// The v2 store with the new members, from which etcd 3.4 and 3.5 take the membership.
+absl::StatusOr<std::string> NewCluster::SnapshotData(MemberId member_id) const {
   Cluster members(member_id, id_, nullptr);
   for (const cluster::Member& member : members_) members.AddMember(member, Cluster::Persist::kNo);
+  std::string bare = cluster::V2StoreJson(members);
+  if (is_as_in_etcd_) return bare;
+  v2store::Store store(&clock_);
+  KVORUM_RETURN_IF_ERROR(store.Recover(rebuilt_ ? rebuilt_->v2_tree : v2_tree_.empty() ? bare : v2_tree_));
+  store.Delete("/0/members", /*dir=*/true, /*recursive=*/true);
+  store.Delete("/0/removed_members", true, true);
+  // Without v2 keys, the directory is as etcd's restore leaves it, and an older etcd can start from it.
+  if (!store.HasUserKeys()) store.Delete("/0/version", false, false);
+  for (const cluster::Member& member : members_) {
+    const std::string folder = fmt::format("/0/members/{:x}", member.id.value());
+    store.Set(folder + "/raftAttributes", false, cluster::RaftAttributesToJson(member), {});
+    store.Set(folder + "/attributes", false, cluster::AttributesToJson({.name = member.name}), {});
+  }
+  if (raise_) store.SkipTo(raise_.Of(store.index()));
+  return store.SaveView()->ToJson();
+}
+
+absl::Status NewCluster::WriteSnapshot(MemberId member_id, const bootstrap::Layout& layout) const {
   snap::Snapshotter files(&env_, layout.snap_dir, &logger_, nullptr);
-  KVORUM_ASSIGN_OR_RETURN(const std::string data, rebuilt_ ? WithMembers(rebuilt_->v2_tree, members_, clock_)
-                                                           : cluster::V2StoreJson(members));
+  KVORUM_ASSIGN_OR_RETURN(const std::string data, SnapshotData(member_id));
   return files.Save(
       {.data = Bytes::Copy(data),
        .metadata = {
@@ -217,8 +212,7 @@ absl::Status NewCluster::WriteSnapshot(MemberId member_id, const bootstrap::Layo
 
 absl::Status NewCluster::WriteLog(MemberId member_id, const bootstrap::Layout& layout) const {
   std::vector<raft::Entry> entries;
-  // A rebuilt database is past these indexes, and gets its members from the snapshot instead.
-  for (const cluster::Member& member : rebuilt_ ? std::vector<cluster::Member>() : members_) {
+  for (const cluster::Member& member : is_as_in_etcd_ ? members_ : std::vector<cluster::Member>()) {
     const raft::ConfChange change = {.node_id = NodeId(member.id.value()),
                                      .context = Bytes::Copy(cluster::ToJson(member))};
     entries.push_back({.type = raft::EntryType::kConfChange,
@@ -232,13 +226,13 @@ absl::Status NewCluster::WriteLog(MemberId member_id, const bootstrap::Layout& l
       wal::Wal::Create(layout.wal_dir, {.node_id = member_id.value(), .cluster_id = id_.value()}, options));
   const wal::SnapshotRecord record = {
       .index = Index(position_.index), .term = Term(position_.term), .conf_state = conf_state_};
-  const wal::Batch batch = {.hard_state = {.term = Term(position_.term),
+  const wal::Batch batch = {.hard_state = {.term = Term(raise_.Of(position_.term)),
                                            .vote = NodeId(members_.front().id.value()),
                                            .commit = Index(position_.index)},
                             .entries = entries,
-                            .snapshot = rebuilt_ ? &record : nullptr};
+                            .snapshot = is_as_in_etcd_ ? nullptr : &record};
   KVORUM_RETURN_IF_ERROR(log->Save(std::span(&batch, 1)));
-  if (!rebuilt_) KVORUM_RETURN_IF_ERROR(log->SaveSnapshot(record));
+  if (is_as_in_etcd_) KVORUM_RETURN_IF_ERROR(log->SaveSnapshot(record));
   return log->Sync();
 }
 

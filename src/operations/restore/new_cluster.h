@@ -17,8 +17,9 @@ namespace kvorum::restore {
 class NewCluster {
  public:
   /// Borrows `options` and `ports`. With `rebuilt`, the Raft log continues from that point. Otherwise the log
-  /// starts with entries that add the members, as after etcd's restore.
-  NewCluster(const RestoreOptions* options, const Ports* ports, std::optional<RebuiltPoint> rebuilt);
+  /// starts anew, and `v2_tree` has the v2 keys of the snapshot file, if any.
+  NewCluster(const RestoreOptions* options, const Ports* ports, std::optional<RebuiltPoint> rebuilt,
+             std::string v2_tree = "");
 
   backend::AppliedPosition position() const { return position_; }
   /// Turns `database` into the database of the new cluster.
@@ -30,9 +31,8 @@ class NewCluster {
   absl::Status Compress(backend::Backend& database) const;
   absl::Status ComputeOrigin(backend::ReadView& view, int64_t revision);
   absl::Status Reset(backend::Backend& database, backend::ReadView& view, int64_t revision) const;
-  /// A salvage that has lost keys always moves the revision, so that clients drop what they remember.
-  uint64_t bump() const;
-  void MoveRevision(backend::Backend& database, int64_t revision) const;
+  absl::Status MoveRevision(backend::Backend& database, int64_t revision) const;
+  absl::StatusOr<std::string> SnapshotData(MemberId member_id) const;
   absl::Status WriteSnapshot(MemberId member_id, const bootstrap::Layout& layout) const;
   absl::Status WriteLog(MemberId member_id, const bootstrap::Layout& layout) const;
 
@@ -41,6 +41,11 @@ class NewCluster {
   Logger& logger_;
   const Clock& clock_;
   const std::optional<RebuiltPoint> rebuilt_;
+  const std::string v2_tree_;
+  const bootstrap::Raise raise_;
+  /// The data is what etcd's restore would give, so members that etcd has restored may be in the cluster. The
+  /// log then has etcd's entries, which add the members. Otherwise the log has only a snapshot.
+  const bool is_as_in_etcd_;
   std::vector<cluster::Member> members_;  ///< sorted by ID
   ClusterId id_;
   raft::ConfState conf_state_;

@@ -15,6 +15,7 @@
 #include "store/apply/revision_times.h"
 #include "store/backend/compression_choice.h"
 #include "store/backend/database_file.h"
+#include "store/mvcc/stored_revision.h"
 
 namespace kvorum::restore {
 namespace {
@@ -215,7 +216,7 @@ class Rebuilder {
           fmt::format("the database is already at log entry {}: to go further back, use {} or a time",
                       start.position.index, source_.flags.revision));
     }
-    KVORUM_ASSIGN_OR_RETURN(const int64_t revision, archive::RevisionOf(*start.view));
+    KVORUM_ASSIGN_OR_RETURN(const int64_t revision, mvcc::StoredRevision(*start.view));
     KVORUM_ASSIGN_OR_RETURN(
         const apply::RevisionTimes::Stored times,
         apply::RevisionTimes::Read(*start.view, start.position, revision, start.log.get()));

@@ -249,7 +249,7 @@ class Restorer {
     choice.requested = options_.compression;
     if (!choice.was_compressed) choice.source_bytes = PlainBytes(static_cast<int64_t>(file.file_bytes));
     const bool compression = backend::ShouldCompress(choice);
-    NewCluster& cluster = cluster_.emplace(&options_, &ports_, std::nullopt);
+    NewCluster& cluster = cluster_.emplace(&options_, &ports_, std::nullopt, std::move(file.v2_tree));
     KVORUM_ASSIGN_OR_RETURN(const auto database, ports_.databases.OfView({.directory = layout_.backend_dir,
                                                                           .position = cluster.position(),
                                                                           .bytes = file.file_bytes,
@@ -312,8 +312,7 @@ absl::StatusOr<std::map<std::string, std::vector<std::string>>> ParseInitialClus
 }
 
 absl::Status Restore(const RestoreOptions& options, const Ports& ports) {
-  if (options.bump_revision > INT64_MAX / 2)
-    return absl::InvalidArgumentError("--bump-revision is too large");
+  if (options.raise.amount > INT64_MAX / 2) return absl::InvalidArgumentError("--bump-revision is too large");
   if (options.keeps_ids && options.initial_cluster.size() != 1)
     return absl::InvalidArgumentError("--keep-ids needs an --initial-cluster with a single member");
   KVORUM_ASSIGN_OR_RETURN(std::vector<NewMember> members, NewMembersOf(options));

@@ -11,13 +11,11 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "operations/bootstrap/bootstrap.h"
+#include "operations/bootstrap/raise.h"
 #include "operations/restore/point.h"
 #include "operations/restore/snapshot_file.h"
 
 namespace kvorum::restore {
-
-/// Clients of the old cluster may still be running, and must never see a revision number reused.
-inline constexpr uint64_t kRevisionBump = 1'000'000'000;
 
 struct RestoreOptions {
   Source source;  ///< a snapshot file, unless there is a `goal`
@@ -33,9 +31,7 @@ struct RestoreOptions {
   bool has_own_ids = false;  ///< with `goal`: derive the cluster token from the restored point
   std::vector<std::string> advertise_peer_urls;
   SumCheck sum_check = SumCheck::kRequired;
-  /// Added to the snapshot's revision, so that no revision that clients have seen is reused.
-  uint64_t bump_revision = 0;
-  int64_t bump_to = 0;  ///< a revision below this value is raised to it instead
+  bootstrap::Raise raise{};
   /// Marks all revisions up to the last one as compacted, so that watchers and caches start over.
   bool mark_compacted = false;
   /// Whether the new database compresses values; by default, as the source did.

@@ -62,7 +62,7 @@ class KvorumutlRestore : public ::testing::Test {
 
 TEST_F(KvorumutlRestore, MakesADirectoryThatAMemberStartsFrom) {
   ASSERT_NO_FATAL_FAILURE(WriteSnapshot());
-  options_.bump_revision = 100;
+  options_.raise.amount = 100;
   options_.mark_compacted = true;
   const absl::Status restored = Run();
   ASSERT_TRUE(restored.ok()) << restored;
@@ -77,9 +77,9 @@ TEST_F(KvorumutlRestore, MakesADirectoryThatAMemberStartsFrom) {
   backend::Backend& database = **opened;
   ASSERT_TRUE(bootstrap::Finish(start, database, *prepared).ok());
   EXPECT_EQ(prepared->start.id, cluster::MemberIdOf({"http://a:1"}, "token"));
-  EXPECT_EQ(prepared->start.log->FirstIndex(), raft::Index(3));
+  EXPECT_EQ(prepared->start.log->FirstIndex(), raft::Index(4));  // one more than after a restore by etcd
   EXPECT_EQ(prepared->start.log->GetInitialState()->conf_state.voters.size(), 2u);
-  EXPECT_EQ(database.applied().index, 2u);
+  EXPECT_EQ(database.applied().index, 3u);
   EXPECT_EQ(database.applied().term, 1u);
 
   cluster::Cluster members(MemberId(1), ClusterId(1), &database);

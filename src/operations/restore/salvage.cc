@@ -13,6 +13,7 @@
 #include "store/auth/store.h"
 #include "store/backend/backend_format.h"
 #include "store/mvcc/record_format.h"
+#include "store/mvcc/stored_revision.h"
 
 namespace kvorum::restore {
 namespace {
@@ -314,7 +315,7 @@ absl::Status Salvage::BeforeReplay(backend::Backend& database) {
   const std::unique_ptr<backend::ReadView> view = database.NewReadView();
   // Replayed writes must not take the revisions of lost records.
   for (const auto& [key, newest] : keys_) revision_ = std::max(revision_, RevisionIn(newest.stored_key));
-  KVORUM_ASSIGN_OR_RETURN(const int64_t left, archive::RevisionOf(*view));
+  KVORUM_ASSIGN_OR_RETURN(const int64_t left, mvcc::StoredRevision(*view));
   if (left < revision_)
     database.Put(Bucket::kKey, mvcc::RevisionKey({.main = revision_}).view(), Bytes::Copy(""));
   // The restore replaces the members, and an incomplete list would stop the replay.

@@ -18,7 +18,9 @@
 #include "operations/bootstrap/import.h"
 #include "operations/bootstrap/received_database.h"
 #include "store/backend/backend_format.h"
+#include "store/bbolt/appendix.h"
 #include "store/bbolt/bbolt.h"
+#include "store/mvcc/stored_revision.h"
 
 namespace kvorum::restore {
 namespace {
@@ -180,6 +182,26 @@ class DirectoryOpener {
   recovery::IdentityRecord identity_file_;
 };
 
+/// Empty if the file has no v2 keys that belong to its database.
+absl::StatusOr<std::string> ReadV2Tree(const Stored& stored, const std::string& path, const Ports& ports) {
+  KVORUM_ASSIGN_OR_RETURN(std::optional<bbolt::Appendix> appendix, bbolt::ReadAppendix(ports.env, path));
+  if (!appendix) return "";
+  KVORUM_ASSIGN_OR_RETURN(const int64_t revision, mvcc::StoredRevision(*stored.view));
+  std::string_view problem;
+  // etcd keeps the end of a restored file until its database grows.
+  if (appendix->index != stored.position.index || appendix->revision != revision) {
+    problem = "ignoring the v2 keys in this file, because the database has changed since the snapshot";
+  } else if (!appendix->v2_tree) {
+    problem = "ignoring the v2 keys in this file, because they are corrupt";
+  } else if (appendix->v2_tree->empty()) {
+    problem = "this snapshot lacks the cluster's v2 keys, because its creator was not allowed to read them";
+  } else {
+    return *std::move(appendix->v2_tree);
+  }
+  KVORUM_LOG(ports.logger, kWarn, problem, {"path", path});
+  return "";
+}
+
 }  // namespace
 
 absl::StatusOr<SourceKind> KindOf(Env& env, const std::string& place) {
@@ -206,9 +228,11 @@ absl::StatusOr<Stored> StoredOf(std::unique_ptr<backend::ReadView> view, const s
   KVORUM_ASSIGN_OR_RETURN(stored.position, bbolt::PositionOf(*stored.view));
   KVORUM_ASSIGN_OR_RETURN(stored.file_bytes, ports.env.FileSize(path));
   if (stored.position.index == 0) return stored;
-  // A snapshot file lists the cluster's members, but has none of the other content of a Raft snapshot.
+  if (stored.view->file().empty()) {
+    KVORUM_ASSIGN_OR_RETURN(stored.v2_tree, ReadV2Tree(stored, path, ports));
+  }
   KVORUM_RETURN_IF_ERROR(stored.log->ApplySnapshot(
-      {.data = {},
+      {.data = Bytes::Copy(stored.v2_tree),
        .metadata = {.conf_state = {},
                     .index = raft::Index(stored.position.index),
                     .term = raft::Term(std::max<uint64_t>(stored.position.term, 1))}}));

@@ -37,6 +37,7 @@ struct Stored {
   std::unique_ptr<backend::ReadView> view{};
   backend::AppliedPosition position{};
   uint64_t file_bytes = 0;
+  std::string v2_tree{};  ///< of a snapshot file that has v2 keys; also the data of the snapshot in `log`
   std::unique_ptr<raft::MemoryStorage> log = std::make_unique<raft::MemoryStorage>();
   // Unknown for a snapshot file.
   ClusterId cluster{};

@@ -13,6 +13,7 @@
 #include "node/member/observation.h"
 #include "node/member/writes.h"
 #include "node/recovery/claims.h"
+#include "operations/bootstrap/force_flag.h"
 #include "store/apply/errors.h"
 #include "store/settings/settings.h"
 
@@ -42,11 +43,11 @@ absl::Status Assembly::Open(const bootstrap::Options& bootstrap, bootstrap::Prep
       std::make_unique<repair::SelfRepair>(options_.repair, &bootstrap_, prepared,
                                            repair::SelfRepair::Owner{owner_.on_fatal, owner_.on_corruption});
   platform_.Hold(std::move(prepared.lock));
+  const bool forces = prepared.forces;
   absl::Status status = OpenParts(std::move(prepared));
   was_just_restored_.store(status.ok() && member_->history_id().is_pending());
-  if (absl::IsDataLoss(status) && !bootstrap.force_new_cluster)
-    repair_->Report(Cause::kLog, status, /*can_stop=*/false);
-  if (status == apply::RemovedError() && bootstrap.join && !bootstrap.force_new_cluster) {
+  if (absl::IsDataLoss(status) && !forces) repair_->Report(Cause::kLog, status, /*can_stop=*/false);
+  if (status == apply::RemovedError() && bootstrap.join && !forces) {
     KVORUM_RETURN_IF_ERROR(RecordRemoval());
     owner_.on_displaced(/*can_stop=*/false);
   }
@@ -169,7 +170,7 @@ absl::Status Assembly::OpenParts(bootstrap::Prepared prepared) {
                      [this](const absl::Status& error) {
                        absl::IsDataLoss(error) ? OnCorruption(error) : OnFatal(error);
                      }});
-  if (CallsForRepair(backend.status()) && !bootstrap_.force_new_cluster)
+  if (CallsForRepair(backend.status()) && !prepared.forces)
     repair_->Report(Cause::kDatabase, backend.status(), /*can_stop=*/false);
   KVORUM_ASSIGN_OR_RETURN(ports.backend, backend);
   KVORUM_RETURN_IF_ERROR(bootstrap::Finish(bootstrap_, *ports.backend, prepared));
@@ -189,6 +190,11 @@ absl::Status Assembly::OpenParts(bootstrap::Prepared prepared) {
 
   member::MemberOptions member_options = options_.member;
   member_options.profile.retention = options_.maintenance.retention.Encode();
+  if (bootstrap_.force_new_cluster && !prepared.forces) {
+    std::vector<std::string>& ignored = member_options.profile.ignored_settings;
+    ignored.insert(ignored.begin(), bootstrap::DescribeSpentFlag(prepared.layout));
+    KVORUM_LOG(*owner_.logger, kWarn, "ignoring " + ignored.front());
+  }
   KVORUM_ASSIGN_OR_RETURN(
       member_, member::Member::Create(std::move(member_options), ports, std::move(prepared.start)));
   member_->notices().SetAncestors(record_->Get().ancestors);

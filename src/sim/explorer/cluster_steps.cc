@@ -259,9 +259,8 @@ void ForEachFault(Model& model, const World& world, size_t i, Visit visit) {
   });
   inject(kForce, is_down && has_log && machine.forces == 0, "m{} is given --force-new-cluster",
          [](World&, Machine& target) { target.forces = kForcesOnce; });
-  inject(kSupervisedForce, is_down && has_log && machine.forces == 0,
-         "the service of m{} is given --force-new-cluster",
-         [](World&, Machine& target) { target.forces = kForcesUntilStarted; });
+  inject(kLeftoverForce, is_down && has_log && machine.forces == 0, "m{} has a leftover --force-new-cluster",
+         [](World&, Machine& target) { target.forces = kHasSpentFlag; });
   inject(kRollBack, world.image_of == 0 && has_id, "an image is taken of m{}",
          [i](World& next, Machine& target) {
            next.image = target.disk;

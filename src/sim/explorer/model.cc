@@ -4,6 +4,7 @@
 
 #include "fmt/format.h"
 #include "operations/bootstrap/identity_file.h"
+#include "operations/bootstrap/rivals.h"
 
 namespace kvorum::explorer {
 
@@ -125,19 +126,20 @@ bootstrap::LocalState Model::LocalStateOf(const Machine& machine) const {
           .has_log = machine.disk.log != kNoLog,
           .has_database = record.peers.has_value(),
           .has_served = record.peers.has_value(),
-          .read_log =
-              [&entry = entries_[machine.disk.log], id = record.id] {
-                return recovery::LogEnd{.index = entry.id().index,
-                                        .is_only_voter = entry.IsOnlyVoter(id),
-                                        .commit = entry.id().index};
-              },
-          .refused_at =
-              machine.disk.refused_at == UINT32_MAX ? bootstrap::kUnknownIndex : machine.disk.refused_at};
+          .read_log = [&entry = entries_[machine.disk.log], id = record.id] {
+            return recovery::LogEnd{
+                .index = entry.id().index,
+                .is_only_voter = entry.IsOnlyVoter(id),
+                .is_in_every_quorum =
+                    entry.Find(id) != nullptr &&
+                    !bootstrap::IsQuorum(entry.members, [id](MemberId other) { return other != id; })};
+          }};
 }
 
 bootstrap::Flags Model::FlagsOf(size_t i, const Machine& machine) const {
   bootstrap::Flags flags = flags_[i];
   flags.force_new_cluster = machine.forces != 0;
+  flags.is_force_spent = machine.forces == kHasSpentFlag;
   flags.unused_id = MemberId(16 * (i + 1) + machine.ids);
   flags.self.incarnation = 16 * (i + 1) + machine.incarnation;
   return flags;

@@ -46,14 +46,11 @@ struct Disk {
   LogId log = kNoLog;
   LogId observed = kNoLog;       ///< for the checks: the newest log that the machine has had or learned of
   uint32_t keeps_old_files = 0;  ///< were set aside after a forced start; no operator removes them
-  uint32_t refused_at = 0;       ///< see bootstrap::LocalState
-  /// For the checks: the newest log of a member that has responded since a supervised start was refused.
-  LogId reported = kNoLog;
 };
 
 /// Values of Machine::forces.
 inline constexpr uint8_t kForcesOnce = 1;
-inline constexpr uint8_t kForcesUntilStarted = 2;
+inline constexpr uint8_t kHasSpentFlag = 2;  ///< see bootstrap::ForceFlag
 
 struct Machine {
   Disk disk;

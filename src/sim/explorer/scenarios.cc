@@ -42,7 +42,8 @@ std::vector<Scenario> Scenarios(bool deeper) {
       {"lost-data", {all, all, all}, kWipe | kLoseLog | kCorruptLog | kRemove, 1, kBootstrapped},
       {"removal", {all, all, all}, kCorruptLog | kRemove, 2, kBootstrapped},
       {"forcing", {all, all, all}, kForce, 1, kBootstrapped},
-      {"forcing-supervised", {all, all, all}, kSupervisedForce, 1, kBootstrapped},
+      {"leftover-flag", {all, all, all}, kLeftoverForce, 1, kBootstrapped},
+      {"leftover-flag-in-growth", {first, first}, kLeftoverForce, 1},
       {"forcing-twice", {first, first}, kForce, 2},
   };
 }

@@ -16,8 +16,8 @@ enum Fault : uint16_t {
   kRollBack = 32,
   kClone = 64,  ///< of the data directory, to the spare machine
   kForce = 128,
-  kRemove = 256,           ///< by an operator
-  kSupervisedForce = 512,  ///< the flag stays after a refusal, and a supervisor repeats the start
+  kRemove = 256,         ///< by an operator
+  kLeftoverForce = 512,  ///< an earlier start has spent the flag
 };
 
 struct MachineSpec {

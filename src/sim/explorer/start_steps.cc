@@ -4,6 +4,7 @@
 
 #include "fmt/format.h"
 #include "node/recovery/bounds.h"
+#include "operations/bootstrap/force_flag.h"
 #include "operations/bootstrap/rivals.h"
 
 namespace kvorum::explorer {
@@ -135,8 +136,9 @@ const StartSteps::Outcome& StartSteps::Undisturbed(const World& world, size_t i)
 const StartSteps::Outcome& StartSteps::Attempt(const World& world, size_t i, Reach reach) {
   const LogId archived = model_.has_archive() ? world.acknowledged : kNoLog;
   std::string key;
-  AppendBytes(key, std::array<uint32_t, 5>{static_cast<uint32_t>(i), reach.answers, reach.calls,
-                                           static_cast<uint32_t>(reach.any), archived});
+  AppendBytes(key, std::array<uint32_t, 5>{
+                       static_cast<uint32_t>(i), reach.answers, reach.calls, static_cast<uint32_t>(reach.any),
+                       world.machines[i].forces == kHasSpentFlag ? world.acknowledged : archived});
   AppendBytes(key, world.machines[i]);
   for (size_t other = 0; other < model_.size(); ++other) {
     if (other == i || !Has(reach.answers | reach.calls, other)) continue;
@@ -150,6 +152,8 @@ const StartSteps::Outcome& StartSteps::Attempt(const World& world, size_t i, Rea
   const auto [found, is_new] = known_.try_emplace(std::move(key));
   if (!is_new) return found->second;
   Machine machine = world.machines[i];
+  if (machine.forces == kHasSpentFlag && !bootstrap::ForcesWhenSpent(model_.LocalStateOf(machine)))
+    machine.forces = 0;
   bootstrap::Heard heard = ExchangeHandshakes(world, i, reach, machine);
   if (machine.forces == 0) Probe(world, i, machine, heard);
   if (archived != kNoLog)
@@ -203,16 +207,6 @@ void StartSteps::Probe(const World& world, size_t i, const Machine& machine, boo
       heard.probed.push_back(
           {answer, contact.machine.has_served_beside != 0, model_.RecordOf(contact.machine).ancestors});
   }
-}
-
-LogId StartSteps::NewestReported(const World& world, size_t i, const bootstrap::Heard& heard) const {
-  LogId newest = world.machines[i].disk.reported;
-  for (const bootstrap::Heard::Reply& reply : heard.replies) {
-    if (!reply.greeting.ok() || reply.greeting->stage != Greeting::Stage::kRunning) continue;
-    const LogId log = ContactOf(world, i, static_cast<size_t>(reply.url.back() - '1')).machine.disk.log;
-    if (model_.Contains(log, newest)) newest = log;
-  }
-  return newest;
 }
 
 /// Models bootstrap/repair.cc.
@@ -308,14 +302,10 @@ void StartSteps::Execute(bootstrap::Plan plan, const World& world, size_t i, con
     outcome.stages.push_back(machine);
     if (++machine.ids > kMaxIds) outcome.violation = "a machine keeps taking new member IDs";
   }
-  machine.disk.refused_at = static_cast<uint32_t>(plan.refused_at);
-  if (machine.forces == kForcesUntilStarted &&
-      (plan.action == Action::kRefuse || machine.disk.reported != kNoLog))
-    machine.disk.reported = NewestReported(world, i, heard);
-  if (plan.action == Action::kForce &&
-      !model_.Contains(machine.disk.log, std::exchange(machine.disk.reported, kNoLog)))
-    outcome.violation = "a refused forced start takes effect later, and discards reported writes";
-  if (plan.action == Action::kRefuse && machine.forces == kForcesOnce) machine.forces = 0;
+  if (plan.action == Action::kForce && machine.forces == kHasSpentFlag && world.acknowledged != kNoLog &&
+      !model_.Contains(machine.disk.log, world.acknowledged))
+    outcome.violation = "a spent flag forces a member that lacks an acknowledged write";
+  if (plan.action == Action::kRefuse) machine.forces = 0;
   write();
   const LogId log = machine.disk.log;
   switch (plan.action) {

@@ -44,8 +44,6 @@ class StartSteps {
   void Probe(const World& world, size_t i, const Machine& machine, bootstrap::Heard& heard) const;
   void Execute(bootstrap::Plan plan, const World& world, size_t i, const bootstrap::Heard& heard,
                Machine machine, Outcome& outcome);
-  /// The new value of Disk::reported.
-  LogId NewestReported(const World& world, size_t i, const bootstrap::Heard& heard) const;
   absl::Status Recover(const World& world, const bootstrap::Heard& heard,
                        recovery::IdentityRecord& record) const;
 

@@ -12,8 +12,6 @@ constexpr Instant kForkTick = 200'000'000;
 constexpr Instant kMinForkTime = 8'000'000'000;
 constexpr Instant kRebootTime = kMinForkTime / 2;
 
-int64_t RevisionOf(Node& node) { return node.up() ? node.member()->current_revision() : 0; }
-
 }  // namespace
 
 bool Forks::MayBegin() const {
@@ -49,8 +47,7 @@ void Forks::Begin() {
   must_not_serve_ = takes_address && stage_.present().size() >= 3 && stage_.plan().cut_every == 0;
   disturbances_ = CountDisturbances();
   ends_at_ = scheduler.now() + scheduler.Between(kMinForkTime, 3 * kMinForkTime / 2);
-  revision_at_refusal_ = 0;
-  reboots_others_ = is_forced_in_place_ && scheduler.chance().OneIn(1, 2);
+  was_refused_ = false;
 
   Node::Image image = original_->TakeImage();
   if (takes_address) {
@@ -66,6 +63,7 @@ void Forks::Begin() {
                                            .initial_cluster = {{original_->name(), {url}}},
                                            .joins_as = forces ? original_->id() : MemberId(0)}));
   if (forces) fork.PutImage(std::move(image));
+  if (forces) fork.SetFlagSpent(false);
   fork.SetForceNewCluster(forces);
   Supervise();
 }
@@ -74,14 +72,7 @@ void Forks::Supervise() {
   if (!is_active()) return;
   Node& fork = *machines_.back();
   if (fork.up() && fork.ended()) fork.Kill(false);
-  if (fork.ready() && RevisionOf(fork) < revision_at_refusal_ && stage_.plan().cut_every == 0) {
-    stage_.violations().push_back(
-        fmt::format("the refused forced start of {} takes effect later, and discards the revisions {} to {}",
-                    fork.name(), RevisionOf(fork) + 1, revision_at_refusal_));
-    return End();
-  }
-  if (stage_.scheduler().now() + kRebootTime >= ends_at_ && std::exchange(reboots_others_, false))
-    RebootOthers();
+  if (was_refused_) return LeaveFlagAndCutPower();
   if (stage_.scheduler().now() >= ends_at_) {
     if (must_not_serve_ && disturbances_ == CountDisturbances() && fork.ready() &&
         fork.member()->cluster_id() == cluster_)
@@ -89,25 +80,25 @@ void Forks::Supervise() {
     return End();
   }
   if (!fork.up() && !fork.starting()) {
-    int64_t revision = 0;
-    for (Node* node : stage_.present()) revision = std::max(revision, RevisionOf(*node));
-    fork.Start([this, revision](const absl::Status& status) {
+    fork.Start([this](const absl::Status& status) {
       stage_.Say("the fork starts: {}", status.ToString());
       if (!is_forced_in_place_) return;
       if (status.ok()) stage_.SetForced(original_->id());
-      if (absl::IsFailedPrecondition(status)) revision_at_refusal_ = std::max(revision_at_refusal_, revision);
+      was_refused_ = absl::IsFailedPrecondition(status);
     });
   }
   fork.CommitDatabase();
   stage_.scheduler().After(kForkTick, [this] { Supervise(); });
 }
 
-void Forks::RebootOthers() {
-  std::vector<Node*> others = stage_.present();
-  std::erase(others, original_);
-  const size_t spared = stage_.scheduler().chance().Below(stage_.present().size() / 2 + 1);
-  stage_.Say("all but {} of the other members reboot", spared);
-  for (size_t i = spared; i < others.size(); ++i) stage_.Shut(*others[i], kRebootTime);
+void Forks::LeaveFlagAndCutPower() {
+  Node& original = *original_;
+  End();
+  if (!admin_.settled() || stage_.present().size() < 3 || original.up()) return;
+  stage_.Say("{} keeps the spent flag, and the power fails", original.name());
+  original.SetFlagSpent(true);
+  original.SetForceNewCluster(true);
+  for (Node* node : stage_.present()) stage_.Shut(*node, node == &original ? 0 : kRebootTime);
 }
 
 void Forks::End() {

@@ -11,10 +11,9 @@ namespace kvorum::sim {
 
 /// An operator's mistakes that create a second history beside the cluster, one at a time. The fork runs on a
 /// machine of its own, which no client uses, so the run's checkers prove that the fork leaves the cluster
-/// alone. This class checks that a fork at a member's address does not serve beside a reachable quorum, and
-/// that a refused forced start, which a supervisor repeats, never discards the writes before a refusal.
-/// Members may yield only to a forced fork that has started at its member's address, and only until the
-/// original is back.
+/// alone. This class checks that a fork at a member's address does not serve beside a reachable quorum. After
+/// a refused forced start, the flag stays with the real member, and the power fails. Members may yield only
+/// to a forced fork that has started at its member's address, and only until the original is back.
 class Forks {
  public:
   /// Borrows both.
@@ -31,8 +30,8 @@ class Forks {
 
   bool MayBegin() const;
   void Supervise();
-  /// Takes the quorum away until the fork ends.
-  void RebootOthers();
+  /// The member with the spent flag boots long before the others.
+  void LeaveFlagAndCutPower();
   /// Changes whenever another member stops or starts.
   uint64_t CountDisturbances() const;
 
@@ -47,8 +46,7 @@ class Forks {
   ClusterId cluster_;
   bool must_not_serve_ = false;
   bool is_forced_in_place_ = false;
-  bool reboots_others_ = false;
-  int64_t revision_at_refusal_ = 0;  ///< of the cluster, when the last refused start began
+  bool was_refused_ = false;
   uint64_t disturbances_ = 0;
   Instant ends_at_ = 0;
 };

@@ -15,6 +15,7 @@ kvorum_library(sim_scenarios SLOW
     membership_scenario_test.cc
     quota_scenario_test.cc
     read_scenario_test.cc
+    recovery_scenario_test.cc
     repair_scenario_test.cc
     shadow_scenario_test.cc
     start_scenario_test.cc

@@ -1,5 +1,7 @@
 #include <algorithm>
 #include <cstdlib>
+#include <map>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -48,12 +50,29 @@ class BackupRun {
   }
 
  private:
-  /// Each write has a unique value. The first write creates revision 2.
+  /// Each write has a unique number. A forced start that raises the revision counts as the write 0.
   struct Write {
-    std::string value;
+    uint64_t number = 0;
+    int64_t revision = 0;
     int64_t second = 0;  ///< the true time, regardless of clock faults
   };
   using Writes = std::vector<Write>;
+  using Records = std::map<int64_t, uint64_t>;  ///< the numbers in a database, by revision
+  static constexpr uint64_t kKeyCount = 5;
+
+  static std::string KeyOf(uint64_t number) { return fmt::format("key {}", number % kKeyCount); }
+  static uint64_t NumberIn(std::string_view value) {
+    uint64_t number = 0;
+    return absl::SimpleAtoi(std::string(value), &number) ? number : 0;
+  }
+  static int64_t RevisionOf(const Writes& history) { return history.empty() ? 1 : history.back().revision; }
+  int64_t AnyRevision(int64_t from) {
+    std::vector<int64_t> revisions = {from};
+    for (const Write& write : histories_.back()) {
+      if (write.revision > from) revisions.push_back(write.revision);
+    }
+    return revisions[random_.Below(revisions.size())];
+  }
 
   int64_t Now() { return (NodeClock::kEpoch + scene_.scheduler().now()) / kSecond; }
 
@@ -67,8 +86,8 @@ class BackupRun {
     for (uint64_t i = 0; i < 2 * seconds; ++i) {
       Node& leader = Leader();
       scene_.Let(kSecond / 2 - scene_.scheduler().now() % (kSecond / 2));
-      const Write write{.value = std::to_string(++written_), .second = Now()};
-      scene_.Put(leader, fmt::format("key {}", written_ % 5), write.value);
+      Write write{.number = ++written_, .second = Now()};
+      write.revision = scene_.Put(leader, KeyOf(written_), std::to_string(written_));
       histories_.back().push_back(write);
     }
   }
@@ -80,6 +99,7 @@ class BackupRun {
 
   /// Restarts the members from a state in the history `parent`.
   void Fork(Writes parent) {
+    const int64_t began = Now();
     for (Node* node : live_) {
       // A forced start waits for the other members first.
       absl::Status status = node->Start();
@@ -94,7 +114,13 @@ class BackupRun {
                    node->name(), live_.size(), node->fatal().ToString(),
                    node->is_damaged() ? ", damaged" : "");
     }
-    parent.resize(static_cast<size_t>(Leader().member()->current_revision() - 1));
+    const int64_t revision = Leader().member()->current_revision();
+    uint64_t newest = 0;
+    for (uint64_t key = 0; key < kKeyCount; ++key)
+      newest = std::max(newest, NumberIn(scene_.Get(Leader(), KeyOf(key))));
+    std::erase_if(parent,
+                  [&](const Write& write) { return write.revision > revision || write.number > newest; });
+    if (revision > RevisionOf(parent)) parent.push_back({.revision = revision, .second = began});
     histories_.push_back(std::move(parent));
   }
 
@@ -126,6 +152,7 @@ class BackupRun {
     KillAll();
     live_ = scene_.nodes();
     for (Node* node : live_) node->Wipe();
+    for (Node* node : live_) node->BootstrapDespiteArchive();
     Fork({});
   }
 
@@ -179,9 +206,7 @@ class BackupRun {
     }
   }
 
-  /// The values of all revisions.
-  absl::StatusOr<std::vector<std::string>> Restore(const archive::Goal& goal,
-                                                   const std::string& timeline = "") {
+  absl::StatusOr<Records> Restore(const archive::Goal& goal, const std::string& timeline = "") {
     kvorum::testing::FaultEnv env;
     MemoryDatabases databases;
     const NodeClock clock(&scene_.scheduler());
@@ -192,21 +217,35 @@ class BackupRun {
                                              .initial_cluster = {{"new", {"http://new:1"}}},
                                              .advertise_peer_urls = {"http://new:1"}},
                                             vault_.PortsWith(env, clock, databases)));
-    std::vector<std::string> values;
+    Records values;
     KVORUM_RETURN_IF_ERROR(databases.Take()->NewReadView()->Scan(
-        backend::Bucket::kKey, "", "", [&](std::string_view, std::string_view record) {
-          values.emplace_back(mvcc::ParseRecord(record).value_or(mvcc::Record()).value);
+        backend::Bucket::kKey, "", "", [&](std::string_view key, std::string_view record) {
+          values[mvcc::ParseRevisionKey(key).value().revision.main] =
+              NumberIn(mvcc::ParseRecord(record).value_or(mvcc::Record()).value);
           return true;
         }));
     return values;
   }
 
-  static bool Had(const Writes& history, const std::vector<std::string>& values, const archive::Goal& goal) {
-    if (values.size() > history.size() || (goal.revision && std::ssize(values) + 1 != goal.revision))
-      return false;
-    const auto end = history.begin() + std::ssize(values);
-    if (!std::ranges::equal(history.begin(), end, values.begin(), values.end(), {}, &Write::value))
-      return false;
+  static bool Had(const Writes& history, const Records& values, const archive::Goal& goal) {
+    const int64_t revision = values.empty() ? 1 : values.rbegin()->first;
+    const auto end = std::ranges::upper_bound(history, revision, {}, &Write::revision);
+    if (goal.revision.value_or(revision) != revision) return false;
+    // Only a forced start compacts, and keeps the last write of each key.
+    Records all;
+    Records kept;
+    std::map<std::string, Write> current;
+    for (const Write& write : std::span(history.begin(), end)) {
+      if (write.number == 0) {
+        kept.clear();
+        for (const auto& [key, last] : current) kept[last.revision] = last.number;
+      } else {
+        current[KeyOf(write.number)] = write;
+        kept[write.revision] = write.number;
+      }
+      all[write.revision] = write.number;
+    }
+    if (!std::ranges::includes(all, values) || !std::ranges::includes(values, kept)) return false;
     // An abandoned history may lack the last writes. A state may lack later writes of the same second.
     return !goal.unix_seconds || ((values.empty() || (end - 1)->second <= goal.unix_seconds) &&
                                   (end == history.end() || end->second >= goal.unix_seconds));
@@ -215,7 +254,7 @@ class BackupRun {
   void CheckAnyRestore() {
     archive::Goal goal;
     const uint64_t kind = random_.Below(4);
-    if (kind == 0) goal.revision = static_cast<int64_t>(1 + random_.Below(histories_.back().size() + 1));
+    if (kind == 0) goal.revision = AnyRevision(1);
     if (kind > 1) goal.unix_seconds = Now() - static_cast<int64_t>(random_.Below(40));
     CheckRestore(goal, random_.OneIn(1, 3) ? std::to_string(1 + random_.Below(3)) : "");
   }
@@ -227,7 +266,8 @@ class BackupRun {
       return;
     violations_.push_back(
         fmt::format("a restore to revision {}, second {} gives a state at revision {} that never was then",
-                    goal.revision.value_or(0), goal.unix_seconds.value_or(0), values->size() + 1));
+                    goal.revision.value_or(0), goal.unix_seconds.value_or(0),
+                    values->empty() ? 1 : values->rbegin()->first));
   }
 
   member::ArchiveStatus AwaitStatus() {
@@ -238,7 +278,7 @@ class BackupRun {
 
   /// If the cluster began empty, a restore stops and names the timelines; the last one named is the current
   /// one.
-  absl::StatusOr<std::vector<std::string>> RestoreCurrent(const archive::Goal& goal) {
+  absl::StatusOr<Records> RestoreCurrent(const archive::Goal& goal) {
     auto values = Restore(goal);
     const std::string error(values.status().message());
     if (!absl::StrContains(error, "started empty by mistake")) return values;
@@ -256,11 +296,10 @@ class BackupRun {
       status = AwaitStatus();
     }
     const Writes& history = histories_.back();
-    if (!status.restorable || status.restorable->to_revision != std::ssize(history) + 1)
+    if (!status.restorable || status.restorable->to_revision != RevisionOf(history))
       return violations_.push_back("the archive does not heal: " + status.error);
     const int64_t from = status.restorable->from_revision;
-    const int64_t between =
-        from + static_cast<int64_t>(random_.Below(history.size() + 2 - static_cast<size_t>(from)));
+    const int64_t between = AnyRevision(from);
     for (const archive::Goal& goal :
          {archive::Goal{.revision = from}, archive::Goal{.revision = between},
           archive::Goal{.revision = status.restorable->to_revision},

@@ -28,6 +28,7 @@ class Recovery {
 
   void Force() {
     forced().Kill(false);
+    forced().SetFlagSpent(false);
     forced().SetForceNewCluster(true);
     scene.Start(forced());
     forced().SetForceNewCluster(false);
@@ -42,8 +43,7 @@ class Recovery {
   void BeginRefusedForce() {
     forced().Kill(false);
     forced().SetForceNewCluster(true);
-    Supervise(scene, scene.nodes(), 5 * kSecond);
-    ASSERT_FALSE(forced().up());
+    ASSERT_TRUE(absl::IsFailedPrecondition(forced().Start()));
   }
 
   /// The forced cluster gets a second voter, loses that voter, and is forced again.
@@ -258,60 +258,47 @@ TEST_P(ForcedScenario, ARefusedStartDiscardsNoLaterWriteWhenOthersReboot) {
     Recovery site(GetParam(), 3);
     ASSERT_NO_FATAL_FAILURE(site.BeginRefusedForce());
     site.scene.Put(site.scene.node(2), "side", "new");
-    if (rebooted == 2) Supervise(site.scene, site.scene.nodes(), kSecond);
     for (size_t i = 1; i <= rebooted; ++i) site.scene.node(i).Kill(/*power_cut=*/true);
     // Longer than any wait of a start.
     for (const Instant end = site.scene.scheduler().now() + 40 * kSecond; site.scene.scheduler().now() < end;)
       Supervise(site.scene, {&site.forced()}, 100 * kMillisecond);
-    ASSERT_FALSE(site.forced().up()) << rebooted;
+    ASSERT_FALSE(site.forced().SavedRecord().history.is_forced()) << rebooted;
     Supervise(site.scene, site.scene.nodes(), 10 * kSecond);
-    for (Node* node : site.others()) EXPECT_EQ(site.scene.Get(*node, "side"), "new") << rebooted;
+    for (Node* node : site.scene.nodes()) EXPECT_EQ(site.scene.Get(*node, "side"), "new") << rebooted;
   }
 }
 
 TEST_P(ForcedScenario, ARefusalIsRememberedOnAFullDisk) {
   Recovery site(GetParam(), 3);
-  ASSERT_NO_FATAL_FAILURE(site.BeginRefusedForce());
+  site.forced().Kill(false);
   site.forced().disk().env().SetFull(true);
-  site.scene.Put(site.scene.node(1), "side", "new");
-  EXPECT_TRUE(absl::IsFailedPrecondition(site.forced().Start()));
+  ASSERT_NO_FATAL_FAILURE(site.BeginRefusedForce());
+  site.scene.Put(site.scene.Leader(), "side", "new");
   for (Node* node : site.others()) node->Kill(/*power_cut=*/true);
   site.forced().disk().env().SetFull(false);
-  Supervise(site.scene, {&site.forced()}, kSecond);
-  EXPECT_TRUE(absl::IsFailedPrecondition(site.forced().Start()));
+  Supervise(site.scene, {&site.forced()}, 6 * kSecond);
+  Supervise(site.scene, site.scene.nodes(), 10 * kSecond);
+  EXPECT_EQ(site.scene.Get(site.forced(), "side"), "new");
 }
 
-/// Elections, lease countdowns and hash comparisons make the others' Raft log longer.
-TEST_P(ForcedScenario, ARetryThatLosesNothingWorks) {
-  for (const bool was_leader : {false, true}) {
-    Recovery site(GetParam(), 3);
-    site.scene.Grant(site.forced(), 1, 3600);
-    while ((&site.scene.Leader() == &site.forced()) != was_leader) site.scene.Restart(site.scene.Leader());
-    site.scene.Let(2 * kSecond);
-    ASSERT_NO_FATAL_FAILURE(site.BeginRefusedForce());
-    for (Node* node : site.others()) node->Kill(/*power_cut=*/true);
-    Supervise(site.scene, {&site.forced()}, 6 * kSecond);
-    EXPECT_EQ(site.scene.Get(site.forced(), "side"), "old") << was_leader;
-  }
-}
-
-TEST_P(ForcedScenario, AnOperatorOrAnOrdinaryStartEndsARefusal) {
+TEST_P(ForcedScenario, AnOperatorOrAStartWithoutTheFlagRenewsASpentFlag) {
   for (const bool deletes_file : {false, true}) {
     Recovery site(GetParam(), 3);
     ASSERT_NO_FATAL_FAILURE(site.BeginRefusedForce());
-    site.scene.Put(site.scene.node(1), "side", "new");
-    Supervise(site.scene, site.scene.nodes(), kSecond);
     for (Node* node : site.others()) node->Kill(/*power_cut=*/true);
     Supervise(site.scene, {&site.forced()}, 6 * kSecond);
-    ASSERT_FALSE(site.forced().up());
+    ASSERT_FALSE(site.forced().ready());
+    site.forced().Kill(false);
     if (deletes_file) {
       ASSERT_TRUE(site.forced().disk().env().RemoveFile("/data/member/refused-force").ok());
     } else {
       site.forced().SetForceNewCluster(false);
       Supervise(site.scene, {&site.forced()}, 5 * kSecond);
+      site.forced().Kill(false);
+      site.forced().SetForceNewCluster(true);
     }
-    site.Force();
-    EXPECT_EQ(site.scene.Get(site.forced(), "side"), "forced");
+    site.scene.Start(site.forced());
+    EXPECT_EQ(site.scene.Get(site.forced(), "side"), "old");
   }
 }
 

@@ -135,6 +135,7 @@ class ForkRun {
     for (Node* node : order_) images.push_back(node->TakeImage());
     for (Node* node : order_) node->Kill(false);
     for (Node* node : order_) node->Wipe();
+    for (Node* node : order_) node->BootstrapDespiteArchive();
     Supervise(scene_, order_, 8 * kSecond);
     Mark(order_, "empty");
     for (size_t i = 0; i < order_.size(); ++i) {

@@ -24,7 +24,7 @@ MembershipApplier::Outcome Refused(RequestId id, absl::Status status) {
 MembershipApplier::Outcome MembershipApplier::Apply(const raft::Entry& entry) {
   Outcome outcome =
       entry.type == raft::EntryType::kConfChange ? ApplyConfChange(entry) : ApplyConfChangeV2(entry);
-  // A forced start writes its changes to the database before they are applied. Such entries have no request.
+  // A forced start can leave changes that have no effect. Such entries have no request.
   const bool is_done_already = outcome.id == RequestId(0) && (absl::IsNotFound(outcome.status) ||
                                                               absl::IsFailedPrecondition(outcome.status));
   if (!outcome.status.ok() && !is_done_already) {

@@ -284,6 +284,12 @@ void Store::StoreRole(Role role) {
   RaiseRevision();
 }
 
+void Store::SkipToRevision(uint64_t revision) {
+  absl::MutexLock lock(&mutex_);
+  revision_.store(revision - 1, std::memory_order_release);
+  RaiseRevision();
+}
+
 void Store::RaiseRevision() {
   if (!IsPlanted(PlantedBug::kRightsKept)) rights_.clear();
   const uint64_t next = revision() + 1;

@@ -103,6 +103,9 @@ class Store {
   absl::Status GrantPermission(std::string_view role, const Permission& permission);
   absl::Status RevokePermission(std::string_view role, std::string_view key, std::string_view range_end);
 
+  /// Raises the revision, so that all tokens expire. REQUIRES: no member uses this store
+  void SkipToRevision(uint64_t revision);
+
   // Thread-safe.
 
   /// Lock-free, like revision(), because every request calls both.

@@ -41,10 +41,11 @@ HistoryId HistoryAtStart(const StoredHistory& stored) {
   const HistoryId& replicated = stored.replicated;
   if (stored.recorded.is_committed()) return stored.recorded;
   // Only a restore creates a database that has a past, but no member that has served.
-  if (stored.is_unused && (stored.has_restored_keys || !stored.origin.empty() || !replicated.empty())) {
-    const std::string unnamed = replicated.is_pending() ? replicated.source : std::string(kUnnamedSource);
+  if (stored.is_unused && (!stored.restored_point.empty() || !stored.origin.empty() || !replicated.empty())) {
+    std::string source = stored.origin;
+    if (source.empty()) source = replicated.is_pending() ? replicated.source : stored.restored_point;
     return {.parent = replicated.is_committed() ? replicated.value : replicated.parent,
-            .source = stored.origin.empty() ? unnamed : stored.origin};
+            .source = source.empty() ? std::string(kUnnamedSource) : source};
   }
   return stored.has_served ? Adopt(stored.recorded, replicated) : stored.recorded;
 }

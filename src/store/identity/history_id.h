@@ -27,7 +27,7 @@ struct HistoryId {
   bool operator==(const HistoryId&) const = default;
 };
 
-/// The source of a restore by etcd's tools, which do not record the restored point.
+/// The source of a restore by etcd's tools, if the restored point is unknown.
 inline constexpr std::string_view kUnnamedSource = "a snapshot";
 
 /// Whether members with these IDs may belong to one cluster. An empty ID matches every other, and a new ID
@@ -46,8 +46,8 @@ struct StoredHistory {
   /// The database lists members, but no leader was ever elected, or none of the members has served.
   bool is_unused = false;
   bool has_served = false;  ///< this member, according to the database
-  /// The database has keys, although no leader was ever elected.
-  bool has_restored_keys = false;
+  /// Describes the keys that the database has although no leader was ever elected; empty if there are none.
+  std::string restored_point{};
 };
 HistoryId HistoryAtStart(const StoredHistory& stored);
 

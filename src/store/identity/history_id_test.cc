@@ -67,7 +67,9 @@ TEST(HistoryId, FollowsFromTheDataDirectory) {
       {{.replicated = Id("a/0/"), .is_unused = true}, "0/a/a snapshot", "restored by etcd's tools"},
       {{.origin = "revision 5", .is_unused = true}, "0/0/revision 5", "restored from etcd's snapshot"},
       {{.replicated = Id("0/a/revision 5"), .is_unused = true}, "0/a/revision 5", "restored and restarted"},
-      {{.is_unused = true, .has_restored_keys = true}, "0/0/a snapshot", "etcd's snapshot and etcd's tools"},
+      {{.is_unused = true, .restored_point = "revision 7"},
+       "0/0/revision 7",
+       "etcd's snapshot and etcd's tools"},
       {{.recorded = Id("0/00/"), .is_unused = true}, "0/00/", "an initial member that has restarted"},
       {{.origin = "revision 5", .has_served = true}, "0/0/", "restored by an older release"},
   };

@@ -151,6 +151,8 @@ class Store {
   /// or are lost where it does not reach back to that; etcd's miss those changes without a word. Errors:
   /// DataLoss, and then nothing was changed. Writer only.
   absl::Status Recover(std::string_view json);
+  /// Raises the index and clears the history, so that a watch from an earlier index fails. Writer only.
+  void SkipTo(uint64_t index);
 
  private:
   struct Impl;

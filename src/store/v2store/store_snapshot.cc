@@ -70,4 +70,10 @@ absl::Status Store::Recover(std::string_view json) {
   return absl::OkStatus();
 }
 
+void Store::SkipTo(uint64_t index) {
+  const uint64_t before = index_.exchange(index, std::memory_order_acq_rel);
+  KVORUM_CHECK(index >= before);
+  impl_->hub.Restore({.events = {}, .start_index = index + 1, .last_index = index}, before, index);
+}
+
 }  // namespace kvorum::v2store

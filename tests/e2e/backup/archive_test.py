@@ -39,9 +39,9 @@ def hash_at(client: Any, revision: int) -> int:
 
 
 def restored(source: str, directory: str, *point: str, **variables: str) -> cluster.Member:
-    """A running single-member cluster, restored from `source`."""
+    """A running single-member cluster, restored from `source` with its revisions and history."""
     member = cluster.Member("kvorum", "new", directory)
-    run("kvorumutl", "restore", source, *point, "--data-dir", directory, "--name", "new", "--initial-cluster",
+    run("kvorumutl", "restore", source, *point, "--bump-revision=0", "--data-dir", directory, "--name", "new", "--initial-cluster",
         f"new={member.peer_url}", "--initial-advertise-peer-urls", member.peer_url, **variables)
     member.start()
     cluster.wait_until(member.serves, "the restored cluster serves")

@@ -53,6 +53,15 @@ def start(member, *flags):
     wait_until(member.serves, "it serves")
 
 
+def start_empty(member, *flags):
+    """Only a start without the archive bootstraps a new cluster beside the old one's archive."""
+    member.kill()
+    shutil.rmtree(member.directory)
+    start(member, "--archive=")
+    member.terminate()
+    start(member, *flags)
+
+
 def exported(place, *flags):
     """The number of keys with each value, or None if the export is refused."""
     done = subprocess.run([f"{FOLDER}/kvorumutl", "export", place, *flags], capture_output=True, text=True, check=False)
@@ -80,7 +89,7 @@ def test_a_forced_cluster_begins_a_timeline():
         assert '"timeline":"2-' in run("kvorumutl", "get", place, "new0")
         for command in ("list", "verify"):
             told = run("kvorumutl", command, place)
-            assert re.search(r"timeline 2-\w+ branches from timeline 1 after log entry \d+", told), told
+            assert re.search(r"timeline 2-\w+ follows timeline 1 after a recovery; the cluster continues from a forced start", told), told
             assert "timeline 3" not in told
 
 
@@ -105,7 +114,7 @@ def test_members_are_restored_to_one_point_or_refuse_each_other():
     with archiving(1) as (old, place), cluster.Cluster(["kvorum"] * 3) as members:
         fill(await_base_backup(old.start().members[0]), "key", 10)
         restore = ("kvorumutl", "restore", place, "--initial-cluster", members.initial_cluster(),
-                   "--initial-cluster-token=again")
+                   "--initial-cluster-token=again", "--bump-revision=0")
         run(*restore, "--all-members", "--to-revision=8", "--data-dir", members.folder)
         assert "not empty" in run(*restore, "--all-members", "--data-dir", members.folder, status=1)
         *good, odd = members.members
@@ -221,9 +230,7 @@ def test_the_size_limit_spares_the_timeline_of_a_cluster_that_was_just_wiped():
     with archiving(1) as (members, place):
         member = members.start(extra=[QUICK]).members[0]
         fill(member, "key", 3)
-        member.kill()
-        shutil.rmtree(member.directory)
-        start(member, "--archive-keep-bytes=1")
+        start_empty(member, "--archive-keep-bytes=1")
         for _ in range(14):  # each takes a turn of the archiver; the old timeline counts as active for nine turns
             rewrite_large_value(member, 1_100_000)
         assert exported(place, "--timeline=1") == {"key": 3}
@@ -389,9 +396,7 @@ def test_a_restore_warns_of_a_cluster_that_was_started_empty():
     with archiving(1) as (members, place):
         member = members.start().members[0]
         fill(member, "key", 3)
-        member.kill()
-        shutil.rmtree(member.directory)
-        start(member)
+        start_empty(member)
         fill(member, "key", 0)
         assert "started empty by mistake, use --timeline 1" in run("kvorumutl", "export", place)
 
@@ -466,8 +471,8 @@ def test_a_start_has_the_choices_of_a_restore():
         wait_until(lambda: "ignoring --restore-from" in member.log(), "it says why it does not restore")
 
 
-def test_a_paused_cluster_comes_back_from_a_snapshot_beside_its_archive():
-    with archiving(1) as (old, place), cluster.Cluster(["kvorum"] * 2, [f"--archive={place}"]) as members:
+def test_a_paused_cluster_comes_back_from_a_snapshot():
+    with archiving(1) as (old, place), cluster.Cluster(["kvorum"] * 2, [f"--archive={place}.new"]) as members:
         member = old.start().members[0]
         run("kvorumctl", "--endpoints", member.endpoint, "pause")
         fill(member, "key", 1)

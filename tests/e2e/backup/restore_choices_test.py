@@ -9,7 +9,7 @@ import time
 from pathlib import Path
 
 from archive_test import restored, run
-from archive_timeline_test import archiving, fill, start
+from archive_timeline_test import archiving, fill, start, start_empty
 from calls import metric
 
 import cluster
@@ -93,9 +93,7 @@ def test_a_restore_asks_after_the_cluster_was_started_empty():
         member = members.start().members[0]
         fill(member, "key", 3)
         for writes in (0, 10):
-            member.kill()
-            shutil.rmtree(member.directory)
-            start(member)
+            start_empty(member)
             fill(member, "heartbeat", writes)
         member.terminate()
         said = run("kvorumutl", "restore", place, f"--data-dir={members.folder}/new", status=1)

@@ -229,7 +229,11 @@ def test_pieces_may_be_joined_while_they_are_read():
 def test_a_member_serves_while_it_has_no_credentials():
     bucket = Bucket()
     bucket.before = lambda request: (503, "") if request.key.startswith("/latest/") else None
-    with archiving(bucket, AWS_EC2_METADATA_DISABLED="false", **NO_KEYS) as member:
+    with archiving(bucket) as member:
+        member.terminate()
+        member.environment = bucket.variables(AWS_EC2_METADATA_DISABLED="false", **NO_KEYS)
+        member.start()
+        cluster.wait_until(member.serves, "it serves")
         cluster.wait_until(lambda: "no credentials for s3" in member.log(), "it says what it lacks")
         bucket.before = agents
         put(bucket, member)

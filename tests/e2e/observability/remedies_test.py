@@ -501,6 +501,19 @@ def a_misspelled_setting(site):
     site.restart(member)
 
 
+@row("snapshot-incomplete")
+def a_snapshot_without_a_leader(site):
+    survivor, *others = site.start("kkk")
+    for member in others:
+        member.kill()
+    wait_until(lambda: site.cluster.etcdctl("snapshot", "save", f"{site.cluster.folder}/stale.db", members=[survivor], check=False).returncode == 0,
+               "the survivor sends a snapshot")
+    for member in others:
+        site.restart(member)
+    yield
+    site.do("snapshot", "save", f"{site.cluster.folder}/current.db")
+
+
 @row("no-backup")
 def no_archive(site):
     (member,) = site.start("k")

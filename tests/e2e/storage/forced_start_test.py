@@ -1,5 +1,6 @@
 """What happens after a forced start or a restore: the other machines return, and the operator follows the messages."""
 
+import json
 import re
 import shutil
 import subprocess
@@ -88,32 +89,121 @@ def test_a_refused_start_discards_later_writes_only_after_the_step_in_the_messag
     leader, (stale, other) = members.leader(), members.followers()
     stale.client().put("k", "old")
     stale.terminate()
-    assert "would cause split brain" in refusal_of(stale)
+    spent_flag = Path(re.search(r"would cause split brain.* and delete (\S+)\.", refusal_of(stale))[1])
     leader.client().put("k", "new")
     leader.kill()
-    assert "Raft log entries behind" in refusal_of(stale)
     other.kill()
-    Path(re.search(r'then delete ([^"]+)', refusal_of(stale))[1]).unlink()
+    stale.start(extra=[FORCE])
+    logs(stale, f"To force again, delete {spent_flag}")
+    stale.kill()
+    spent_flag.unlink()
     stale.start(extra=[FORCE])
     members.wait_ready([stale])
     assert stale.client().get("k") == "old"
 
 
-def test_a_refused_start_of_the_former_leader_is_repeated_after_the_others_have_stopped(new_cluster):
+def test_a_forgotten_flag_loses_no_write_in_a_power_cut(new_cluster):
     members = new_cluster(["kvorum"] * 3, flags=cluster.STABLE_LEADER).start()
-    await_identity_files(members.members)
-    former, others = members.leader(), members.followers()
-    former.client().put("k", "v")
-    former.terminate()
-    assert [member.client().get("k") for member in others] == ["v"] * 2
-    assert former.name in ctl(others[0], "doctor", *cluster.LONG_TIMEOUTS).stdout
-    wait_until(lambda: len({member.status()[field] for member in others for field in ("raftIndex", "raftAppliedIndex")}) == 1, "the log is applied")
-    assert "behind" not in refusal_of(former)
+    forced = members.members[0]
+    force_after_outage(members, forced)
+    members.members = [forced]
+    for _ in range(2):
+        members.add("kvorum")
+        members.wait_ready()
+    forced.terminate()
+    others = members.members[1:]
+    members.wait_ready(others)
+    others[0].client().put("k", "new")
     for member in others:
-        member.terminate()
-    former.start(extra=[FORCE])
-    members.wait_ready([former])
-    assert former.client().get("k") == "v" and not Path(former.directory, "member/refused-force").exists()
+        member.kill()
+    forced.start(extra=[FORCE])
+    logs(forced, "ignoring force-new-cluster")
+    for member in others:
+        member.start()
+    members.wait_ready()
+    assert forced.client().get("k") == "new"
+    findings = json.loads(ctl(forced, "doctor", "-w", "json", *cluster.LONG_TIMEOUTS).stdout)["findings"]
+    assert any(one["code"] == "setting-ignored" and "member/refused-force" in one["what"] for one in findings), findings
+
+
+def test_the_same_one_of_two_voters_is_forced_at_each_failure(new_cluster):
+    """Pacemaker does this. The survivor has every write, so the revisions continue."""
+    members = new_cluster(["kvorum"], flags=cluster.STABLE_LEADER).start()
+    (survivor,) = members.members
+    for failure in range(3):
+        other = members.add("kvorum")
+        members.wait_ready()
+        revision = other.client().put("k", str(failure))
+        for member in (other, survivor):
+            member.kill()
+        members.members = [survivor]
+        survivor.start(extra=[FORCE])
+        members.wait_ready()
+        assert (survivor.client().get("k"), survivor.client().revision()) == (str(failure), revision)
+
+
+def test_status_shows_where_the_log_of_a_survivor_ends(new_cluster):
+    members = new_cluster(["kvorum"] * 3, flags=cluster.STABLE_LEADER).start()
+    survivor = members.leader()
+    survivor.client().put("k", "v")
+    status = survivor.status()
+    for member in members.followers():
+        member.kill()
+    with pytest.raises((cluster.Refused, *cluster.LOST)):
+        survivor.client().put("k", "only in the WAL", timeout=1)
+
+    def shows_uncommitted_entry():
+        found = re.search(r"ends at term (\d+), index (\d+)", " ".join(ctl(survivor, "status").stdout.split()))
+        return found and found[1] == status["raftTerm"] and int(found[2]) > int(status["raftIndex"])
+
+    wait_until(shows_uncommitted_entry, "the running member shows its last entry")
+    survivor.kill()
+    survivor.start()
+    wait_until(shows_uncommitted_entry, "the restarted member shows its last entry")
+
+
+def swap(client, key, count):
+    """Compare-and-swap writes, whose results depend on the revisions."""
+    revision = client.put(key, "0")
+    for number in range(count):
+        done = client.call("kv/txn", {"compare": [{"key": cluster.text64(key), "target": "MOD", "mod_revision": revision}],
+                                      "success": [{"request_put": {"key": cluster.text64(key), "value": cluster.text64(str(number))}}]})
+        assert done["succeeded"]
+        revision = int(done["header"]["revision"])
+    return revision
+
+
+@pytest.mark.etcd("3.7")
+def test_new_members_and_the_archive_have_the_hash_of_a_forced_leader(new_cluster):
+    members = new_cluster(["kvorum"] * 3, flags=cluster.STABLE_LEADER)
+    archive = Path(members.folder, "archive")
+    for member in members.members:
+        member.flags.append(f"--archive={archive}")
+    survivor = members.start().members[0]
+
+    def archived(*command):
+        return subprocess.run([BIN / "kvorumutl", *command], capture_output=True, text=True, check=False).stdout
+
+    before = swap(survivor.client(), "before", 5)
+    wait_until(lambda: archived("get", archive, "before").strip() == "4", "the writes are archived")
+    force_after_outage(members, survivor)
+    members.members = [survivor]
+    revision = swap(survivor.client(), "after", 5)
+    assert revision > before + 1_000_000_000
+    for kind in ("kvorum", "etcd"):
+        members.add(kind)
+        members.wait_ready()
+    members.check_same()
+
+    wait_until(lambda: archived("get", archive, "after").strip() == "4", "the new timeline has the writes")
+    expected = survivor.client().call("maintenance/hashkv", {"revision": revision})["hash"]
+    single = new_cluster(["kvorum"])
+    (restored,) = single.members
+    subprocess.run([BIN / "kvorumutl", "restore", archive, "--bump-revision=0", "--data-dir", restored.directory, "--name", restored.name,
+                    "--initial-cluster", single.initial_cluster(), "--initial-advertise-peer-urls", restored.peer_url], check=True)
+    assert single.start().leader().client().call("maintenance/hashkv", {"revision": revision})["hash"] == expected
+    assert archived("get", archive, "before", f"--to-revision={before - 1}").strip() == "3"
+    subprocess.run([BIN / "kvorumutl", "verify", archive], check=True)
 
 
 @pytest.mark.parametrize("extra", [[], [FORCE]], ids=["removed_member_is_restored", "removed_member_is_restored_after_a_forced_start"])
@@ -232,9 +322,9 @@ def test_members_with_join_rejoin_and_can_go_back_to_the_files_that_they_kept():
 
 
 @pytest.mark.part("recovery")
-@pytest.mark.parametrize(("bumps", "has_wal_dir"), [(False, False), (True, False), (True, True)],
-                         ids=["second_site", "second_site_for_kubernetes", "second_site_with_wal_dir"])
-def test_a_replica_takes_over_and_the_primary_site_returns(bumps, has_wal_dir):
+@pytest.mark.parametrize(("restores", "has_wal_dir"), [(False, False), (True, False), (False, True)],
+                         ids=["second_site", "second_site_after_a_restore_with_the_same_ids", "second_site_with_wal_dir"])
+def test_a_replica_takes_over_and_the_primary_site_returns(restores, has_wal_dir):
     """The steps of docs/guide/disaster-recovery.md, "Take over at a second site"."""
     with Fleet() as fleet:
         primary = list(fleet.boot().members)
@@ -250,24 +340,20 @@ def test_a_replica_takes_over_and_the_primary_site_returns(bumps, has_wal_dir):
 
         for member in replicas:
             member.flags.remove("--role=replica")
-        if has_wal_dir:
-            wal_dir.rename(Path(chosen.directory, "member/wal"))
-        if bumps:
-            restore_directory(chosen, "--keep-ids", "--bump-revision=1000000000", "--mark-compacted", *wal_flags)
+        if restores:
+            restore_directory(chosen, "--keep-ids", "--bump-revision=1000000000", "--mark-compacted")
         assert "would cause split brain" in refusal_of(chosen, ["--join", fleet.join])
         for member in primary:
             member.kill()
         Path(chosen.directory, "member/refused-force").unlink()
         chosen.start(found_by=["--join", fleet.join, FORCE])
         fleet.wait_ready([chosen])
-        logs(chosen, "recent writes may be missing")
         chosen.terminate()
         fleet.boot(chosen)
         assert chosen.client().get("k") == "replicated"
-        assert (chosen.client().put("k", "second site") > seen) == bumps
-        if bumps:
-            with pytest.raises(cluster.Refused, match="compacted"):
-                chosen.client().call("kv/range", {"key": cluster.text64("k"), "revision": seen})
+        assert chosen.client().put("k", "second site") > seen
+        with pytest.raises(cluster.Refused, match="compacted"):
+            chosen.client().call("kv/range", {"key": cluster.text64("k"), "revision": seen})
 
         fleet.boot(behind, *primary, wait=False)
         fleet.wait_ready(patience=2 * cluster.PATIENCE)

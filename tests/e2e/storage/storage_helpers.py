@@ -2,6 +2,7 @@
 
 import contextlib
 import os
+import shutil
 import subprocess
 from pathlib import Path
 
@@ -49,10 +50,19 @@ def fill(member, count=60):
     return keys
 
 
-def restore(members, member, source):
-    subprocess.run([BIN / "kvorumutl", "snapshot", "restore", source, "--name", member.name, "--data-dir",
+def restore(members, member, source, *flags):
+    subprocess.run([BIN / "kvorumutl", "snapshot", "restore", source, *flags, "--name", member.name, "--data-dir",
                     member.directory, "--initial-cluster", members.initial_cluster(),
                     "--initial-advertise-peer-urls", member.peer_url], check=True, capture_output=True)
+
+
+def restore_all(members, source, *flags):
+    """Replaces the running cluster, with a restore on each machine."""
+    for member in members.members:
+        member.kill()
+        shutil.rmtree(member.directory)
+        restore(members, member, source, *flags)
+    members.start()
 
 
 @contextlib.contextmanager

@@ -66,7 +66,7 @@ class Scene:
             return self.tool(command, self.place.url, *flags)
         self.restores += 1
         made = self.folder / f"restored{self.restores}"
-        answer = self.tool(command, self.place.url, *flags, f"--data-dir={made}")
+        answer = self.tool(command, self.place.url, *flags, "--bump-revision=0", f"--data-dir={made}")
         if answer.status == 0:
             return self.tool("export", made)
         if made.exists() and any(made.iterdir()):

@@ -192,10 +192,13 @@ class FakeMember final : public Member, Writes, Leases, Membership, Database {
   void Hash(absl::AnyInvocable<void(absl::StatusOr<uint32_t>)> done) override {
     executor_.Post([done = std::move(done)]() mutable { done(77); });
   }
-  void Read(absl::AnyInvocable<void(absl::StatusOr<DatabaseView>)> done) override {
-    executor_.Post([this, done = std::move(done)]() mutable {
+  void Read(bool with_v2_keys, absl::AnyInvocable<void(absl::StatusOr<DatabaseView>)> done) override {
+    executor_.Post([this, with_v2_keys, done = std::move(done)]() mutable {
       if (!database_status.ok()) return done(database_status);
-      done(DatabaseView{.view = backend().NewReadView(), .position = backend().applied()});
+      DatabaseView database{.view = backend().NewReadView(), .position = backend().applied()};
+      if (with_v2_keys && v2_store_.HasUserKeys())
+        database.v2_tree = Bytes::Copy(v2_store_.SaveView()->ToJson());
+      done(std::move(database));
     });
   }
   void RenewAsLeader(std::vector<LeaseId> ids, Leases::Done<std::vector<int64_t>> done) override {

@@ -267,7 +267,10 @@ void Catalog::Erase(std::string_view name) {
 
 absl::StatusOr<std::optional<ClusterId>> FindCluster(Target& target) {
   KVORUM_ASSIGN_OR_RETURN(const std::vector<Catalog> catalogs, ReadCatalogs(target));
-  return catalogs.empty() ? std::nullopt : std::optional(catalogs.front().cluster);
+  const auto newest = std::ranges::max_element(catalogs, {}, [](const Catalog& catalog) {
+    return catalog.bases.empty() ? 0 : std::max(catalog.bases.back().at.unix_ms, catalog.End().unix_ms);
+  });
+  return newest == catalogs.end() ? std::nullopt : std::optional(newest->cluster);
 }
 
 }  // namespace kvorum::archive

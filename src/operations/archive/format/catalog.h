@@ -92,7 +92,7 @@ struct Catalog {
 
 /// Lists the timelines of all clusters or of one, sorted by cluster and then oldest first.
 absl::StatusOr<std::vector<Catalog>> ReadCatalogs(Target& target, std::optional<ClusterId> cluster = {});
-/// Returns any cluster that has data in the archive.
+/// Returns the cluster that has written to the archive last, if any.
 absl::StatusOr<std::optional<ClusterId>> FindCluster(Target& target);
 absl::StatusOr<Catalog> ReadCatalog(Target& target, ClusterId cluster, TimelineId timeline);
 

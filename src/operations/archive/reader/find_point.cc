@@ -277,16 +277,18 @@ absl::StatusOr<Point> FindPoint(Target& target, std::vector<Catalog> timelines, 
     if (point && goal.unix_seconds) point->needs_choice = false;  // the cluster had that state at that time
     if (point) return *std::move(point);
     // Before the fork, the cluster had the parent timeline's data. Revisions mean the same in both timelines
-    // only up to the fork.
+    // only up to the fork, unless a recovery has raised them.
     const kvorumpb::Parting parting = timeline.head.parting();
     const auto parent = std::ranges::find(timelines, parting.parent(),
                                           [](const Catalog& candidate) { return candidate.timeline.Name(); });
     if (parent == timelines.end() || parent->timeline >= timeline.catalog.timeline) break;
     if (by_time && !name.empty()) break;
-    if (!by_time && (!parting.has_common() || goal.index > parting.common().index())) break;
+    const bool is_unambiguous =
+        by_time || (!goal.index && parting.is_raised() && goal.revision <= parent->End().revision);
+    if (!is_unambiguous && (!parting.has_common() || goal.index > parting.common().index())) break;
     KVORUM_ASSIGN_OR_RETURN(timeline, ReadTimeline(target, *parent));
-    if (by_time && !timeline.catalog.bases.empty()) first = timeline.catalog.bases.front().at;
-    last = by_time ? timeline.LastIndex() : std::min(last, parting.common().index());
+    if (is_unambiguous && !timeline.catalog.bases.empty()) first = timeline.catalog.bases.front().at;
+    last = is_unambiguous ? timeline.LastIndex() : std::min(last, parting.common().index());
   }
   return absl::OutOfRangeError(fmt::format(
       "the requested point is before the start of the archive, which begins at revision {}, log entry {}, "

@@ -56,7 +56,5 @@ absl::StatusOr<ReplayStart> PrepareReplay(Target& target, const Point& point, Lo
 /// recreated with a TTL of one hour. Errors: OutOfRange if the revision was compacted.
 absl::StatusOr<std::unique_ptr<backend::ReadView>> RewindToRevision(std::unique_ptr<backend::ReadView> view,
                                                                     int64_t revision);
-/// The store's revision in a database.
-absl::StatusOr<int64_t> RevisionOf(backend::ReadView& view);
 
 }  // namespace kvorum::archive

@@ -82,27 +82,6 @@ class RewoundView final : public backend::ReadView {
 
 }  // namespace
 
-absl::StatusOr<int64_t> RevisionOf(backend::ReadView& view) {
-  // Testing for a record at or after a revision is cheap, so search for the last revision that passes.
-  const auto has_from = [&view](int64_t revision) -> absl::StatusOr<bool> {
-    bool found = false;
-    KVORUM_RETURN_IF_ERROR(view.Scan(Bucket::kKey, mvcc::RevisionKey({.main = revision}).view(), {},
-                                     [&](std::string_view, std::string_view) {
-                                       found = true;
-                                       return false;
-                                     }));
-    return found;
-  };
-  int64_t low = 1;
-  int64_t high = INT64_MAX;
-  while (high - low > 1) {
-    const int64_t middle = low + (high - low) / 2;
-    KVORUM_ASSIGN_OR_RETURN(const bool found, has_from(middle));
-    (found ? low : high) = middle;
-  }
-  return low;
-}
-
 absl::StatusOr<std::unique_ptr<backend::ReadView>> RewindToRevision(std::unique_ptr<backend::ReadView> view,
                                                                     int64_t revision) {
   KVORUM_ASSIGN_OR_RETURN(const auto compacted, view->Get(Bucket::kMeta, mvcc::kScheduledCompactKey));

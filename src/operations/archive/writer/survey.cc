@@ -141,6 +141,8 @@ absl::StatusOr<Timeline> Survey::Fork() {
   parting.set_parent(newest_.catalog.timeline.Name());
   parting.set_is_gap(newest_match_ == HistoryMatch::kUnknown);
   parting.set_seen_unix_ms(seen_ms_);
+  parting.set_is_raised(next.head.origin() != newest_.head.origin() &&
+                        log_->last().revision > newest_.catalog.End().revision);
   next.NoteTime(member_.now_ms, newest_.LastWritten());
   KVORUM_ASSIGN_OR_RETURN(const std::optional<Position> common, LastCommon(newest_.catalog));
   if (common) *parting.mutable_common() = MessageOf(*common);

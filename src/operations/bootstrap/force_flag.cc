@@ -1,0 +1,64 @@
+#include "operations/bootstrap/force_flag.h"
+
+#include <utility>
+
+#include "base/status.h"
+#include "operations/bootstrap/identity_file.h"
+
+namespace kvorum::bootstrap {
+
+bool ForcesWhenSpent(const LocalState& local) {
+  const IdentityRecord& record = local.record;
+  const bool is_in_good_standing = record.stage == IdentityRecord::Stage::kMember &&
+                                   record.yielded_to == MemberId(0) && !record.repair.is_pending() &&
+                                   !record.is_forcing;
+  return local.has_log && is_in_good_standing && local.read_log().value_or(LogEnd()).is_in_every_quorum;
+}
+
+ForceFlag::ForceFlag(Options options) : is_given_(options.force_new_cluster), options_(std::move(options)) {
+  // Members may have joined since the first start of this process.
+  if (options_.is_reopened) options_.force_new_cluster = false;
+}
+
+absl::Status ForceFlag::Spend(LocalState& local, Prepared& prepared) {
+  // Without a lock there is no member directory. Finish marks the flag in that case.
+  if (prepared.lock == nullptr || std::exchange(is_decided_, true)) return absl::OkStatus();
+  const Layout& layout = prepared.layout;
+  const IdentityRecord& record = local.record;
+  const bool may_be_left_over = record.history.is_forced() && !record.spends_force_flag && !record.is_forcing;
+  if (is_given_) {
+    KVORUM_ASSIGN_OR_RETURN(was_spent_, options_.wal.env->Exists(layout.spent_flag));
+    was_spent_ = was_spent_ || may_be_left_over;
+    KVORUM_RETURN_IF_ERROR(MarkFlagSpent(options_, layout));
+  } else {
+    KVORUM_RETURN_IF_ERROR(ClearSpentFlag(options_, layout));
+  }
+  if (was_spent_ && !ForcesWhenSpent(local)) options_.force_new_cluster = false;
+  if (!is_given_ || !may_be_left_over) return absl::OkStatus();
+  // From now on the file alone decides, so that an operator can delete the file.
+  local.record.spends_force_flag = true;
+  return prepared.record->Update([](IdentityRecord& changed) { changed.spends_force_flag = true; });
+}
+
+bool ForceFlag::IgnoreIfSpent() { return was_spent_ && std::exchange(options_.force_new_cluster, false); }
+
+absl::Status MarkFlagSpent(const Options& options, const Layout& layout) {
+  Env& env = *options.wal.env;
+  // A full disk still takes an empty file.
+  KVORUM_RETURN_IF_ERROR(env.OpenForWriting(layout.spent_flag, Env::Create::kTruncate).status());
+  return env.SyncDirectory(layout.member_dir);
+}
+
+absl::Status ClearSpentFlag(const Options& options, const Layout& layout) {
+  Env& env = *options.wal.env;
+  KVORUM_ASSIGN_OR_RETURN(const bool exists, env.Exists(layout.spent_flag));
+  if (!exists) return absl::OkStatus();
+  KVORUM_RETURN_IF_ERROR(env.RemoveFile(layout.spent_flag));
+  return env.SyncDirectory(layout.member_dir);
+}
+
+std::string DescribeSpentFlag(const Layout& layout) {
+  return "force-new-cluster, which an earlier start has spent. To force again, delete " + layout.spent_flag;
+}
+
+}  // namespace kvorum::bootstrap

@@ -1,0 +1,45 @@
+#pragma once
+
+#include <string>
+
+#include "absl/status/status.h"
+#include "operations/bootstrap/bootstrap.h"
+
+namespace kvorum::bootstrap {
+
+// --force-new-cluster works once, because a supervisor repeats a start whose flag was forgotten. Any start
+// with the flag spends the flag, and creates the file Layout::spent_flag. A start without the flag removes
+// that file.
+
+/// Whether a spent flag still forces, because the member has every committed entry. Pure.
+bool ForcesWhenSpent(const LocalState& local);
+
+/// The state of the flag during one start.
+class ForceFlag {
+ public:
+  explicit ForceFlag(Options options);
+
+  /// The options of the start, with `force_new_cluster` only while the flag takes effect.
+  const Options& options() const { return options_; }
+  /// Call after each Inspect. The first call decides whether the flag takes effect, and records the start.
+  absl::Status Spend(LocalState& local, Prepared& prepared);
+  bool was_spent() const { return was_spent_; }
+  /// Call if the forced start is refused. Returns whether the start continues as an ordinary one.
+  bool IgnoreIfSpent();
+
+ private:
+  const bool is_given_;
+  Options options_;
+  bool is_decided_ = false;
+  bool was_spent_ = false;
+};
+
+/// Both are durable. A forced start clears the mark until that
+/// start is complete, so that an interrupted attempt is repeated.
+absl::Status MarkFlagSpent(const Options& options, const Layout& layout);
+absl::Status ClearSpentFlag(const Options& options, const Layout& layout);
+
+/// For health::Profile::ignored_settings.
+std::string DescribeSpentFlag(const Layout& layout);
+
+}  // namespace kvorum::bootstrap

@@ -1,0 +1,40 @@
+"""A real kube-apiserver follows a default restore without a restart."""
+
+from pathlib import Path
+
+import pytest
+from kubernetes import api_server_flags, program
+from kubernetes_space_test import MAPS, TIMEOUT_SECONDS, Api
+from storage_helpers import ctl, restore_all
+from tool import Process
+
+import cluster
+from cluster import wait_until
+
+pytestmark = [pytest.mark.part("containers-kubeadm"), pytest.mark.time_limit(900), pytest.mark.needs("kubernetes"), pytest.mark.no_tsan]
+
+
+def test_the_watch_cache_follows_a_default_restore(new_cluster):
+    members = new_cluster(["kvorum"] * 3, cluster.STABLE_LEADER).start()
+    api, snapshot = Api(cluster.free_port()), f"{members.folder}/backup.db"
+    command = [program("kube-apiserver"), *api_server_flags(Path(members.folder), [member.endpoint for member in members.members]),
+               "--bind-address=127.0.0.1", "--advertise-address=127.0.0.1", "--endpoint-reconciler-type=none", f"--secure-port={api.port}"]
+
+    def cached_names():
+        path = f"{MAPS}?resourceVersion=0"
+        return api.serves(path) and {item["metadata"]["name"] for item in api.call("GET", path)["items"]}
+
+    with Process(command, members.folder):
+        wait_until(lambda: api.serves("/readyz") and api.serves("/api/v1/namespaces/default"), "the API server is ready", TIMEOUT_SECONDS)
+        for name in ("kept", "deleted-after-the-restore"):
+            api.call("POST", MAPS, {"metadata": {"name": name}})
+        assert ctl(members.leader(), "snapshot", "save", snapshot, *cluster.LONG_TIMEOUTS).returncode == 0
+        for number in range(100):
+            api.call("POST", MAPS, {"metadata": {"name": f"lost-{number}"}})
+        wait_until(lambda: "lost-99" in cached_names(), "the cache has the last write")
+
+        restore_all(members, snapshot)
+        wait_until(lambda: api.serves("/readyz") and api.serves(f"{MAPS}/kept"), "the API server has reconnected", TIMEOUT_SECONDS)
+        api.call("DELETE", f"{MAPS}/deleted-after-the-restore")
+        api.call("POST", MAPS, {"metadata": {"name": "new"}})
+        wait_until(lambda: cached_names() == {"kept", "new"}, "the cache has the restored objects and their changes", TIMEOUT_SECONDS)
