@@ -3,10 +3,10 @@
 #include <algorithm>
 
 #include "base/testing/fault_env.h"
+#include "base/wire.h"
 #include "consensus/raft/codec.h"
 #include "gtest/gtest.h"
 #include "operations/bootstrap/raise.h"
-#include "proto/raft_internal.pb.h"
 #include "store/apply/entry_applier.h"
 #include "store/apply/errors.h"
 #include "store/backend/memory_backend.h"
@@ -61,9 +61,11 @@ class ForceNewClusterTest : public ::testing::Test {
     if (removes_self)
       add({.type = raft::ConfChangeType::kRemoveNode, .node_id = raft::NodeId(self_.value())});
     for (uint64_t i = 0; i < kData; ++i) {
-      etcdserverpb::InternalRaftRequest request;
-      request.mutable_put()->set_key(std::to_string(i));
-      entries.push_back({.data = Bytes::Copy(request.SerializeAsString())});
+      std::string put;
+      wire::AppendBytes(put, 1, std::to_string(i));
+      std::string request;
+      wire::AppendBytes(request, apply::KindNumber(apply::RequestKind::kPut), put);
+      entries.push_back({.data = Bytes::Copy(request)});
     }
     for (size_t i = 0; i < entries.size(); ++i) {
       entries[i].term = Term(2);

@@ -270,10 +270,11 @@ TEST_P(ForcedScenario, ARefusedStartDiscardsNoLaterWriteWhenOthersReboot) {
 
 TEST_P(ForcedScenario, ARefusalIsRememberedOnAFullDisk) {
   Recovery site(GetParam(), 3);
-  site.forced().Kill(false);
-  site.forced().disk().env().SetFull(true);
   ASSERT_NO_FATAL_FAILURE(site.BeginRefusedForce());
+  site.forced().disk().env().SetFull(true);
   site.scene.Put(site.scene.Leader(), "side", "new");
+  site.forced().Start().IgnoreError();
+  site.forced().Kill(false);
   for (Node* node : site.others()) node->Kill(/*power_cut=*/true);
   site.forced().disk().env().SetFull(false);
   Supervise(site.scene, {&site.forced()}, 6 * kSecond);

@@ -3,13 +3,12 @@
 import datetime
 import json
 import secrets
-import shutil
 import subprocess
 import time
 from pathlib import Path
 
 from archive_test import restored, run
-from archive_timeline_test import archiving, fill, start, start_empty
+from archive_timeline_test import archiving, fill, start_empty
 from calls import metric
 
 import cluster

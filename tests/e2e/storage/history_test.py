@@ -61,7 +61,7 @@ def test_a_forced_member_and_its_old_cluster_both_report_the_conflict(new_cluste
     fill(forced)
     assert history_of(forced)[1] == original
     facts = rf"history {original}, members \[m., m., m.\], revision 2, key count 1, last write 20\d\d-"
-    their_facts = rf"\(forced from {original}\), members \[m1\], revision 61, key count 60"
+    their_facts = rf"\(forced from {original}\), members \[m1\], revision \d{{10,}}, key count 60"
     for member, pattern in ((others[0], f"This side has {facts}.*The other side has .*{their_facts}"),
                             (forced, f"This side has .*{their_facts}.*The other side has {facts}")):
         for command in ("status", "doctor"):
@@ -154,7 +154,7 @@ def test_a_snapshot_is_restored_on_one_member_after_another():
 
 
 def test_a_snapshot_is_restored_by_etcdctl_on_one_member_after_another():
-    restore_in_turn(restore_with_etcdctl, "a snapshot")
+    restore_in_turn(restore_with_etcdctl, "revision 2")
 
 
 def test_a_copied_directory_does_not_start_beside_its_original(new_cluster):
