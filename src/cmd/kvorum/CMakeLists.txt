@@ -10,12 +10,14 @@ add_dependencies(kvorum_generated_headers git_revision)
 kvorum_library(cmd_kvorum COLD
   SRCS
     adopt_command.cc
+    adopt_purge_guard.cc
     adopt_service.cc
     adopt_shell.cc
     adopt_systemctl.cc
     bus_errors.cc
     check_config.cc
     command_errors.cc
+    gardener_volume.cc
     gateway_command.cc
     grpc_proxy_command.cc
     grpc_proxy_tls.cc

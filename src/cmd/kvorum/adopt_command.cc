@@ -21,6 +21,7 @@
 #include "base/config/flag_table.h"
 #include "base/json_logger.h"
 #include "base/status.h"
+#include "cmd/kvorum/adopt_purge_guard.h"
 #include "cmd/kvorum/adopt_service.h"
 #include "cmd/kvorum/adopt_systemctl.h"
 #include "cmd/kvorum/command_errors.h"
@@ -166,10 +167,11 @@ class Adoption {
 
   void ShowPlan() const {
     std::cout << fmt::format(
-        "\nKvorum can take over all of this unchanged. Adoption writes {}:\n\n{}\nand restarts the service. "
+        "\n{}Kvorum can take over all of this unchanged. Adoption writes {}:\n\n{}\nand restarts the "
+        "service. "
         "Nothing has been changed yet.\n  kvorum adopt --yes    makes the change\n  kvorum adopt --back   "
         "goes back to etcd at any time\n",
-        etcd_.drop_in_path, DropIn());
+        Guard().Plan(), etcd_.drop_in_path, DropIn());
   }
 
   void ExplainOlderClients() const {
@@ -183,10 +185,23 @@ class Adoption {
 
   absl::StatusOr<bool> IsAdopted() const { return PosixEnv().Exists(root_ + etcd_.drop_in_path); }
 
-  absl::Status Adopt() {
-    KVORUM_RETURN_IF_ERROR(WriteDropIn());
+  PurgeGuard Guard() const { return {root_, service_, etcd_.settings.config}; }
+
+  /// For a service that has been adopted without the guard.
+  absl::Status AddGuard() const {
+    const bool active = HasSystemd() && IsActive(StateOf(service_));
+    KVORUM_RETURN_IF_ERROR(InstallGuard(active));
     Reload();
-    if (!HasSystemd() || !IsActive(StateOf(service_))) {
+    if (!active || RestartService(service_)) return absl::OkStatus();
+    return absl::UnavailableError(fmt::format("Kvorum did not start: see journalctl -u {}", service_));
+  }
+
+  absl::Status Adopt() {
+    const bool active = HasSystemd() && IsActive(StateOf(service_));
+    KVORUM_RETURN_IF_ERROR(WriteDropIn());
+    KVORUM_RETURN_IF_ERROR(InstallGuard(active));
+    Reload();
+    if (!active) {
       std::cout << fmt::format("\nThe service {} will run Kvorum when it is next started.\n", service_);
       return absl::OkStatus();
     }
@@ -209,6 +224,7 @@ class Adoption {
       if (active) RunProgram({"systemctl", "start", service_});
       return migrated;
     }
+    KVORUM_RETURN_IF_ERROR(Guard().Remove());
     KVORUM_RETURN_IF_ERROR(PosixEnv().RemoveFile(root_ + etcd_.drop_in_path));
     Reload();
     if ((active || failed) && !RestartService(service_)) {
@@ -221,6 +237,16 @@ class Adoption {
 
  private:
   bool HasSystemd() const { return root_.empty() && PosixEnv().Exists("/run/systemd/system").value_or(true); }
+
+  /// May leave an active service stopped, unless there is an error.
+  absl::Status InstallGuard(bool active) const {
+    const bool stops = active && !Guard().Plan().empty();
+    if (stops) RunProgram({"systemctl", "stop", service_});
+    const absl::StatusOr<std::string> done = Guard().Install();
+    if (stops && !done.ok()) RunProgram({"systemctl", "start", service_});
+    if (done.ok() && !done->empty()) std::cout << '\n' << *done;
+    return done.status();
+  }
 
   absl::Status ReadVersion(const std::string& program) {
     std::string text;
@@ -433,7 +459,14 @@ int Run(const std::string& own_path, const Arguments& flags, JsonLogger& logger)
   adoption.Show();
   if (*is_adopted) {
     std::cout << "\nKvorum has already replaced this etcd. To go back to etcd, run `kvorum adopt --back`.\n";
-    return 0;
+    const std::string plan = adoption.Guard().Plan();
+    if (plan.empty()) return 0;
+    if (flags.IsOn("yes")) {
+      status = adoption.AddGuard();
+    } else {
+      std::cout << plan << "Run `kvorum adopt --yes` to do that, with a restart of the service.\n";
+    }
+    return status.ok() ? 0 : Fail(status, logger);
   }
   adoption.ExplainOlderClients();
   if (!flags.IsOn("yes")) {

@@ -20,6 +20,7 @@
 #include "base/standard_streams.h"
 #include "base/status.h"
 #include "cmd/kvorum/command_errors.h"
+#include "cmd/kvorum/gardener_volume.h"
 #include "cmd/kvorum/process.h"
 #include "cmd/kvorum/proxy_mode.h"
 #include "cmd/kvorum/startup_log.h"
@@ -155,6 +156,7 @@ class FileChecks {
  private:
   void Folders() {
     findings_.Check(CheckWritableFolder("data-dir", config_.data_dir, IfMissing::kCreate));
+    findings_.Check(CheckIsNoGardenerVolume(config_, PosixEnv()));
     // A copy by another user often leaves only the inner folders unusable.
     if (PosixEnv().Exists(config_.data_dir + "/member").value_or(false))
       findings_.Check(CheckWritableFolder("data-dir", config_.data_dir + "/member", IfMissing::kFail));

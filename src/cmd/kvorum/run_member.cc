@@ -13,6 +13,7 @@
 #include "base/status_tag.h"
 #include "base/thread_executor.h"
 #include "cmd/kvorum/command_errors.h"
+#include "cmd/kvorum/gardener_volume.h"
 #include "cmd/kvorum/leave_for_etcd.h"
 #include "cmd/kvorum/process.h"
 #include "cmd/kvorum/proxy_mode.h"
@@ -71,6 +72,7 @@ class MemberProcess {
  private:
   absl::StatusOr<std::unique_ptr<server::Server>> Open(std::vector<std::string> arguments) {
     KVORUM_RETURN_IF_ERROR(backend::CheckLmdbVersion());
+    KVORUM_RETURN_IF_ERROR(CheckIsNoGardenerVolume(config_, PosixEnv()));
     const std::string wal_dir = bootstrap::LayoutOf(config_.data_dir, config_.wal_dir).wal_dir;
     if (!config_.restore_from.empty() && wal::Exists(PosixEnv(), wal_dir).value_or(false))
       KVORUM_LOG(logger_, kWarn, "ignoring --restore-from, because this member already has a WAL",

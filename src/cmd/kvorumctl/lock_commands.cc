@@ -72,7 +72,9 @@ class LockHolder : public std::enable_shared_from_this<LockHolder> {
       stop_.request_stop();
       finished_.Set(absl::OkStatus());
     } else if (!signal.by_terminal) {
-      stops_all_ ? SignalDescendants(signal.number) : kill(program_, signal.number);
+      // A signal that makes the program reload would end the program's children.
+      const bool is_stop = signal.number == SIGTERM || signal.number == SIGINT || signal.number == SIGQUIT;
+      stops_all_&& is_stop ? SignalDescendants(signal.number) : kill(program_, signal.number);
     }
   }
 
@@ -98,8 +100,7 @@ class LockHolder : public std::enable_shared_from_this<LockHolder> {
       // Standard error may be a pipe that nobody reads.
       const std::jthread notice(
           &cli::PrintNotice, fmt::format("Warning: the lock was lost, and another client may hold it; {}\n",
-                                         kill_after ? "stopping the program"
-                                                    : "the program keeps running (see --stop-when-lost)"));
+                                         kill_after ? "stopping the program" : "the program keeps running"));
       if (kill_after) StopAll(*kill_after);
     }
     absl::Status status = exit_.Wait();
@@ -165,7 +166,7 @@ absl::Status LockCommand(Session& session) {
   if (!kill_after || kill_after->count() < 0)
     return BadArguments("--kill-after takes a duration, such as 10s");
   if (session.arguments().IsGiven("kill-after") && !stops)
-    return BadArguments("--kill-after needs --stop-when-lost");
+    return BadArguments("--kill-after cannot be used with --stop-when-lost=false");
   KVORUM_RETURN_IF_ERROR(session.Configure().status());  // before Signals, so Ctrl-C ends the password prompt
   const Signals signals;
   KVORUM_ASSIGN_OR_RETURN(cli::Connection * connection, session.Connect());
@@ -245,7 +246,7 @@ std::vector<Command> LockCommands() {
        .example = "lock nightly -- backup --all",
        .group = Group::kConcurrency,
        .flags = {{"ttl", "10", "Seconds until the lock is released if this process dies"},
-                 {"stop-when-lost", "false",
+                 {"stop-when-lost", "true",
                   "If the lock is lost, send SIGTERM to the program and its child processes", true},
                  {"kill-after", "5s", "Time between that SIGTERM and SIGKILL"}},
        .run = &LockCommand},

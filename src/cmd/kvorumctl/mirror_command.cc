@@ -5,6 +5,7 @@
 
 #include "absl/cleanup/cleanup.h"
 #include "api/client/watcher.h"
+#include "base/counted.h"
 #include "base/random.h"
 #include "base/status.h"
 #include "cmd/cli/ending.h"
@@ -50,6 +51,9 @@ absl::StatusOr<std::unique_ptr<cli::Connection>> Destination(Session& session, c
   return cli::Connection::Open(settings);
 }
 
+/// What to do about keys of the destination that the source lacks.
+enum class ExtraKeys : uint8_t { kRefuse, kKeep, kDelete };
+
 /// Copies the existing keys and then each change, until a permanent error. Changes are copied on the source
 /// connection's thread, so a slow or unavailable destination applies backpressure.
 class Mirror {
@@ -57,14 +61,20 @@ class Mirror {
   Mirror(cli::Connection& from, cli::Connection& to, std::string prefix, std::string new_prefix,
          size_t max_ops)
       : from_(from),
+        to_(to),
         batch_(to, max_ops, cli::TimeLimit::kRetryForever),
         prefix_(std::move(prefix)),
         new_prefix_(std::move(new_prefix)) {}
 
   /// Copies the changes from `revision` on. 0 copies the existing keys first.
-  absl::Status Run(int64_t revision) {
+  absl::Status Run(int64_t revision, ExtraKeys extra) {
     if (revision == 0) {
-      client::PairReader pairs = from_.ReadPairs(PrefixRange(prefix_), cli::TimeLimit::kRetryForever);
+      etcdserverpb::RangeRequest existing = PrefixRange(prefix_);
+      if (extra != ExtraKeys::kKeep) {
+        KVORUM_ASSIGN_OR_RETURN(const int64_t compared, HandleExtraKeys(extra));
+        existing.set_revision(compared);
+      }
+      client::PairReader pairs = from_.ReadPairs(existing, cli::TimeLimit::kRetryForever);
       KVORUM_RETURN_IF_ERROR(pairs.ForEach([&](mvccpb::KeyValue& pair) -> absl::Status {
         KVORUM_ASSIGN_OR_RETURN(std::string key, Renamed(pair.key()));
         return batch_.Put(std::move(key), std::move(*pair.mutable_value()));
@@ -92,6 +102,37 @@ class Mirror {
   }
 
  private:
+  static client::PairReader ReadKeys(cli::Connection& connection, const std::string& prefix) {
+    etcdserverpb::RangeRequest range = PrefixRange(prefix);
+    range.set_keys_only(true);
+    return connection.ReadPairs(range, cli::TimeLimit::kRetryForever);
+  }
+
+  /// Returns the revision of the source that was compared.
+  absl::StatusOr<int64_t> HandleExtraKeys(ExtraKeys extra) {
+    client::PairReader source = ReadKeys(from_, prefix_);
+    client::PairReader copies = ReadKeys(to_, new_prefix_);
+    KVORUM_ASSIGN_OR_RETURN(const mvccpb::KeyValue* original, source.Next());
+    uint64_t count = 0;
+    std::string example;
+    const absl::Status compared = copies.ForEach([&](mvccpb::KeyValue& copy) -> absl::Status {
+      const std::string key = prefix_ + copy.key().substr(new_prefix_.size());
+      while (original != nullptr && original->key() < key) {
+        KVORUM_ASSIGN_OR_RETURN(original, source.Next());
+      }
+      if (original != nullptr && original->key() == key) return absl::OkStatus();
+      if (count++ == 0) example = copy.key();
+      return extra == ExtraKeys::kDelete ? batch_.Delete(copy.key()) : absl::OkStatus();
+    });
+    if (!compared.ok())
+      return cli::WithAdvice(compared, "--keep-extra starts the mirror without reading the destination.");
+    if (count == 0 || extra == ExtraKeys::kDelete) return source.revision();
+    return cli::ExitWith(cli::kExitError,
+                         fmt::format("the destination has {} that the source lacks, such as {}",
+                                     Counted(count, "key"), Quoted(example)),
+                         "Nothing was copied. Add --delete-extra to delete such keys, or --keep-extra.");
+  }
+
   void ScheduleUndoLatePuts() {
     from_.cluster()->loop().Post([this] {
       from_.cluster()->loop().PostAfter(kUndoInterval, [this] {
@@ -113,7 +154,7 @@ class Mirror {
     if (response.compact_revision() != 0) {
       return cli::ExitWith(
           cli::kExitError, "etcdserver: mvcc: required revision has been compacted",
-          "The destination is missing changes. Delete the mirrored keys and start the mirror again.");
+          "The destination is missing changes. Start the mirror again, with --delete-extra.");
     }
     if (response.canceled()) return from_.Explain(client::RefusalOf(response));
     // The changes of one revision are written together. A revision may delete and put the same key, but a
@@ -146,6 +187,7 @@ class Mirror {
   }
 
   cli::Connection& from_;
+  cli::Connection& to_;
   Batch batch_;
   const std::string prefix_;
   const std::string new_prefix_;
@@ -200,6 +242,11 @@ absl::Status MakeMirror(Session& session) {
     return BadArguments("`--dest-prefix` and `--no-dest-prefix` cannot be set at the same time, choose one");
   }
   KVORUM_ASSIGN_OR_RETURN(const int64_t revision, IntegerOf(session.arguments(), "rev"));
+  const ExtraKeys extra = session.IsOn("delete-extra") ? ExtraKeys::kDelete
+                          : session.IsOn("keep-extra") ? ExtraKeys::kKeep
+                                                       : ExtraKeys::kRefuse;
+  if (extra == ExtraKeys::kDelete && (session.IsOn("keep-extra") || revision > 0))
+    return BadArguments("--delete-extra cannot be used with --keep-extra or --rev");
   KVORUM_ASSIGN_OR_RETURN(const size_t max_ops, CountOf(session.arguments(), "max-txn-ops"));
   KVORUM_ASSIGN_OR_RETURN(const cli::Settings* settings, session.Configure());
   KVORUM_ASSIGN_OR_RETURN(const auto to, Destination(session, *settings));
@@ -210,7 +257,11 @@ absl::Status MakeMirror(Session& session) {
                           new_prefix.starts_with(prefix) ? ShareKeyspace(*from, *to, new_prefix) : false);
   if (loops)
     return BadArguments("the mirror would copy its own output: choose another cluster or --dest-prefix");
-  return Mirror(*from, *to, prefix, new_prefix, max_ops).Run(std::max<int64_t>(revision, 0));
+  if (extra == ExtraKeys::kDelete && prefix.starts_with(new_prefix) && prefix != new_prefix) {
+    KVORUM_ASSIGN_OR_RETURN(const bool is_shared, ShareKeyspace(*from, *to, new_prefix));
+    if (is_shared) return BadArguments("--delete-extra would delete the source, which is in the destination");
+  }
+  return Mirror(*from, *to, prefix, new_prefix, max_ops).Run(std::max<int64_t>(revision, 0), extra);
 }
 
 }  // namespace
@@ -223,6 +274,9 @@ std::vector<Command> MirrorCommands() {
            .group = Group::kUtility,
            .flags = {{"prefix", "", "Copy only keys with this prefix"},
                      {"rev", "0", "Copy only changes from this revision on"},
+                     {"delete-extra", "false",
+                      "Delete the keys that only the other cluster has under the prefix", true},
+                     {"keep-extra", "false", "Keep such keys, instead of failing", true},
                      {"max-txn-ops", "128",
                       "Maximum number of keys per transaction (at most --max-txn-ops of the other cluster)"},
                      {"dest-prefix", "", "Replace the prefix with this one in the other cluster"},

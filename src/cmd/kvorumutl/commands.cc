@@ -223,8 +223,9 @@ int SalvageCommand(const Arguments& arguments, const Context& with) {
   options.salvage = uncertain;
   options.on_salvaged = [&losses](const restore::Losses& found) { losses = found; };
   const int status = RestoreFrom(std::move(options), arguments, with);
-  if (status == 0) PrintLosses(losses, uncertain, with.out);
-  return status;
+  if (status != 0) return status;
+  PrintLosses(losses, uncertain, with.out);
+  return losses.affects_current_keys || losses.affects_access_or_leases ? cli::kExitDataLost : 0;
 }
 
 int ReadKeys(const Arguments& arguments, const Context& with,

@@ -358,6 +358,9 @@ absl::StatusOr<Losses> Salvage::AfterReplay(backend::Backend& database, Uncertai
                                        }));
   for (const std::string& key : deleted_) losses_.lost_keys.erase(key);
   KVORUM_RETURN_IF_ERROR(RepairAuthentication(database));
+  losses_.affects_access_or_leases = HasHoleIn(Bucket::kLease) || HasHoleIn(Bucket::kAuth) ||
+                                     HasHoleIn(Bucket::kAuthUsers) || HasHoleIn(Bucket::kAuthRoles) ||
+                                     std::ranges::count(losses_.others, kAccessMayBeStale) > 0;
   for (const std::string& key : tainted_) {
     if (!losses_.lost_keys.contains(key)) losses_.uncertain_keys.insert(key);
   }

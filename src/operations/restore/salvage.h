@@ -27,7 +27,8 @@ struct Losses {
   std::vector<std::string> others;       ///< a sentence about each other loss
   /// A current key is lost or uncertain, or an unknown key may be lost.
   bool affects_current_keys = false;
-  bool has_unknown_keys = false;  ///< records are lost whose keys are unknown
+  bool has_unknown_keys = false;          ///< records are lost whose keys are unknown
+  bool affects_access_or_leases = false;  ///< a user, role or lease is lost or may be stale
   size_t copied_keys = 0;
 };
 

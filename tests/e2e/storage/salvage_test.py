@@ -13,6 +13,7 @@ from cluster import text64, wait_until
 
 # The database gets no commit until the member is stopped.
 LATE_COMMITS = "--backend-batch-interval=1h"
+DATA_LOST = 6  # the exit status
 PAGE = 4096
 TRANSACTION_OFFSET = 144  # in one of LMDB's two meta pages
 
@@ -35,13 +36,13 @@ def files_of(member):
 
 
 @contextlib.contextmanager
-def salvaged(old, *flags, source="", server_flags=()):
+def salvaged(old, *flags, source="", server_flags=(), status=DATA_LOST):
     """The new member, which runs, and the output of the command."""
     with cluster.Cluster(["kvorum"], server_flags) as members:
         new = members.members[0]
         before = files_of(old)
         said = run("kvorumutl", "salvage", old.directory + source, "--data-dir", new.directory, "--name", new.name, *flags,
-                   "--initial-cluster", members.initial_cluster(), "--initial-advertise-peer-urls", new.peer_url)
+                   "--initial-cluster", members.initial_cluster(), "--initial-advertise-peer-urls", new.peer_url, status=status)
         assert files_of(old) == before
         new.start()
         wait_until(lambda: "ready to serve client requests" in new.log(), "the new member serves")
@@ -60,7 +61,7 @@ def test_a_corrupt_old_revision_costs_only_history():
             old.start()
             assert old.wait() == 1 and "kvorumutl salvage" in old.log()
             assert run("kvorumutl", "get", old.directory, "other").startswith("precious")
-            with salvaged(old) as (new, said):
+            with salvaged(old, status=0) as (new, said):
                 assert line in said and "All current keys were copied" in said, said
                 client = new.client()
                 assert (client.get("key"), client.get("other"), client.revision()) == ("newer", "precious", revision)
@@ -184,7 +185,7 @@ def test_access_that_may_be_back_is_reported(new_cluster):
     old.client().put("later", "v")
     old.kill()
     corrupt(old, b"$2a$10$", b"#######")
-    assert "revoked access may be back" in run("kvorumutl", "salvage", old.directory, f"--data-dir={members.folder}/new")
+    assert "revoked access may be back" in run("kvorumutl", "salvage", old.directory, f"--data-dir={members.folder}/new", status=DATA_LOST)
 
 
 def test_a_database_without_its_wal_is_not_called_current(new_cluster):

@@ -172,6 +172,29 @@ def test_a_mirror_follows() -> None:
                 mirror.kill()
 
 
+def test_a_restarted_mirror_keeps_no_deleted_key() -> None:
+    with alone() as source, alone() as target:
+        theirs = target.members[0].client()
+        for key in ("a/1", "a/3"):
+            source.run("put", key, "new")
+        before = dict.fromkeys(("m/1", "m/2", "m/4", "other"), "old")
+        for key, value in before.items():
+            theirs.put(key, value)
+        mirror = ["make-mirror", "--prefix", "a/", "--dest-prefix", "m/", target.endpoints]
+        said = source.run(*mirror, status=1)
+        assert '2 keys that the source lacks, such as "m/2"' in said and theirs.prefix("m") == {"m/1": "old", "m/2": "old", "m/4": "old"}
+        for flags in (["--keep-extra", "--delete-extra"], ["--delete-extra", "--rev=2"]):
+            source.run(*mirror, *flags, status=128)
+        for flag, expected in (("--keep-extra", {"m/2": "old", "m/4": "old"}), ("--delete-extra", {}), ("--rev=0", {})):
+            theirs.put("m/1", "old")
+            with source.running(*mirror, flag):
+                wanted = {"m/1": "new", "m/3": "new", **expected}
+                cluster.wait_until(lambda wanted=wanted: theirs.prefix("m/") == wanted, f"the mirror has run with {flag}")
+        assert theirs.get("other") == "old"
+        said = source.run("make-mirror", "--prefix", "a/", "--no-dest-prefix", "--delete-extra", source.endpoints, status=128)
+        assert "would delete the source" in said and source.run("ls", "a/").split() == ["a/1", "a/3"]
+
+
 def test_history_reaches_past_deletions() -> None:
     for kind in ("kvorum", "etcd"):
         with alone(kind) as tool:
@@ -323,18 +346,28 @@ def test_a_lock_passes_signals_on_and_is_given_back() -> None:
             assert holder.wait() == 7 and tool.run("ls", "job/") == ""
 
 
+def test_a_reload_signal_spares_the_children_of_a_lock_program() -> None:
+    program = "trap 'echo reloaded' USR1; (trap 'echo child stopped; exit' TERM; echo held; while :; do sleep 0.05; done) & wait; wait"
+    with alone() as tool, tool.running("lock", "job", "--", "sh", "-c", program) as holder:
+        holder.wait_for("held")
+        holder.process.send_signal(signal.SIGUSR1)
+        holder.wait_for("reloaded")
+        holder.process.terminate()
+        cluster.wait_until(lambda: "child stopped" in holder.output(), "the child has lived until SIGTERM")
+
+
 def test_a_lost_lock_is_told_at_once() -> None:
     for kind, lose in (("kvorum", lambda key: ["del", key]), ("etcd", lambda key: ["lease", "revoke", key[4:]])):
         with alone(kind) as tool:
             waits = "echo held; until [ -e end ]; do sleep 0.05; done"
-            with tool.running("lock", "--ttl=600", "job", "--", "sh", "-c", waits) as holder:
+            with tool.running("lock", "--ttl=600", "--stop-when-lost=false", "job", "--", "sh", "-c", waits) as holder:
                 holder.wait_for("held")
                 tool.run(*lose(tool.run("ls", "job/").strip()))
                 holder.wait_for("the lock was lost")
                 open(f"{tool.folder}/end", "wb").close()
                 assert holder.wait() == 1, "although the program has ended well"
             stubborn = """(setsid sh -c 'trap "" TERM; echo $$ > child; echo held; exec sleep 600' &); sleep 600"""
-            with tool.running("lock", "--stop-when-lost", "--kill-after=200ms", "job", "--", "sh", "-c", stubborn) as holder:
+            with tool.running("lock", "--kill-after=200ms", "job", "--", "sh", "-c", stubborn) as holder:
                 holder.wait_for("held")
                 tool.run(*lose(tool.run("ls", "job/").strip()))
                 assert holder.wait() != 0 and "stopping the program" in holder.output()
