@@ -35,7 +35,7 @@ struct ClientOptions {
   /// "host:port", "http://…", "https://…", "unix:path", "unixs:path". The client uses one that answers.
   std::vector<std::string> endpoints = {"127.0.0.1:2379"};
 
-  // TLS is used for https:// and if any of these is set. Changed files are reloaded.
+  // TLS is used for https:// and if any of these is set; http:// is then refused. Changed files are reloaded.
   std::string ca_file;    ///< CA certificates for the servers; empty: those of the system
   std::string cert_file;  ///< the client certificate, and its key
   std::string key_file;
@@ -48,7 +48,8 @@ struct ClientOptions {
   /// An existing token, to use instead of a login.
   std::string token;
 
-  /// Added to every key in a request and removed from keys in responses. The client sees no other keys.
+  /// Added to every key in a request and removed from keys in responses. The client sees no other keys,
+  /// and neither lists nor revokes a lease that has any.
   std::string key_prefix;
 
   /// Timeout of a call, including connecting and retries.
@@ -326,10 +327,12 @@ class Client {
 
   /// Reads a range of any length at a single revision, page by page. `on_page` runs for each page on the
   /// client's thread and returns whether to continue. A page has fewer keys than `page_size` if their values
-  /// are large. Returns the revision.
+  /// are large. Returns the revision. Options that sort, limit or count are InvalidArgument.
   using OnPage = absl::AnyInvocable<bool(std::vector<KeyValue> page)>;
   Call<int64_t> Scan(const KeyRange& keys, OnPage on_page, int64_t page_size = 1000, GetOptions options = {});
 
+  /// A watch from now on reports every later write of this client: those writes wait, within their timeout,
+  /// until a member has accepted the watch.
   Watch StartWatch(const KeyRange& keys, OnWatch on_watch, WatchOptions options = {});
 
   /// Creates a lease and keeps it alive. The server may choose a longer `ttl`.

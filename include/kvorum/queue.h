@@ -9,7 +9,8 @@
 /// Queues and barriers that are compatible with those of etcd's Go client (experimental/recipes).
 namespace kvorum {
 
-/// A queue for many producers and consumers. Each value is taken once, the oldest first.
+/// A queue for many producers and consumers. Each value is taken once, the oldest first. The keys are
+/// NAME/NANOSECONDS, and the queue leaves all other keys under NAME/ alone.
 class Queue {
  public:
   /// `client` must outlive this object.

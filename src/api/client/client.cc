@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "api/client/client_impl.h"
+#include "api/client/encryption.h"
 #include "api/client/pages.h"
 #include "base/status.h"
 
@@ -46,11 +47,14 @@ absl::StatusOr<std::unique_ptr<Client>> Client::Connect(const ClientOptions& opt
   if (!options.token.empty() && !options.user.empty()) {
     return absl::InvalidArgumentError("both a token and a user are given: use only one");
   }
+  if (options.user.empty() && !options.password.empty())
+    return absl::InvalidArgumentError("a password is given without a user");
   if (options.key_file.empty() != options.cert_file.empty()) {
     return absl::InvalidArgumentError("a certificate and its key must be given together");
   }
   client::ClusterOptions cluster;
   KVORUM_ASSIGN_OR_RETURN(cluster.tls, TlsOf(options));
+  if (cluster.tls != nullptr) KVORUM_RETURN_IF_ERROR(client::CheckAllUseTls(options.endpoints));
   cluster.endpoints = options.endpoints;
   cluster.user = options.user;
   cluster.password = options.password;
@@ -122,8 +126,11 @@ void ScanOn(const std::shared_ptr<Client::Impl>& impl, const std::shared_ptr<cli
 
 Call<int64_t> Client::Scan(const KeyRange& keys, OnPage on_page, int64_t page_size, GetOptions options) {
   page_size = std::max<int64_t>(page_size, 1);
-  options.sort_by = SortBy::kKey;
-  options.descending = false;
+  if (options.sort_by != SortBy::kKey || options.descending || options.limit != 0 || options.count_only) {
+    return Call<int64_t>([](Call<int64_t>::Done done) {
+      done(absl::InvalidArgumentError("Scan cannot sort, limit or count the keys"));
+    });
+  }
   auto pages = std::make_shared<client::Pages>(
       impl_->cluster, impl_->encoder.Range(keys, options),
       client::Pages::Options{
@@ -148,23 +155,6 @@ Call<LeaseInfo> Client::LookUpLease(int64_t id, bool with_keys) {
         }
         return info;
       });
-}
-
-Call<std::vector<int64_t>> Client::ListLeases() {
-  return impl_->Make<std::vector<int64_t>, etcdserverpb::LeaseLeasesResponse>(
-      "/etcdserverpb.Lease/LeaseLeases", etcdserverpb::LeaseLeasesRequest(), Retry::kYes, [](auto& response) {
-        std::vector<int64_t> leases;
-        for (const auto& lease : response.leases()) leases.push_back(lease.id());
-        return leases;
-      });
-}
-
-Call<std::monostate> Client::RevokeLease(int64_t id) {
-  etcdserverpb::LeaseRevokeRequest request;
-  request.set_id(id);
-  return impl_->Make<std::monostate, etcdserverpb::LeaseRevokeResponse>(
-      "/etcdserverpb.Lease/LeaseRevoke", std::move(request), Retry::kNo,
-      [](auto&) { return std::monostate(); });
 }
 
 }  // namespace kvorum

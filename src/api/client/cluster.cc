@@ -1,6 +1,7 @@
 #include "api/client/cluster.h"
 
 #include <algorithm>
+#include <list>
 #include <map>
 #include <set>
 #include <thread>
@@ -85,6 +86,11 @@ bool IsUncertain(const absl::Status& status) {
   }
 }
 
+bool MayChangeKeys(std::string_view method) {
+  return method.ends_with("/Put") || method.ends_with("/DeleteRange") || method.ends_with("/Txn") ||
+         method.ends_with("/LeaseRevoke");
+}
+
 thread_local bool runs_callbacks = false;
 
 }  // namespace
@@ -158,7 +164,33 @@ class Cluster::Impl final : public std::enable_shared_from_this<Impl> {
     for (auto& [id, subscriber] : std::exchange(subscribers_, {})) subscriber.on_stop();
     channel_.reset();
     std::exchange(paused_, {}).clear();
+    std::exchange(held_, {}).clear();
     std::exchange(login_waiters_, {}).clear();
+  }
+
+  void Begin(const RequestPtr& request) {
+    if (stopped_ || holds_.empty() || !MayChangeKeys(request->method)) return Try(request);
+    held_.emplace_back(last_hold_, request);
+    if (request->deadline == MonotonicTime::max() || request->options.retry == Retry::kUntilAnswered) return;
+    loop.PostAt(request->deadline, [this, weak = std::weak_ptr(request)] {
+      const RequestPtr due = weak.lock();
+      if (due == nullptr ||
+          std::erase_if(held_, [&due](const auto& held) { return held.second == due; }) == 0)
+        return;
+      Finish(*due,
+             absl::DeadlineExceededError("the write was not sent, because an earlier watch has not started"));
+    });
+  }
+
+  HoldId HoldWrites() { return *holds_.insert(++last_hold_).first; }
+
+  void ReleaseWrites(HoldId hold) {
+    holds_.erase(hold);
+    while (!held_.empty() && (holds_.empty() || held_.front().first < *holds_.begin())) {
+      const RequestPtr request = std::move(held_.front().second);
+      held_.pop_front();
+      Try(request);
+    }
   }
 
   void Try(const RequestPtr& request) {
@@ -368,8 +400,11 @@ class Cluster::Impl final : public std::enable_shared_from_this<Impl> {
   absl::Status last_error_;
   Executor::TimerId interruption_timer_ = 0;  // delays on_interruption
   bool is_interrupted_ = false;
-  std::set<RequestPtr> paused_;           // waiting for a retry
-  std::vector<LoginDone> login_waiters_;  // not empty while a login is in flight
+  std::set<HoldId> holds_;
+  HoldId last_hold_ = 0;
+  std::list<std::pair<HoldId, RequestPtr>> held_;  // each waits for the holds up to that ID
+  std::set<RequestPtr> paused_;                    // waiting for a retry
+  std::vector<LoginDone> login_waiters_;           // not empty while a login is in flight
   std::unique_ptr<grpc::Channel> channel_;
 };
 
@@ -408,7 +443,7 @@ void Cluster::Call(std::string method, std::string request, CallOptions options,
                                             .options = std::move(options),
                                             .done = std::move(done)});
   shared->SetDeadline();
-  impl_->loop.Post([impl = impl_, shared = std::move(shared)] { impl->Try(shared); });
+  impl_->loop.Post([impl = impl_, shared = std::move(shared)] { impl->Begin(shared); });
 }
 
 void Cluster::LogIn(absl::AnyInvocable<void(const absl::Status&)> done) {
@@ -428,6 +463,8 @@ Cluster::SubscriberId Cluster::Subscribe(Subscriber subscriber) {
 }
 void Cluster::Unsubscribe(SubscriberId subscriber) { impl_->Unsubscribe(subscriber); }
 size_t Cluster::subscribers() const { return impl_->subscribers(); }
+Cluster::HoldId Cluster::HoldWrites() { return impl_->HoldWrites(); }
+void Cluster::ReleaseWrites(HoldId hold) { impl_->ReleaseWrites(hold); }
 bool Cluster::Recover(const absl::Status& status) { return impl_->Recover(status); }
 void Cluster::NoteContact() { impl_->NoteContact(); }
 bool Cluster::IsProbeDue() { return impl_->IsProbeDue(); }

@@ -121,6 +121,12 @@ class Cluster : public std::enable_shared_from_this<Cluster> {
   void Unsubscribe(SubscriberId subscriber);
   size_t subscribers() const;
 
+  /// Delays the writes of later calls until ReleaseWrites, or until their timeout. Releasing twice is
+  /// harmless.
+  using HoldId = uint64_t;
+  HoldId HoldWrites();
+  void ReleaseWrites(HoldId hold);
+
   /// Handles a stream's error with a new login or a failover. Returns false if neither can help.
   bool Recover(const absl::Status& status);
   /// A stream works, so an interruption is over.

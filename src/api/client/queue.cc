@@ -4,6 +4,7 @@
 #include <optional>
 #include <utility>
 
+#include "api/client/client_impl.h"
 #include "base/clock.h"
 
 namespace kvorum {
@@ -29,19 +30,42 @@ void WaitForEvent(Client& client, const KeyRange& keys, const WatchOptions& opti
 /// Removes the oldest value, or waits for one.
 class PopOperation : public std::enable_shared_from_this<PopOperation> {
  public:
-  PopOperation(Client& client, KeyRange values, Call<std::string>::Done done)
-      : client_(client), values_(std::move(values)), done_(std::move(done)) {}
+  PopOperation(Client& client, const std::string& name, Call<std::string>::Done done)
+      : client_(client),
+        prefix_bytes_(name.size() + 1),
+        values_(KeyRange::Between(name + "/0", name + "/:")),
+        done_(std::move(done)) {}
 
-  void ReadOldest() {
-    client_.Get(values_, {.limit = 1, .sort_by = SortBy::kCreateRevision})
+  /// Each value has a create revision of its own, so the revision can serve as a cursor.
+  void ReadOldest(int64_t min_revision = 0) {
+    constexpr int64_t kKeysAmongOthers = 64;
+    const std::shared_ptr<Client::Impl>& impl = client_.impl();
+    etcdserverpb::RangeRequest request = impl->encoder.Range(
+        values_, {.limit = min_revision == 0 ? 1 : kKeysAmongOthers, .sort_by = SortBy::kCreateRevision});
+    request.set_min_create_revision(min_revision);
+    impl->Make<GetResult, etcdserverpb::RangeResponse>(
+            "/etcdserverpb.KV/Range", std::move(request), client::Retry::kYes,
+            [impl](auto& response) { return impl->encoder.Decode(response); })
         .Then([self = shared_from_this()](absl::StatusOr<GetResult> found) {
           if (!found.ok()) return self->done_(found.status());
-          if (found->pairs.empty()) return self->WaitForOne(found->revision);
-          self->Take(std::move(found->pairs[0]));
+          for (KeyValue& pair : found->pairs) {
+            if (self->IsValue(pair)) return self->Take(std::move(pair));
+          }
+          if (found->more && !found->pairs.empty())
+            return self->ReadOldest(found->pairs.back().create_revision + 1);
+          self->WaitForOne(found->revision);
         });
   }
 
  private:
+  /// Tells a key of Push from those of nested queues, of barriers, and of locks, which have a lease.
+  bool IsValue(const KeyValue& pair) const {
+    constexpr size_t kMinDigits = 11;  // the clock of a machine may be in 1970
+    const std::string_view time = std::string_view(pair.key).substr(prefix_bytes_);
+    return pair.lease == 0 && time.size() >= kMinDigits &&
+           time.find_first_not_of("0123456789") == std::string_view::npos;
+  }
+
   void WaitForOne(int64_t revision) {
     WaitForEvent(client_, values_, {.start_revision = revision + 1, .no_deletes = true},
                  [self = shared_from_this()](const absl::StatusOr<std::monostate>& event) {
@@ -63,7 +87,8 @@ class PopOperation : public std::enable_shared_from_this<PopOperation> {
   }
 
   Client& client_;
-  const KeyRange values_;
+  const size_t prefix_bytes_;
+  const KeyRange values_;  // the keys that have a digit after the prefix
   Call<std::string>::Done done_;
 };
 
@@ -111,7 +136,7 @@ Call<std::monostate> Queue::Push(std::string value) {
 
 Call<std::string> Queue::Pop() {
   return Call<std::string>([&client = client_, name = name_](Call<std::string>::Done done) {
-    std::make_shared<PopOperation>(client, KeyRange::Prefix(name + "/"), std::move(done))->ReadOldest();
+    std::make_shared<PopOperation>(client, name, std::move(done))->ReadOldest();
   });
 }
 

@@ -43,6 +43,7 @@ std::shared_ptr<Watcher> Watcher::Start(std::shared_ptr<Cluster> cluster,
 
 void Watcher::Begin() {
   if (ended_) return;
+  if (next_ == 0) hold_ = cluster_->HoldWrites();
   ReopenedStream::Callbacks callbacks;
   callbacks.on_open = [this] { return OnOpen(); };
   callbacks.on_message = [this](std::string_view message) { shared_from_this()->OnMessage(message); };
@@ -67,6 +68,7 @@ void Watcher::End() {
   ended_ = true;
   cluster_->loop().Post([self = shared_from_this()] {
     if (self->stream_ != nullptr) self->stream_->End();
+    self->cluster_->ReleaseWrites(self->hold_);
   });
 }
 
@@ -95,6 +97,7 @@ void Watcher::OnMessage(std::string_view message) {
   quiet_ticks_ = 0;
   // Pins the start revision, so that a failover loses no event.
   if (next_ == 0) next_ = response.header().revision() + 1;
+  cluster_->ReleaseWrites(hold_);
 }
 
 void Watcher::OnCanceled(etcdserverpb::WatchResponse& response) {
@@ -109,6 +112,7 @@ void Watcher::OnCanceled(etcdserverpb::WatchResponse& response) {
   if (cluster_->Recover(refusal)) return stream_->Reopen();
   if (!ended_.exchange(true)) callbacks_.on_response(response);
   stream_->End();
+  cluster_->ReleaseWrites(hold_);
 }
 
 void Watcher::OnProgress(etcdserverpb::WatchResponse& response) {
@@ -225,6 +229,7 @@ void Watcher::FailAsRestored(std::string_view evidence) {
 void Watcher::Fail(const absl::Status& status) {
   if (!ended_.exchange(true)) callbacks_.on_error(status);
   stream_->End();
+  cluster_->ReleaseWrites(hold_);
 }
 
 }  // namespace kvorum::client

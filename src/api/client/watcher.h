@@ -28,7 +28,7 @@ class Watcher : public std::enable_shared_from_this<Watcher> {
     /// (OutOfRange), or the client is closed (Cancelled).
     absl::AnyInvocable<void(const absl::Status& status)> on_error;
   };
-  /// A start revision of 0 means now. The caller must call End.
+  /// A start revision of 0 means now: before any later write of this client. The caller must call End.
   static std::shared_ptr<Watcher> Start(std::shared_ptr<Cluster> cluster,
                                         etcdserverpb::WatchCreateRequest request, Callbacks callbacks);
   Watcher(std::shared_ptr<Cluster> cluster, etcdserverpb::WatchCreateRequest request, Callbacks callbacks)
@@ -75,8 +75,9 @@ class Watcher : public std::enable_shared_from_this<Watcher> {
   std::atomic<bool> ended_{false};
   std::shared_ptr<ReopenedStream> stream_;
 
-  int64_t next_;           // where the next stream begins; 0: from now on
-  int64_t delivered_ = 0;  // the revision of the last event
+  Cluster::HoldId hold_ = 0;  // keeps the client's writes back while `next_` is 0
+  int64_t next_;              // where the next stream begins; 0: from now on
+  int64_t delivered_ = 0;     // the revision of the last event
   /// The highest progress that the server has reported. Old etcd releases may report progress too early, so
   /// the value is trusted only after a second report, or when a compaction leaves no choice.
   int64_t progress_ = 0;

@@ -239,6 +239,79 @@ TEST_P(ClientLibrary, APrefixHidesWhatElseALeaseHas) {
   EXPECT_EQ(client_->LookUpLease(lease->id(), true).Wait()->keys.size(), 4);
 }
 
+TEST_P(ClientLibrary, APrefixHidesTheLeasesOfOtherKeys) {
+  const std::unique_ptr<Client> tenant = Connect(server_, "tenant/");
+  const absl::StatusOr<Lease> own = tenant->GrantLease(seconds(60)).Wait();
+  const absl::StatusOr<Lease> other = client_->GrantLease(seconds(60)).Wait();
+  ASSERT_TRUE(tenant->Put("k", "", {.lease = own->id()}).Wait().ok());
+  ASSERT_TRUE(client_->Put("k", "", {.lease = other->id()}).Wait().ok());
+  EXPECT_THAT(*tenant->ListLeases().Wait(), ElementsAre(own->id()));
+  EXPECT_TRUE(absl::IsNotFound(tenant->RevokeLease(other->id()).Wait().status()));
+  EXPECT_TRUE(tenant->RevokeLease(own->id()).Wait().ok());
+  EXPECT_THAT(KeysOf(client_->Get(KeyRange::All()).Wait()->pairs), ElementsAre("k"));
+}
+
+TEST_P(ClientLibrary, AWatchFromNowOnHasTheLaterWritesOfItsClient) {
+  server_.Kill();
+  Seen seen;
+  const Watch watch = client_->StartWatch("a", seen.Callback());
+  absl::Notification written;
+  client_->Put("a", "1").Then([&](const absl::StatusOr<PutResult>& put) {
+    EXPECT_TRUE(put.ok()) << put.status();
+    written.Notify();
+  });
+  server_.Start();
+  written.WaitForNotification();
+  EXPECT_TRUE(Eventually([&] { return seen.values() == std::vector<std::string>{"1"}; }));
+  for (int round = 0; round < 200; ++round) {
+    const auto next = std::make_shared<Seen>();
+    const Watch racing = client_->StartWatch(
+        "b", [next](absl::StatusOr<WatchBatch> batch) { next->Callback()(std::move(batch)); });
+    ASSERT_TRUE(client_->Put("b", "").Wait().ok());
+    ASSERT_TRUE(Eventually([&] { return !next->values().empty(); })) << round;
+  }
+}
+
+TEST_P(ClientLibrary, AWriteWaitsForAWatchOnlyUntilItsTimeoutOrTheEndOfTheWatch) {
+  server_.Kill();
+  const auto hasty = *Client::Connect({.endpoints = {server_.endpoint()}, .timeout = milliseconds(100)});
+  const Watch watch = hasty->StartWatch("a", [](const absl::StatusOr<WatchBatch>&) {});
+  const absl::Status put = hasty->Put("a", "1").Wait().status();
+  EXPECT_TRUE(absl::IsDeadlineExceeded(put) && !MayHaveHappened(put)) << put;
+  std::optional<Watch> ended = client_->StartWatch("a", [](const absl::StatusOr<WatchBatch>&) {});
+  ASSERT_FALSE(hasty->Get("a").Wait().ok());
+  ended.reset();
+  server_.Start();
+  EXPECT_EQ(client_->Put("a", "2").Wait().value().revision, 2) << "the first put must never be sent";
+}
+
+TEST_P(ClientLibrary, AScanRefusesOptionsThatItCannotFollow) {
+  for (const GetOptions& options : {GetOptions{.limit = 1}, GetOptions{.descending = true}}) {
+    const auto scan = client_
+                          ->Scan(
+                              KeyRange::All(), [](const auto&) { return true; }, 10, options)
+                          .Wait();
+    EXPECT_TRUE(absl::IsInvalidArgument(scan.status()));
+  }
+}
+
+TEST_P(ClientLibrary, AQueueLeavesOtherKeysUnderItsNameAlone) {
+  const std::unique_ptr<Client> tenant = Connect(server_, "tenant/");
+  const absl::StatusOr<Lock> lock = Lock::Acquire(*tenant, "jobs/nightly", seconds(60)).Wait();
+  ASSERT_TRUE(
+      tenant->Put("jobs/1234567890123456", "like a lock on jobs", {.lease = lock->lease()}).Wait().ok());
+  ASSERT_TRUE(Barrier(*tenant, "jobs/7").Hold().Wait().ok());
+  ASSERT_TRUE(Queue(*tenant, "jobs/urgent").Push("urgent").Wait().ok());
+  for (int i = 0; i < 70; ++i) ASSERT_TRUE(Queue(*tenant, "jobs/1").Push("nested").Wait().ok());
+  Queue queue(*tenant, "jobs");
+  std::thread consumer([&queue] {
+    for (const char* value : {"one", "two"}) EXPECT_EQ(queue.Pop().Wait().value_or(""), value);
+  });
+  for (const char* value : {"one", "two"}) EXPECT_TRUE(queue.Push(value).Wait().ok());
+  consumer.join();
+  EXPECT_EQ(tenant->Get(KeyRange::All()).Wait()->count, 74);
+}
+
 TEST_P(ClientLibrary, ARollbackLeavesWhatOthersWriteMeanwhile) {
   ASSERT_TRUE(client_->Put("r/a", "old").Wait().ok());
   const auto before = client_->Put("r/b", "old").Wait();
@@ -400,6 +473,9 @@ TEST(ClientOptionsOf, ContradictionsAreRefusedWithTheirReason) {
   EXPECT_TRUE(absl::IsInvalidArgument(Client::Connect({.endpoints = {}}).status()));
   EXPECT_TRUE(absl::IsInvalidArgument(Client::Connect({.cert_file = "/none"}).status()));
   EXPECT_TRUE(absl::IsInvalidArgument(Client::Connect({.user = "a", .token = "b"}).status()));
+  EXPECT_TRUE(absl::IsInvalidArgument(Client::Connect({.password = "b"}).status()));
+  EXPECT_TRUE(absl::IsInvalidArgument(
+      Client::Connect({.endpoints = {"http://127.0.0.1:1"}, .server_name = "a"}).status()));
   EXPECT_TRUE(absl::IsInvalidArgument(Client::Connect({.ca_file = "/none"}).status()));
 }
 

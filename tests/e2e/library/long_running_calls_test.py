@@ -143,7 +143,7 @@ def runners(scene):
         waits_in_queue(scene, "d", lambda: scene.command("lock", "--ttl", scene.ttl, "d", "echo", "held"), "held"),
         waits_in_queue(scene, "e", lambda: scene.command("elect", "e", "held"), "held"),
         waits_in_queue(scene, "f", lambda: scene.call("lock", "f"), "held"),
-        waits_for(scene, scene.call("pop", "jobs"), "put", "jobs/1", "job"),
+        waits_for(scene, scene.call("pop", "jobs"), "put", "jobs/1700000000000000000", "job"),
         waits_for(scene, scene.call("barrier", "gate"), "del", "gate"),
         listens(scene),
         mirrors(scene),
