@@ -86,6 +86,22 @@ def test_extensions_locks_and_elections_use_the_namespace():
         assert client.get("app/vote/7") is None
 
 
+def test_the_leases_of_other_namespaces_are_hidden():
+    with namespaced() as (client, proxy):
+        tool = Tool([proxy], proxy.folder)
+        keys = {lease: [[], ["app/"], ["shop/"], ["app/", "shop/"]][lease % 4] for lease in range(1, 101)}
+        for lease, prefixes in keys.items():
+            client.call("lease/grant", {"ID": lease, "TTL": 600})
+            for prefix in prefixes:
+                client.put(f"{prefix}{lease}", "v", lease=lease)
+        assert {int(lease, 16) for lease in tool.run("lease", "list").split()[3:]} == {lease for lease in keys if "shop/" not in keys[lease]}
+        for lease in (2, 3):
+            assert "requested lease not found" in tool.run("lease", "revoke", str(lease), status=1) and client.get(f"shop/{lease}") == "v"
+        for lease in (1, 4):
+            tool.run("lease", "revoke", str(lease))
+        assert client.get("app/1") is None
+
+
 def test_a_proxy_is_not_taken_for_a_cluster_without_quorum():
     with namespaced() as (_, proxy):
         for command in ("status", "doctor"):

@@ -9,6 +9,7 @@ kvorum_library(proxy_grpc
     kv_proxy.cc
     leader_watch.cc
     lease_proxy.cc
+    namespace_leases.cc
     namespaced_methods.cc
     pages.cc
     proxy.cc

@@ -2,6 +2,7 @@
 
 #include "api/proxy/grpc/forward_unary.h"
 #include "api/proxy/grpc/keep_alive.h"
+#include "api/proxy/grpc/namespace_leases.h"
 #include "api/proxy/grpc/stream_bridge.h"
 #include "base/wire.h"
 
@@ -37,12 +38,19 @@ LeaseProxy::LeaseProxy(const Upstream& upstream)
 LeaseProxy::~LeaseProxy() = default;
 
 void LeaseProxy::Register(grpc::Server* server) {
-  for (const char* method : {"LeaseGrant", "LeaseRevoke", "LeaseLeases"}) {
-    server->AddUnary(std::string("/etcdserverpb.Lease/") + method,
-                     [upstream = upstream_](std::unique_ptr<grpc::UnaryCall> call) {
-                       ForwardUnary(upstream, std::move(call), nullptr);
+  using Handler = void (*)(const Upstream&, std::unique_ptr<grpc::UnaryCall>);
+  const Handler forward = [](const Upstream& upstream, std::unique_ptr<grpc::UnaryCall> call) {
+    ForwardUnary(upstream, std::move(call), nullptr);
+  };
+  const auto add = [&](const std::string& method, Handler handler) {
+    server->AddUnary("/etcdserverpb.Lease/" + method,
+                     [upstream = upstream_, handler](std::unique_ptr<grpc::UnaryCall> call) {
+                       handler(upstream, std::move(call));
                      });
-  }
+  };
+  add("LeaseGrant", forward);
+  add("LeaseRevoke", upstream_.prefix->empty() ? forward : &RevokeLeaseOfNamespace);
+  add("LeaseLeases", upstream_.prefix->empty() ? forward : &ListLeasesOfNamespace);
   std::function<std::string(std::string_view)> strip;
   if (!upstream_.prefix->empty()) {
     strip = [prefix = upstream_.prefix, whole = upstream_.prefix->Key("")](std::string_view response) {
