@@ -159,12 +159,29 @@ def test_a_member_that_was_removed_while_down_is_not_restarted() -> None:
             assert member.wait() == 0
 
 
-def test_a_purge_empties_mounted_disks() -> None:
+def files_after_purge(steps: str) -> list[str]:
+    """Runs the package's script on a copy of the system's folders, which `steps` fills."""
     need_namespaces()
-    for mounted in ("data", "data/member/wal"):
-        with tempfile.TemporaryDirectory() as folder:
-            script = (ROOT / "packaging/debian/kvorum.postrm").read_text().replace("/var/lib/kvorum", f"{folder}/data")
-            pathlib.Path(folder, "postrm").write_text(script)
-            steps = (f"cd {folder} && mkdir -p {mounted} && mount -t tmpfs none {mounted} && mkdir -p data/member/wal && "
-                     "touch data/.hidden data/member/wal/0.wal && sh postrm purge && find data -type f")
-            assert output(*UNSHARE, "sh", "-c", steps) == "", mounted
+    with tempfile.TemporaryDirectory() as folder:
+        script = (ROOT / "packaging/debian/kvorum.postrm").read_text()
+        for path, name in (("/var/lib/kvorum", "/data"), ("/etc/", "/etc/"), ("~root", "/root")):
+            script = script.replace(path, folder + name)
+        prelude = 'new() { for file; do mkdir -p "$(dirname "$file")"; echo member > "$file"; done; }'
+        return output(*UNSHARE, "sh", "-ec", f'cd {folder}; {prelude}; {steps}; sh -c "$0" postrm purge >&2; find * -type f | sort', script).split()
+
+
+def test_a_purge_deletes_only_the_data_of_the_member() -> None:
+    own = "data/member/wal/0.wal data/member/.hidden data/fixtures/key data/audit.log"
+    assert files_after_purge(f"mkdir data; mount -t tmpfs none data; new {own}") == []
+    assert files_after_purge(f"new {own} data/archive/head data/backup.db") == ["data/archive/head", "data/backup.db"]
+    for mounted in ("data/archive", "data/member", "data/member/volume"):
+        assert files_after_purge(f"new volume/kept; mkdir -p {mounted}; mount --bind volume {mounted}") == [f"{mounted}/kept", "volume/kept"]
+
+
+def test_a_purge_removes_what_setup_has_installed() -> None:
+    contexts = "root/.config/kvorum/contexts"
+    kept = ["etc/kvorum/archive.keys", "etc/kvorum/own.pem", f"{contexts}/other.yaml"]
+    installed = [*(f"etc/kvorum/{name}" for name in ("archive.env", "ca.pem", "join.secret", "root.password", "server.key", "server.pem")),
+                 "etc/systemd/system/kvorum.service.d/archive.conf", f"{contexts}/current", f"{contexts}/member.yaml"]
+    assert files_after_purge(f"new etc/kvorum/setup.id etc/kvorum/kvorum.yaml {' '.join(kept + installed)}") == kept
+    assert sorted(files_after_purge(f"new {' '.join(installed)}")) == sorted(installed), "without setup, these are the administrator's files"
