@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/status.h"
+#include "base/url_password.h"
 #include "fmt/format.h"
 #include "net/discovery/srv.h"
 #include "net/discovery/v2.h"
@@ -147,7 +148,8 @@ bool FallsBackToProxy(const config::Config& config, const absl::Status& failure)
 bool ExplainDiscoveryFailure(const config::Config& config, const absl::Status& failure, Logger& logger) {
   const std::string error = Message(failure);
   if (!error.starts_with(kJoinFailed)) return false;
-  const std::string& token = config.discovery.empty() ? config.discovery_token : config.discovery;
+  const std::string token =
+      config.discovery.empty() ? config.discovery_token : WithoutPassword(config.discovery);
   switch (discovery::FailureOf(failure)) {
     case discovery::Failure::kDuplicateId:
       KVORUM_LOG(logger, kError,

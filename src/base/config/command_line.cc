@@ -6,6 +6,7 @@
 #include "base/config/go_text.h"
 #include "base/edit_distance.h"
 #include "base/status.h"
+#include "base/url_password.h"
 #include "fmt/format.h"
 
 namespace kvorum::config {
@@ -122,6 +123,8 @@ absl::Status Take(const Flag& flag, std::string_view text, CommandLine* out) {
 std::string ShownValue(std::string_view flag, std::string_view value) {
   constexpr std::string_view kHidden = "***";
   if (flag == "discovery-password") return std::string(kHidden);
+  if (flag == "discovery" || flag == "discovery-proxy" || flag == "archive" || flag == "restore-from")
+    return WithoutPassword(value);
   const size_t colon = flag == "discovery-user" ? value.find(':') : std::string_view::npos;
   if (colon == std::string_view::npos) return std::string(value);
   return fmt::format("{}:{}", value.substr(0, colon), kHidden);

@@ -104,6 +104,11 @@ TEST(ConfigCommandLine, HidesPasswordsFromOthers) {
                       "--discovery-password=y", "-", "--discovery-user", "u:z", "--discovery-user=u"}),
       ElementsAre("kvorum", "--name", "m", "--discovery-user=u:***", "-discovery-password", "***",
                   "--discovery-password=***", "-", "--discovery-user", "u:***", "--discovery-user=u"));
+  EXPECT_THAT(
+      ShownArguments({"--discovery=http://u:p@h:1/t", "--discovery-proxy", "u:p@h:1",
+                      "--archive=s3://id:a/b@c/d", "--restore-from=/a:b@c", "--discovery=http://h:1/t"}),
+      ElementsAre("--discovery=http://u:***@h:1/t", "--discovery-proxy", "u:***@h:1",
+                  "--archive=s3://id:***@c/d", "--restore-from=/a:b@c", "--discovery=http://h:1/t"));
 }
 
 TEST(ConfigHelp, ShowsWhatIsBuiltAndNothingElse) {

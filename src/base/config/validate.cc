@@ -10,6 +10,7 @@
 #include "base/log.h"
 #include "base/memory_budget.h"
 #include "base/status.h"
+#include "base/url_password.h"
 
 namespace kvorum::config {
 namespace {
@@ -134,6 +135,11 @@ absl::Status CheckDiscovery(const Config& config) {
 /// Whether no member, but a proxy may come of it, which advertises nothing.
 bool MayBecomeProxy(const Config& config) {
   return config.proxy != "off" || (!config.discovery.empty() && config.discovery_fallback == "proxy");
+}
+
+absl::Status CheckArchiveUrls(const Config& config) {
+  if (!HasUrlPassword(config.archive) && !HasUrlPassword(config.restore_from)) return absl::OkStatus();
+  return Invalid(std::string(kUrlPasswordError));
 }
 
 absl::Status CheckTimes(const Config& config) {
@@ -263,8 +269,8 @@ absl::Status CheckAdvertisesClientUrls(const Config& config) {
 std::vector<absl::Status> FindErrors(const Config& config) {
   std::vector<absl::Status> errors;
   for (const auto check :
-       {CheckDiagnostics, CheckUrls, CheckClusterState, CheckDiscovery, CheckTimes, CheckAdvertisesClientUrls,
-        CheckFeatures, CheckTls, CheckClientTls, CheckPeerTls}) {
+       {CheckDiagnostics, CheckUrls, CheckClusterState, CheckDiscovery, CheckArchiveUrls, CheckTimes,
+        CheckAdvertisesClientUrls, CheckFeatures, CheckTls, CheckClientTls, CheckPeerTls}) {
     if (absl::Status status = check(config); !status.ok()) errors.push_back(std::move(status));
   }
   return errors;

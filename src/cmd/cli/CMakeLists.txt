@@ -1,8 +1,8 @@
 kvorum_library(cmd_cli COLD
   SRCS
-    ca.cc command_name.cc completion.cc connection.cc contexts.cc exit.cc http_call.cc input_file.cc json_object.cc output.cc
-    pair_builder.cc pair_reader.cc pair_text.cc progress.cc readable.cc settings.cc shell_line.cc snapshot.cc terminal.cc
-    text_reader.cc
+    ca.cc command_name.cc completion.cc connection.cc contexts.cc exit.cc extra_words.cc http_call.cc input_file.cc json_object.cc
+    on_interrupt.cc output.cc pair_builder.cc pair_reader.cc pair_text.cc password.cc progress.cc readable.cc
+    scratch_directory.cc settings.cc shell_line.cc snapshot.cc terminal.cc text_reader.cc
   USES base config http grpc dns discovery client
   LIBS kvorum_proto OpenSSL::Crypto absl::time PkgConfig::YAML Boost::json
   TESTS output_test.cc pair_text_test.cc readable_test.cc settings_test.cc shell_line_test.cc

@@ -11,6 +11,7 @@
 
 #include "base/status.h"
 #include "cmd/cli/exit.h"
+#include "cmd/cli/password.h"
 #include "fmt/format.h"
 
 namespace kvorum::cli {
@@ -39,6 +40,12 @@ absl::Status CannotKeep() {
 absl::StatusOr<InputFile> InputFile::Open(const std::string& path) {
   File file(path == "-" ? fdopen(dup(STDIN_FILENO), "rb") : fopen(path.c_str(), "rbe"));
   if (file == nullptr) return CannotRead(path);
+  struct stat own {};
+  struct stat standard {};
+  // A path such as /dev/stdin counts too.
+  if (fstat(fileno(file.get()), &own) == 0 && fstat(STDIN_FILENO, &standard) == 0 &&
+      own.st_dev == standard.st_dev && own.st_ino == standard.st_ino)
+    ReserveInputForData();
   InputFile input(path == "-" ? "standard input" : path, std::move(file));
   input.stamp_ = input.Stamp();
   input.start_ = ftello(input.file_.get());

@@ -15,7 +15,7 @@ namespace kvorum::cli {
 /// unlinked temporary file. Errors come from ExitWith.
 class InputFile {
  public:
-  /// "-" is standard input.
+  /// "-" is standard input, which is then reserved for data (cmd/cli/password.h).
   static absl::StatusOr<InputFile> Open(const std::string& path);
 
   /// The next bytes, which live until the next call. Empty at the end. A file that changes is an error.

@@ -7,11 +7,13 @@
 #include <utility>
 
 #include "absl/strings/ascii.h"
+#include "api/client/encryption.h"
 #include "base/config/go_text.h"
 #include "base/standard_streams.h"
 #include "base/status.h"
 #include "cmd/cli/contexts.h"
 #include "cmd/cli/exit.h"
+#include "cmd/cli/password.h"
 #include "cmd/cli/terminal.h"
 #include "fmt/format.h"
 #include "net/discovery/srv.h"
@@ -46,27 +48,19 @@ class Values {
     std::string name = Text("context");
     if (name.empty() && arguments_.IsGiven("context"))
       return ExitWith(kExitBadArguments, "--context is empty");
-    const auto is_set = [this](std::string_view flag) {
-      return arguments_.IsGiven(flag) || variables_.contains(VariableOf(flag));
-    };
-    if (name.empty() && !is_set("endpoints") && !is_set("discovery-srv")) {
+    if (name.empty() && !IsSet("endpoints") && !IsSet("discovery-srv")) {
       KVORUM_ASSIGN_OR_RETURN(name, contexts.Current());
     }
     if (name.empty()) return absl::OkStatus();
     KVORUM_ASSIGN_OR_RETURN(context_, contexts.Read(name));
     if (arguments_.IsGiven("endpoints")) context_.erase("discovery-srv");
     context_.emplace("discovery-srv", "");
-    if (context_.contains("user") && context_["user"].find(':') != std::string::npos)
-      context_.emplace("password", "");
-    if (!arguments_.IsGiven("user")) return absl::OkStatus();
-    context_.erase("password");
-    context_.erase("auth-jwt-token");
+    if (HasVariable("endpoints") || HasVariable("discovery-srv")) IgnoreCredentialVariables();
+    ReplaceContextLogin();
     return absl::OkStatus();
   }
 
-  bool UsesContextLogin() const {
-    return !arguments_.IsGiven("user") && (context_.contains("user") || context_.contains("auth-jwt-token"));
-  }
+  bool IsFlag(std::string_view flag) const { return arguments_.IsGiven(flag); }
 
   std::string Text(std::string_view flag) {
     const auto variable = variables_.extract(VariableOf(flag));
@@ -126,6 +120,34 @@ class Values {
   }
 
  private:
+  bool HasVariable(std::string_view flag) const { return variables_.contains(VariableOf(flag)); }
+  bool IsSet(std::string_view flag) const { return IsFlag(flag) || HasVariable(flag); }
+
+  /// The environment's credentials belong to the environment's endpoints, which the context has replaced.
+  void IgnoreCredentialVariables() {
+    for (const std::string_view flag : {"user", "password", "auth-jwt-token", "cert", "key"}) {
+      if (variables_.erase(VariableOf(flag)) == 0) continue;
+      KVORUM_LOG(logger_, kWarn, "the context overrides the environment variable",
+                 {"environment-variable", VariableOf(flag)});
+    }
+  }
+
+  /// A command that is given a credential must not act as the context's user.
+  void ReplaceContextLogin() {
+    if (IsSet("user") || IsSet("auth-jwt-token") || IsSet("cert")) {
+      context_.erase("user");
+    } else if (!IsSet("password") || !context_.contains("user")) {
+      return;
+    } else if (!context_.contains("password")) {
+      context_["user"] = context_["user"].substr(0, context_["user"].find(':'));
+    }
+    context_.erase("password");
+    context_.erase("auth-jwt-token");
+    if (!IsSet("cert")) return;
+    context_.erase("cert");
+    if (IsSet("key")) context_.erase("key");
+  }
+
   /// Like etcdctl, falls back to the default if an environment variable is invalid.
   template <typename T, typename Parse>
   std::optional<T> Parsed(std::string_view flag, Parse parse) {
@@ -166,9 +188,17 @@ absl::StatusOr<std::vector<std::string>> Endpoints(const std::string& listed,
 /// Sets the credentials: a token, or a name and a password.
 absl::Status SetUser(Values& values, client::ClusterOptions* cluster) {
   cluster->token = values.Text("auth-jwt-token");
-  const std::string user = values.Text("user");
+  std::string user = values.Text("user");
   cluster->password = values.Text("password");
-  if (!cluster->token.empty() || user.empty()) return absl::OkStatus();
+  if (!cluster->token.empty() && !user.empty()) {
+    if (values.IsFlag("user") == values.IsFlag("auth-jwt-token"))
+      return ExitWith(kExitBadArguments, "both --user and --auth-jwt-token are set: use only one");
+    (values.IsFlag("user") ? cluster->token : user).clear();  // a flag overrides the environment
+  }
+  if (user.empty()) {
+    const bool is_unused = values.IsFlag("password") && !std::exchange(cluster->password, "").empty();
+    return is_unused ? ExitWith(kExitBadArguments, "--password needs --user") : absl::OkStatus();
+  }
   cluster->user = user;
   if (!cluster->password.empty()) return absl::OkStatus();
   const size_t colon = user.find(':');
@@ -244,13 +274,11 @@ absl::StatusOr<Settings> ReadSettings(const Arguments& arguments, const Environm
   Values values(arguments, environment, logger);
   KVORUM_RETURN_IF_ERROR(values.ChooseContext(Contexts(environment)));
   Settings settings;
-  settings.uses_context_login = values.UsesContextLogin();
   client::ClusterOptions& cluster = settings.cluster;
 
   const discovery::SrvQuery query{.domain = values.Text("discovery-srv"),
                                   .service_name = values.Text("discovery-srv-name")};
   const bool insecure_discovery = values.IsOn("insecure-discovery");
-  KVORUM_ASSIGN_OR_RETURN(cluster.endpoints, Endpoints(values.Text("endpoints"), query, insecure_discovery));
   KVORUM_ASSIGN_OR_RETURN(cluster.dial_timeout, values.Duration("dial-timeout"));
   KVORUM_ASSIGN_OR_RETURN(cluster.keepalive_time, values.Duration("keepalive-time"));
   KVORUM_ASSIGN_OR_RETURN(cluster.keepalive_timeout, values.Duration("keepalive-timeout"));
@@ -280,6 +308,11 @@ absl::StatusOr<Settings> ReadSettings(const Arguments& arguments, const Environm
   } else if (!plain) {
     cluster.tls = http::TlsContext::SystemClient();
   }
+  KVORUM_ASSIGN_OR_RETURN(cluster.endpoints, Endpoints(values.Text("endpoints"), query,
+                                                       insecure_discovery && cluster.tls == nullptr));
+  if (const absl::Status encrypted = client::CheckAllUseTls(cluster.endpoints);
+      cluster.tls && !encrypted.ok())
+    return ExitWith(kExitBadArguments, std::string(encrypted.message()));
 
   settings.write_out = values.Text("write-out");
   settings.hex = values.IsOn("hex");

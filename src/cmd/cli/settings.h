@@ -30,7 +30,6 @@ struct Settings {
   bool command_timeout_given = false;
   std::string write_out;
   bool hex = false;
-  bool uses_context_login = false;  ///< such credentials must not go to another cluster
 };
 
 /// Reads only --max-request-bytes, for input that is read before the password prompt.

@@ -1,5 +1,7 @@
 #include "cmd/cli/settings.h"
 
+#include "base/testing/temp_directory.h"
+#include "cmd/cli/contexts.h"
 #include "cmd/cli/exit.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
@@ -49,6 +51,25 @@ TEST(CliSettings, SplitTheUser) {
   EXPECT_EQ(whole->cluster.user, "ro:ot");
 }
 
+TEST(CliSettings, AGivenCredentialReplacesTheLoginOfTheContext) {
+  const kvorum::testing::TempDirectory home;
+  const Contexts contexts({"HOME=" + home.path()});
+  ASSERT_TRUE(contexts.Write("site", {{"endpoints", "a:1"}, {"user", "root:secret"}}).ok());
+  ASSERT_TRUE(contexts.SetCurrent("site").ok());
+  const auto login = [&home](const std::vector<std::string>& words, Environment environment) {
+    environment.push_back("HOME=" + home.path());
+    const client::ClusterOptions cluster = Read(words, environment).value().cluster;
+    return cluster.user + "/" + cluster.password + "/" + cluster.token;
+  };
+  EXPECT_EQ(login({}, {}), "root/secret/");
+  EXPECT_EQ(login({}, {"ETCDCTL_USER=ann:pw"}), "ann/pw/");
+  EXPECT_EQ(login({"--user=ann"}, {"ETCDCTL_PASSWORD=pw"}), "ann/pw/");
+  EXPECT_EQ(login({"--password=new"}, {}), "root/new/");
+  EXPECT_EQ(login({}, {"ETCDCTL_AUTH_JWT_TOKEN=t"}), "//t");
+  EXPECT_EQ(login({"--user=ann:pw"}, {"ETCDCTL_AUTH_JWT_TOKEN=t"}), "ann/pw/");
+  EXPECT_EQ(login({"--context=site"}, {"ETCDCTL_ENDPOINTS=b:2", "ETCDCTL_USER=of:b"}), "root/secret/");
+}
+
 TEST(CliSettings, SpeakTlsWhereEtcdctlDoes) {
   EXPECT_EQ(Read({"--insecure-transport=true"})->cluster.tls, nullptr);
   EXPECT_NE(Read({"--insecure-transport=false"})->cluster.tls, nullptr);
@@ -70,6 +91,11 @@ TEST(CliSettings, NameWhatIsWrong) {
       {{"--cacert", "/no/such"}, kExitBadArguments, "open /no/such: no such file or directory"},
       {{"--cert", "/a"}, kExitBadArguments, "KeyFile and CertFile must both be present[key: , cert: /a]"},
       {{"--endpoints", ""}, kExitBadArguments, "no endpoints are given"},
+      {{"--password", "x"}, kExitBadArguments, "--password needs --user"},
+      {{"--user=a:b", "--auth-jwt-token=t"}, kExitBadArguments, "use only one"},
+      {{"--endpoints=a:1,HTTP://b:2", "--insecure-transport=false"},
+       kExitBadArguments,
+       "b:2 is not encrypted"},
   };
   for (const Row& row : rows) {
     const absl::Status error = Read(row.words).status();

@@ -9,10 +9,12 @@
 #include <system_error>
 #include <utility>
 
+#include "absl/cleanup/cleanup.h"
 #include "base/free_with.h"
 #include "base/status.h"
 #include "base/wire.h"
 #include "cmd/cli/exit.h"
+#include "cmd/cli/on_interrupt.h"
 #include "cmd/cli/output.h"
 #include "cmd/cli/progress.h"
 #include "cmd/cli/terminal.h"
@@ -123,27 +125,46 @@ absl::Status CheckReplaceable(const std::string& path) {
                   std::filesystem::is_directory(found) ? "a directory" : "a device, a pipe or a socket"));
 }
 
+absl::Status AnotherIsSaving(const std::string& part) {
+  return absl::FailedPreconditionError(fmt::format("another process is saving a snapshot to {}", part));
+}
+
+/// A leftover file would keep its owner and mode, and a link would lead to another file.
+absl::Status RemoveLeftover(const std::string& part, Env& env) {
+  std::error_code error;
+  const std::filesystem::file_status found = std::filesystem::symlink_status(part, error);
+  if (!std::filesystem::exists(found)) return absl::OkStatus();
+  absl::StatusOr<std::unique_ptr<FileLock>> lock;
+  if (std::filesystem::is_regular_file(found)) lock = env.LockFile(part);
+  return absl::IsUnavailable(lock.status()) ? AnotherIsSaving(part) : env.RemoveFile(part);
+}
+
+std::string unfinished_file;  // for the signal handler
+
 absl::StatusOr<std::string> Save(Connection& connection, const std::string& path, Env& env, Logger& logger) {
   const std::string part = path + ".part";
   const std::string& endpoint = connection.settings().cluster.endpoints[0];
   const MonotonicTime begin = SystemClock().Now();
+  KVORUM_RETURN_IF_ERROR(RemoveLeftover(part, env));
+  KVORUM_ASSIGN_OR_RETURN(auto file, env.OpenForWriting(part, Env::Create::kMustBeNew));
+  // Other errors mean that the file system has no locks.
   const absl::StatusOr<std::unique_ptr<FileLock>> lock = env.LockFile(part);
-  if (absl::IsUnavailable(lock.status()))
-    return absl::FailedPreconditionError(fmt::format("another process is saving a snapshot to {}", path));
-  // Other errors show below, or mean that the file system has no locks.
-  KVORUM_ASSIGN_OR_RETURN(auto file, env.OpenForWriting(part, Env::Create::kTruncate));
+  if (absl::IsUnavailable(lock.status())) return AnotherIsSaving(part);
+  unfinished_file = part;
+  const OnInterrupt on_interrupt([] { unlink(unfinished_file.c_str()); });
+  absl::Cleanup remove = [&] { env.RemoveFile(part).IgnoreError(); };
   KVORUM_LOG(logger, kInfo, "created temporary db file", {"path", part});
   KVORUM_LOG(logger, kInfo, "fetching snapshot", {"endpoint", endpoint});
   Receiver receiver(std::move(file));
-  absl::Status received = Receive(connection, receiver);
-  if (!received.ok()) {
-    env.RemoveFile(part).IgnoreError();
-    return received;
-  }
+  KVORUM_RETURN_IF_ERROR(Receive(connection, receiver));
+  // Another process may have replaced the file before the lock was taken.
+  KVORUM_ASSIGN_OR_RETURN(const uint64_t size, env.FileSize(part));
+  if (size != receiver.size()) return AnotherIsSaving(part);
   KVORUM_LOG(logger, kInfo, "fetched snapshot", {"endpoint", endpoint}, {"size", HumanBytes(receiver.size())},
              {"took", std::chrono::nanoseconds(SystemClock().Now() - begin)},
              {"etcd-version", receiver.version()});
   KVORUM_RETURN_IF_ERROR(env.Rename(part, path));
+  std::move(remove).Cancel();
   KVORUM_RETURN_IF_ERROR(env.SyncDirectory(ParentDirectory(path)));
   KVORUM_LOG(logger, kInfo, "saved", {"path", path});
   return receiver.version();

@@ -1,11 +1,13 @@
 #include "cmd/cli/terminal.h"
 
+#include <poll.h>
 #include <sys/ioctl.h>
-#include <termios.h>
 #include <unistd.h>
 
 #include <iostream>
 
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_split.h"
 #include "base/standard_streams.h"
 #include "cmd/cli/exit.h"
 #include "cmd/cli/readable.h"
@@ -54,20 +56,20 @@ absl::StatusOr<std::optional<std::string>> ReadInputLine(size_t max_bytes, bool*
   return line;
 }
 
-absl::StatusOr<std::string> PromptPassword(std::string_view prompt) {
-  std::cout << Shown(prompt) << std::flush;
-  termios before{};
-  const bool is_terminal = tcgetattr(STDIN_FILENO, &before) == 0;
-  termios silent = before;
-  silent.c_lflag &= ~static_cast<tcflag_t>(ECHO);
-  if (is_terminal) tcsetattr(STDIN_FILENO, TCSAFLUSH, &silent);
-  const absl::StatusOr<std::optional<std::string>> password = ReadInputLine(kMaxPasswordBytes);
-  if (is_terminal) tcsetattr(STDIN_FILENO, TCSAFLUSH, &before);
-  if (!password.ok()) return password.status();
-  if (!*password && !is_terminal)
-    return absl::FailedPreconditionError("a password is required, but standard input is empty");
-  std::cout << '\n';
-  return password->value_or("");
+std::vector<std::string> ReadLeftoverLines() {
+  constexpr size_t kMaxBytes = 64 << 10;
+  constexpr int kWaitMilliseconds = 1000;
+  if (IsTerminal(STDIN_FILENO)) return {};
+  std::string text;
+  pollfd input{.fd = STDIN_FILENO, .events = POLLIN, .revents = 0};
+  for (char c = 0;
+       (std::cin.rdbuf()->in_avail() > 0 || poll(&input, 1, kWaitMilliseconds) > 0) && std::cin.get(c);) {
+    text += c;
+    if (text.size() >= (c == '\n' ? kMaxBytes : 2 * kMaxBytes)) break;
+  }
+  std::vector<std::string> lines = absl::StrSplit(text, '\n', absl::SkipWhitespace());
+  for (std::string& line : lines) absl::StripAsciiWhitespace(&line);
+  return lines;
 }
 
 }  // namespace kvorum::cli

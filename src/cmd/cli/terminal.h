@@ -3,6 +3,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "absl/status/statusor.h"
 
@@ -22,10 +23,9 @@ void PrintNotice(std::string_view text);
 /// Returns the next line of standard input, or nullopt at the end. The newline is removed, and `has_end`
 /// reports whether there was one. Errors: kExitInvalidInput for a line over `max_bytes`.
 absl::StatusOr<std::optional<std::string>> ReadInputLine(size_t max_bytes, bool* has_end = nullptr);
-inline constexpr size_t kMaxPasswordBytes = 64 << 10;
 
-/// Prompts and reads one line of standard input, without echo. Errors: FailedPrecondition if the input has
-/// ended and is not a terminal.
-absl::StatusOr<std::string> PromptPassword(std::string_view prompt);
+/// The start of what is left on redirected standard input, as lines without surrounding spaces. Empty lines
+/// are skipped. Waits only briefly, because the writer of a pipe may be waiting for the result.
+std::vector<std::string> ReadLeftoverLines();
 
 }  // namespace kvorum::cli

@@ -7,6 +7,7 @@
 #include "absl/strings/str_join.h"
 #include "base/config/join.h"
 #include "base/cpu_limit.h"
+#include "base/url_password.h"
 #include "base/version.h"
 #include "git_revision.h"
 #include "server/listeners.h"
@@ -72,9 +73,10 @@ void LogStarting(const config::Config& config, bool initialized, Logger& logger)
       {"corrupt-check-time-interval", config.corrupt_check_time},
       {"compact-check-time-interval", config.compact_hash_check_time},
       {"auto-compaction-mode", config.auto_compaction_mode},
-      {"auto-compaction-retention", config.auto_compaction_retention}, {"discovery-url", config.discovery},
-      {"discovery-proxy", config.discovery_proxy}, {"discovery-token", config.discovery_token},
-      {"discovery-endpoints", config.discovery_endpoints},
+      {"auto-compaction-retention", config.auto_compaction_retention},
+      {"discovery-url", WithoutPassword(config.discovery)},
+      {"discovery-proxy", WithoutPassword(config.discovery_proxy)},
+      {"discovery-token", config.discovery_token}, {"discovery-endpoints", config.discovery_endpoints},
       {"discovery-dial-timeout", config.discovery_dial_timeout},
       {"discovery-request-timeout", config.discovery_request_timeout},
       {"discovery-keepalive-time", config.discovery_keepalive_time},

@@ -46,14 +46,9 @@ absl::Status Batch::Delete(std::string key) {
 /// An attempt that timed out may be applied much later, and must not overwrite newer writes.
 void Batch::SetGuards() {
   request_.clear_compare();
-  if (!guards_) return;
-  for (const etcdserverpb::RequestOp& op : request_.success()) {
-    etcdserverpb::Compare& compare = *request_.add_compare();
-    compare.set_key(KeyOf(op));
-    compare.set_target(etcdserverpb::Compare::MOD);
-    compare.set_result(etcdserverpb::Compare::LESS);
-    compare.set_mod_revision(revision_ + 1);
-  }
+  if (!guards_ && spared_after_ == 0) return;
+  for (const etcdserverpb::RequestOp& op : request_.success())
+    *request_.add_compare() = UnchangedAfter(KeyOf(op), spared_after_ != 0 ? spared_after_ : revision_);
 }
 
 void Batch::NoteLatePuts(bool is_retried) {
@@ -136,6 +131,8 @@ absl::Status Batch::Flush() {
     revision_ = response->header().revision();
     answered_ = SystemClock().Now();
     is_written = response->succeeded();
+    if (!is_written && spared_after_ != 0)
+      return cli::ExitWith(cli::kExitError, "a key at the destination was changed in the meantime");
   }
   NoteLatePuts(is_retried);
   NoteLastPut();
@@ -143,6 +140,15 @@ absl::Status Batch::Flush() {
   request_.Clear();
   bytes_ = 0;
   return absl::OkStatus();
+}
+
+etcdserverpb::Compare UnchangedAfter(const std::string& key, int64_t revision) {
+  etcdserverpb::Compare compare;
+  compare.set_key(key);
+  compare.set_target(etcdserverpb::Compare::MOD);
+  compare.set_result(etcdserverpb::Compare::LESS);
+  compare.set_mod_revision(revision + 1);
+  return compare;
 }
 
 etcdserverpb::RangeRequest PrefixRange(const std::string& prefix) {

@@ -22,6 +22,9 @@ class Batch {
         time_limit_(time_limit),
         guards_(time_limit == cli::TimeLimit::kRetryForever) {}
 
+  /// Makes a flush fail instead of writing a key that was created or changed after `revision`.
+  void SpareChangesAfter(int64_t revision) { spared_after_ = revision; }
+
   absl::Status Put(std::string key, std::string value);
   absl::Status Delete(std::string key);
   /// Writes the pending operations. Also call this at the end.
@@ -48,6 +51,7 @@ class Batch {
   const size_t max_ops_;
   const cli::TimeLimit time_limit_;
   bool guards_;
+  int64_t spared_after_ = 0;  // 0: any key may be replaced
   // From the last response.
   uint64_t cluster_ = 0;
   int64_t revision_ = 0;
@@ -59,6 +63,9 @@ class Batch {
   size_t bytes_ = 0;
   uint64_t written_ = 0;
 };
+
+/// The condition that a key is missing, or was last written at `revision` or earlier.
+etcdserverpb::Compare UnchangedAfter(const std::string& key, int64_t revision);
 
 /// The range of all keys with a prefix.
 etcdserverpb::RangeRequest PrefixRange(const std::string& prefix);

@@ -8,10 +8,12 @@
 #include "base/status.h"
 #include "base/wire.h"
 #include "cmd/cli/ending.h"
+#include "cmd/cli/extra_words.h"
 #include "cmd/cli/progress.h"
 #include "cmd/kvorumctl/batch.h"
 #include "cmd/kvorumctl/command.h"
 #include "cmd/kvorumctl/metrics.h"
+#include "cmd/kvorumctl/process.h"
 #include "fmt/format.h"
 #include "fmt/ostream.h"
 
@@ -61,8 +63,9 @@ class Writers : public std::enable_shared_from_this<Writers> {
   Writers(cli::Connection& connection, Plan plan)
       : cluster_(connection.cluster()), plan_(std::move(plan)), random_(SystemEntropy()) {}
 
-  /// Returns when all is written.
+  /// Returns when all is written, or after an interrupt when no put is in flight.
   void Run() {
+    CatchInterrupts();
     cli::Progress progress("written", cli::Progress::Unit::kKeys);
     begin_ = SystemClock().Now();
     cluster_->loop().Post([self = shared_from_this()] {
@@ -92,7 +95,7 @@ class Writers : public std::enable_shared_from_this<Writers> {
  private:
   void Next() {
     const MonotonicTime now = cluster_->loop().clock().Now();
-    if (begun_ == plan_.count || now >= plan_.end) {
+    if (begun_ == plan_.count || now >= plan_.end || !CheckInterrupt().ok()) {
       if (--running_ == 0) ended_.Set(absl::OkStatus());
       return;
     }
@@ -152,7 +155,7 @@ absl::Status CheckIsEmpty(cli::Connection& connection, const std::string& prefix
                                    Quoted(prefix), prefix));
 }
 
-/// Deletes the test keys, and compacts and defragments on request.
+/// Deletes the test keys. Unless the run was interrupted, also compacts and defragments on request.
 absl::Status CleanUp(Session& session, const std::string& prefix) {
   const etcdserverpb::RangeRequest range = PrefixRange(prefix);
   etcdserverpb::DeleteRangeRequest request;
@@ -161,15 +164,15 @@ absl::Status CleanUp(Session& session, const std::string& prefix) {
   const auto deleted = session.Write<etcdserverpb::DeleteRangeResponse>("/etcdserverpb.KV/DeleteRange",
                                                                         request, cli::TimeLimit::kNoTimeout);
   if (!deleted.ok()) {
-    fmt::print(session.out, "FAIL: Cleanup failed during key deletion: ERROR({})\n",
-               std::string(deleted.status().message()));
-    return absl::OkStatus();
+    return cli::WithAdvice(deleted.status(),
+                           fmt::format("The test keys may remain under {}.", Quoted(prefix)));
   }
+  KVORUM_RETURN_IF_ERROR(CheckInterrupt());
   if (session.IsOn("auto-compact")) {
     etcdserverpb::CompactionRequest compaction;
     compaction.set_revision(deleted->header().revision());
     compaction.set_physical(true);
-    fmt::print(session.out, "Compacting with revision {}\n", compaction.revision());
+    cli::PrintNotice(fmt::format("Compacting with revision {}\n", compaction.revision()));
     KVORUM_RETURN_IF_ERROR(session
                                .Write<etcdserverpb::CompactionResponse>(
                                    "/etcdserverpb.KV/Compact", compaction, cli::TimeLimit::kNoTimeout)
@@ -179,7 +182,7 @@ absl::Status CleanUp(Session& session, const std::string& prefix) {
   if (!session.IsOn("auto-defrag")) return absl::OkStatus();
   KVORUM_ASSIGN_OR_RETURN(const cli::Settings* settings, session.Configure());
   for (const std::string& endpoint : settings->cluster.endpoints) {
-    fmt::print(session.out, "Defragmenting {}\n", Quoted(endpoint));
+    cli::PrintNotice(fmt::format("Defragmenting {}\n", Quoted(endpoint)));
     KVORUM_ASSIGN_OR_RETURN(const auto member, session.ConnectTo(endpoint));
     KVORUM_RETURN_IF_ERROR(member
                                ->Write<etcdserverpb::DefragmentResponse>(
@@ -201,6 +204,7 @@ bool PrintErrors(Session& session, const Writers& writers) {
 }
 
 absl::Status CheckPerformance(Session& session) {
+  KVORUM_RETURN_IF_ERROR(cli::RefuseExtraWords(session.arguments(), 0));
   KVORUM_ASSIGN_OR_RETURN(const Load* load, LoadOf(session));
   const std::string& prefix = session.Text("prefix");
   KVORUM_ASSIGN_OR_RETURN(cli::Connection * connection, session.Connect());
@@ -234,6 +238,7 @@ absl::Status CheckPerformance(Session& session) {
 }
 
 absl::Status CheckMemory(Session& session) {
+  KVORUM_RETURN_IF_ERROR(cli::RefuseExtraWords(session.arguments(), 0));
   KVORUM_ASSIGN_OR_RETURN(const Load* load, LoadOf(session));
   const std::string& prefix = session.Text("prefix");
   KVORUM_ASSIGN_OR_RETURN(cli::Connection * connection, session.Connect());
@@ -247,23 +252,22 @@ absl::Status CheckMemory(Session& session) {
     return cli::ExitWith(cli::kExitError, "", metrics.ok() ? "" : std::string(metrics.status().message()));
   };
   KVORUM_ASSIGN_OR_RETURN(const double before, memory("before"));
-  fmt::print(
-      session.out,
+  cli::PrintNotice(fmt::format(
       "Start data scale check for work load [{} key-value pairs, 1024 bytes per key-value, {} concurrent "
       "clients].\n",
-      load->keys, load->clients);
-  session.out.flush();
+      load->keys, load->clients));
   const auto writers = std::make_shared<Writers>(*connection, Writers::Plan{.prefix = prefix,
                                                                             .key_bytes = 512,
                                                                             .value_bytes = 512,
                                                                             .clients = load->clients,
                                                                             .count = load->keys});
   writers->Run();
-  KVORUM_ASSIGN_OR_RETURN(const double after, memory("after"));
+  const absl::StatusOr<double> after = memory("after");
   KVORUM_RETURN_IF_ERROR(CleanUp(session, prefix));
+  KVORUM_RETURN_IF_ERROR(after.status());
   if (PrintErrors(session, *writers)) return cli::ExitWith(cli::kExitError, "");
   fmt::print(session.out, "PASS: Approximate system memory used : {:.2f} MB.\n",
-             (after - before) / (1 << 20));
+             (*after - before) / (1 << 20));
   return absl::OkStatus();
 }
 

@@ -13,6 +13,7 @@
 #include "base/version.h"
 #include "cmd/cli/command_name.h"
 #include "cmd/cli/completion.h"
+#include "cmd/cli/extra_words.h"
 #include "cmd/cli/terminal.h"
 #include "cmd/kvorumctl/completion.h"
 #include "cmd/kvorumctl/help.h"
@@ -74,6 +75,7 @@ std::vector<Command> BuiltinCommands() {
 
 absl::Status RunBuiltin(const Command& command, const Arguments& arguments, std::string_view program,
                         std::ostream& out) {
+  if (command.usage.empty()) KVORUM_RETURN_IF_ERROR(cli::RefuseExtraWords(arguments, 0));
   if (command.name == "version") return Version(program, out);
   if (command.name == "options") {
     out << GlobalHelp();
@@ -187,10 +189,11 @@ absl::Status RunCommand(Words words, std::ostream& out, Logger& logger) {
   absl::Status status;
   if (found.command != nullptr) {
     status = ParseAndRun(*found.command, rest, program, out, logger);
-  } else if (const absl::Status flags = Arguments::Parse(AllFlags(), rest).status(); !flags.ok()) {
-    return cli::ExitWith(cli::kExitError, std::string(flags.message()),
+  } else if (const absl::StatusOr<Arguments> flags = Arguments::Parse(AllFlags(), rest); !flags.ok()) {
+    return cli::ExitWith(cli::kExitError, std::string(flags.status().message()),
                          fmt::format("Run '{} --help' for usage.", program));
   } else {
+    KVORUM_RETURN_IF_ERROR(cli::RefuseExtraWords(*flags, 0));  // after "--" or an empty command name
     out << (found.group.empty() ? Overview(program) : GroupHelp(program, found.group));
   }
   if (!out.flush()) status = OutputError();

@@ -1,3 +1,6 @@
+#include <set>
+
+#include "api/client/encryption.h"
 #include "base/status.h"
 #include "cmd/cli/contexts.h"
 #include "cmd/cli/readable.h"
@@ -53,8 +56,26 @@ bool PrintMetadataDifference(Session& session, const mvccpb::KeyValue& before,
   return true;
 }
 
-/// `with`: a context, or endpoints that are reached like the first cluster.
-absl::StatusOr<cli::Settings> SettingsOfOther(const std::string& with, cli::Settings first) {
+std::string AddressOf(const std::string& endpoint) {
+  const size_t scheme = endpoint.find("://");
+  const std::string address = scheme == std::string::npos ? endpoint : endpoint.substr(scheme + 3);
+  return address.substr(0, address.find_last_not_of('/') + 1);
+}
+
+/// Whether the cluster advertises each of the endpoints.
+bool AreMembersOf(cli::Connection& cluster, const std::vector<std::string>& endpoints) {
+  std::set<std::string> addresses;
+  const auto list = cluster.ListMembers().value_or(etcdserverpb::MemberListResponse());
+  for (const etcdserverpb::Member& member : list.members()) {
+    for (const std::string& url : member.clienturls()) addresses.insert(AddressOf(url));
+  }
+  return std::ranges::all_of(endpoints,
+                             [&](const std::string& one) { return addresses.contains(AddressOf(one)); });
+}
+
+/// `with`: a context, or endpoints. Those get the first cluster's TLS options, but only members of that
+/// cluster get its login.
+absl::StatusOr<cli::Settings> SettingsOfOther(const std::string& with, cli::Connection& first) {
   cli::Environment environment = cli::ProcessEnvironment();
   if (std::ranges::count(cli::Contexts(environment).Names(), with) != 0) {
     std::erase_if(environment, [](const std::string& line) { return line.starts_with("ETCDCTL_"); });
@@ -62,9 +83,16 @@ absl::StatusOr<cli::Settings> SettingsOfOther(const std::string& with, cli::Sett
     KVORUM_ASSIGN_OR_RETURN(const Arguments arguments, Arguments::Parse(cli::GlobalFlags(), words));
     return cli::ReadSettings(arguments, environment, NullLogger());
   }
-  first.cluster.endpoints = cli::EndpointsIn(with);
-  if (first.uses_context_login) first.cluster.user = first.cluster.password = first.cluster.token = "";
-  return first;
+  cli::Settings settings = first.settings();
+  client::ClusterOptions& other = settings.cluster;
+  other.endpoints = cli::EndpointsIn(with);
+  if (other.user.empty() && other.token.empty()) return settings;
+  const bool loses_tls = other.tls != nullptr && !client::CheckAllUseTls(other.endpoints).ok();
+  if (loses_tls || !AreMembersOf(first, other.endpoints)) {
+    cli::PrintNotice(fmt::format("Not logging in at {}. For a login there, give --with a context.\n", with));
+    other.user = other.password = other.token = "";
+  }
+  return settings;
 }
 
 absl::Status Diff(Session& session) {
@@ -75,8 +103,7 @@ absl::Status Diff(Session& session) {
   KVORUM_ASSIGN_OR_RETURN(cli::Connection * first, session.Connect());
   std::unique_ptr<cli::Connection> other;
   if (!others.empty()) {
-    KVORUM_ASSIGN_OR_RETURN(const cli::Settings settings,
-                            SettingsOfOther(session.Text("with"), first->settings()));
+    KVORUM_ASSIGN_OR_RETURN(const cli::Settings settings, SettingsOfOther(session.Text("with"), *first));
     KVORUM_ASSIGN_OR_RETURN(other, cli::Connection::Open(settings));
   }
   cli::Connection& second = other == nullptr ? *first : *other;

@@ -7,6 +7,7 @@
 #include "base/env.h"
 #include "base/prefix.h"
 #include "base/status.h"
+#include "cmd/cli/scratch_directory.h"
 #include "cmd/kvorumctl/batch.h"
 #include "cmd/kvorumctl/command.h"
 #include "cmd/kvorumctl/process.h"
@@ -25,16 +26,20 @@ void ExpectUnchanged(const std::string& key, int64_t revision, etcdserverpb::Txn
   compare->set_mod_revision(revision);
 }
 
-/// Creates a private file, and returns the path.
-absl::StatusOr<std::string> WriteTemporary(const std::string& text) {
+absl::Status WriteText(const std::string& path, const std::string& text) {
+  KVORUM_ASSIGN_OR_RETURN(const auto file, PosixEnv().OpenForWriting(path, Env::Create::kIfMissing));
+  KVORUM_RETURN_IF_ERROR(file->Append(text));
+  return file->Close();
+}
+
+/// Keeps an edit that could not be saved in a private file. Returns the path.
+absl::StatusOr<std::string> KeepEdit(const std::string& text) {
   std::error_code none;
   std::string path = std::filesystem::temp_directory_path(none) / "kvorumctl-edit-XXXXXX";
   const int descriptor = mkstemp(path.data());
   if (descriptor < 0) return absl::InternalError("cannot create " + path);
   close(descriptor);
-  KVORUM_ASSIGN_OR_RETURN(const auto file, PosixEnv().OpenForWriting(path, Env::Create::kTruncate));
-  KVORUM_RETURN_IF_ERROR(file->Append(text));
-  KVORUM_RETURN_IF_ERROR(file->Close());
+  KVORUM_RETURN_IF_ERROR(WriteText(path, text));
   return path;
 }
 
@@ -54,13 +59,16 @@ absl::Status Edit(Session& session) {
   KVORUM_ASSIGN_OR_RETURN(const auto found,
                           session.Read<etcdserverpb::RangeResponse>("/etcdserverpb.KV/Range", range));
   const std::string old = found.kvs().empty() ? "" : found.kvs(0).value();
-  KVORUM_ASSIGN_OR_RETURN(const std::string path, WriteTemporary(old));
+  // The directory also takes the editor's backup and swap files.
+  KVORUM_ASSIGN_OR_RETURN(const auto scratch, cli::ScratchDirectory::Make());
+  const std::string path = scratch->path() + "/value";
+  KVORUM_RETURN_IF_ERROR(WriteText(path, old));
   KVORUM_RETURN_IF_ERROR(RunProgram({"sh", "-c", Editor() + " \"$1\"", "sh", path}, {.with_input = true}));
   KVORUM_ASSIGN_OR_RETURN(std::string text, PosixEnv().ReadFile(path));
+  const std::string edited = text;
   // Editors add a final newline.
   if (!old.ends_with('\n') && text.ends_with('\n')) text.pop_back();
   if (text == old) {
-    PosixEnv().RemoveFile(path).IgnoreError();
     session.PrintResult("not changed", cli::JsonObject().Add("changed", false));
     return absl::OkStatus();
   }
@@ -73,12 +81,12 @@ absl::Status Edit(Session& session) {
   put->set_ignore_lease(!found.kvs().empty());
   const auto written = session.Write<etcdserverpb::TxnResponse>("/etcdserverpb.KV/Txn", txn);
   if (!written.ok() || !written->succeeded()) {
+    const absl::StatusOr<std::string> kept = KeepEdit(edited);
     return cli::ExitWith(cli::kExitError,
                          written.ok() ? "the key was changed in the meantime, so your edit was not saved"
                                       : std::string(written.status().message()),
-                         fmt::format("Your text is in {}", path));
+                         kept.ok() ? "Your text is in " + *kept : std::string(kept.status().message()));
   }
-  PosixEnv().RemoveFile(path).IgnoreError();
   session.PrintResult("OK", cli::JsonObject().Add("changed", true));
   return absl::OkStatus();
 }
@@ -100,6 +108,42 @@ etcdserverpb::RangeRequest SourceOf(Session& session, const std::string& from) {
   return range;
 }
 
+/// Whether a key at the destination has the lease of the source key.
+enum class Leases : uint8_t { kDropped, kKept };
+
+/// Fails if the command would change a key that exists. An equal key is no conflict, so that an interrupted
+/// command can be repeated. Returns the revision that was checked, or 0 with --overwrite.
+absl::StatusOr<int64_t> CheckDestination(Session& session, cli::Connection& connection, const Names& names,
+                                         Leases leases) {
+  if (session.IsOn("overwrite")) return 0;
+  client::PairReader sources = connection.ReadPairs(SourceOf(session, names.from));
+  KVORUM_ASSIGN_OR_RETURN(const mvccpb::KeyValue* source, sources.Next());
+  etcdserverpb::RangeRequest destination = SourceOf(session, names.to);
+  destination.set_revision(sources.revision());
+  client::PairReader existing = connection.ReadPairs(destination);
+  while (source != nullptr) {
+    KVORUM_ASSIGN_OR_RETURN(const mvccpb::KeyValue* pair, existing.Next());
+    if (pair == nullptr) break;
+    const std::string key = names.from + pair->key().substr(names.to.size());
+    while (source != nullptr && source->key() < key) {
+      KVORUM_ASSIGN_OR_RETURN(source, sources.Next());
+    }
+    if (source == nullptr || source->key() != key) continue;
+    if (pair->value() == source->value() && pair->lease() == (leases == Leases::kKept ? source->lease() : 0))
+      continue;
+    return cli::ExitWith(cli::kExitError, fmt::format("{} already exists", Quoted(pair->key())),
+                         "Nothing was changed. Add --overwrite to replace existing keys.");
+  }
+  return sources.revision();
+}
+
+client::PairReader ReadSources(Session& session, cli::Connection& connection, const Names& names,
+                               int64_t revision) {
+  etcdserverpb::RangeRequest range = SourceOf(session, names.from);
+  range.set_revision(revision);
+  return connection.ReadPairs(range);
+}
+
 absl::Status PrintCount(Session& session, const Names& names, const absl::Status& status, uint64_t count,
                         const char* done) {
   if (!status.ok()) {
@@ -116,15 +160,17 @@ absl::Status Copy(Session& session) {
   KVORUM_ASSIGN_OR_RETURN(cli::Connection * connection, session.Connect());
   KVORUM_ASSIGN_OR_RETURN(const int64_t max_ops, IntegerOf(session.arguments(), "max-txn-ops"));
   Batch batch(*connection, static_cast<size_t>(std::max<int64_t>(max_ops, 1)));
+  KVORUM_ASSIGN_OR_RETURN(const int64_t checked,
+                          CheckDestination(session, *connection, names, Leases::kDropped));
+  if (checked != 0) batch.SpareChangesAfter(checked);
   uint64_t leased = 0;
   CatchInterrupts();
-  absl::Status status = connection->ReadPairs(SourceOf(session, names.from))
-                            .ForEach([&](mvccpb::KeyValue& pair) -> absl::Status {
-                              KVORUM_RETURN_IF_ERROR(CheckInterrupt());
-                              if (pair.lease() != 0) ++leased;
-                              return batch.Put(names.to + pair.key().substr(names.from.size()),
-                                               std::move(*pair.mutable_value()));
-                            });
+  absl::Status status =
+      ReadSources(session, *connection, names, checked).ForEach([&](mvccpb::KeyValue& pair) -> absl::Status {
+        KVORUM_RETURN_IF_ERROR(CheckInterrupt());
+        if (pair.lease() != 0) ++leased;
+        return batch.Put(names.to + pair.key().substr(names.from.size()), std::move(*pair.mutable_value()));
+      });
   if (status.ok()) status = batch.Flush();
   if (leased > 0)
     cli::PrintNotice(Counted(leased, "key has a lease, but its copy has none\n",
@@ -141,28 +187,31 @@ absl::Status Move(Session& session) {
   if (names.from == names.to) return BadArguments("both names are the same");
   uint64_t moved = 0;
   KVORUM_ASSIGN_OR_RETURN(cli::Connection * connection, session.Connect());
+  KVORUM_ASSIGN_OR_RETURN(const int64_t checked,
+                          CheckDestination(session, *connection, names, Leases::kKept));
   CatchInterrupts();
   const absl::Status status =
-      connection->ReadPairs(SourceOf(session, names.from))
-          .ForEach([&](mvccpb::KeyValue& pair) -> absl::Status {
-            KVORUM_RETURN_IF_ERROR(CheckInterrupt());
-            etcdserverpb::TxnRequest txn;
-            ExpectUnchanged(pair.key(), pair.mod_revision(), &txn);
-            etcdserverpb::PutRequest* put = txn.add_success()->mutable_request_put();
-            put->set_key(names.to + pair.key().substr(names.from.size()));
-            put->set_value(pair.value());
-            put->set_lease(pair.lease());
-            txn.add_success()->mutable_request_delete_range()->set_key(pair.key());
-            KVORUM_ASSIGN_OR_RETURN(const auto response, connection->Write<etcdserverpb::TxnResponse>(
-                                                             "/etcdserverpb.KV/Txn", txn));
-            if (!response.succeeded()) {
-              return cli::ExitWith(
-                  cli::kExitError,
-                  fmt::format("{} was changed in the meantime, so it was not moved", Quoted(pair.key())));
-            }
-            ++moved;
-            return absl::OkStatus();
-          });
+      ReadSources(session, *connection, names, checked).ForEach([&](mvccpb::KeyValue& pair) -> absl::Status {
+        KVORUM_RETURN_IF_ERROR(CheckInterrupt());
+        etcdserverpb::TxnRequest txn;
+        ExpectUnchanged(pair.key(), pair.mod_revision(), &txn);
+        etcdserverpb::PutRequest* put = txn.add_success()->mutable_request_put();
+        put->set_key(names.to + pair.key().substr(names.from.size()));
+        if (checked != 0) *txn.add_compare() = UnchangedAfter(put->key(), checked);
+        put->set_value(pair.value());
+        put->set_lease(pair.lease());
+        txn.add_success()->mutable_request_delete_range()->set_key(pair.key());
+        KVORUM_ASSIGN_OR_RETURN(const auto response,
+                                connection->Write<etcdserverpb::TxnResponse>("/etcdserverpb.KV/Txn", txn));
+        if (!response.succeeded()) {
+          return cli::ExitWith(
+              cli::kExitError,
+              fmt::format("{} or its destination was changed in the meantime, so the key was not moved",
+                          Quoted(pair.key())));
+        }
+        ++moved;
+        return absl::OkStatus();
+      });
   return PrintCount(session, names, status, moved, "moved");
 }
 
@@ -170,6 +219,7 @@ absl::Status Move(Session& session) {
 
 std::vector<Command> EditCommands() {
   const CommandFlag prefix = {"prefix", "false", "All keys that begin with the name", true};
+  const CommandFlag overwrite = {"overwrite", "false", "Replace keys that exist at the destination", true};
   return {
       {.name = "edit",
        .usage = "KEY",
@@ -183,7 +233,7 @@ std::vector<Command> EditCommands() {
        .summary = "Copies a key, or all keys under a prefix",
        .example = "cp --prefix config/ backup/config/",
        .group = Group::kKeys,
-       .flags = {prefix, {"max-txn-ops", "128", "Maximum number of keys per transaction"}},
+       .flags = {prefix, overwrite, {"max-txn-ops", "128", "Maximum number of keys per transaction"}},
        .output = Output::kText,
        .run = &Copy},
       {.name = "mv",
@@ -191,7 +241,7 @@ std::vector<Command> EditCommands() {
        .summary = "Renames a key, or all keys under a prefix",
        .example = "mv --prefix config/ old/",
        .group = Group::kKeys,
-       .flags = {prefix},
+       .flags = {prefix, overwrite},
        .output = Output::kText,
        .run = &Move},
   };

@@ -6,6 +6,7 @@
 #include "base/clock.h"
 #include "base/go_json.h"
 #include "base/status.h"
+#include "cmd/cli/extra_words.h"
 #include "cmd/kvorumctl/cluster_view.h"
 #include "cmd/kvorumctl/command.h"
 #include "cmd/kvorumctl/endpoints.h"
@@ -150,6 +151,7 @@ void CompareHistories(Session& session, std::vector<Health>& all) {
 }
 
 absl::Status ShowHealth(Session& session) {
+  KVORUM_RETURN_IF_ERROR(cli::RefuseExtraWords(session.arguments(), 0));
   KVORUM_ASSIGN_OR_RETURN(const std::vector<std::string> endpoints, EndpointsOf(session));
   std::vector<Health> all =
       CallEach<Health>(endpoints, [&](const std::string& endpoint) { return HealthOf(session, endpoint); });
@@ -233,6 +235,7 @@ void PrintStatusFields(Session& session, const std::string& endpoint,
 }
 
 absl::Status ShowStatus(Session& session) {
+  KVORUM_RETURN_IF_ERROR(cli::RefuseExtraWords(session.arguments(), 0));
   using StatusAnswer = Answer<etcdserverpb::StatusResponse>;
   KVORUM_ASSIGN_OR_RETURN(const std::vector<std::string> endpoints, EndpointsOf(session));
   const std::vector<StatusAnswer> all =
@@ -265,6 +268,7 @@ absl::Status ShowStatus(Session& session) {
 }
 
 absl::Status ShowHash(Session& session) {
+  KVORUM_RETURN_IF_ERROR(cli::RefuseExtraWords(session.arguments(), 0));
   using HashAnswer = Answer<etcdserverpb::HashKVResponse>;
   KVORUM_ASSIGN_OR_RETURN(const int64_t revision, IntegerOf(session.arguments(), "rev"));
   KVORUM_ASSIGN_OR_RETURN(const std::vector<std::string> endpoints, EndpointsOf(session));

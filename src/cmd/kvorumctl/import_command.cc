@@ -79,21 +79,16 @@ void PrintLeaseNotices(const Importer& importer, bool dry_run) {
                                  dry_run ? Counted(importer.granted_leases(), "lease") + " would be"
                                          : Counted(importer.granted_leases(), "lease was", "leases were")));
   }
-  if (importer.counts().kept_leases > 0) {
-    cli::PrintNotice(fmt::format("{} existing lease; --ignore-leases makes keys permanent\n",
-                                 Counted(importer.counts().kept_leases, "key keeps its", "keys keep their")));
-  }
 }
 
 absl::Status Import(Session& session) {
   if (session.words().size() != 1) return BadArguments("import takes one file, or - for standard input");
   KVORUM_ASSIGN_OR_RETURN(const size_t max_ops, CountOf(session.arguments(), "max-txn-ops"));
-  KVORUM_ASSIGN_OR_RETURN(const cli::PairOptions options, PairOptionsOf(session));
   KVORUM_ASSIGN_OR_RETURN(cli::InputFile file, cli::InputFile::Open(session.words()[0]));
+  KVORUM_ASSIGN_OR_RETURN(const cli::PairOptions options, PairOptionsOf(session));
   KVORUM_ASSIGN_OR_RETURN(cli::Connection * connection, session.Connect());
   const bool dry_run = session.IsOn("dry-run");
-  Importer importer(session, *connection,
-                    {.max_ops = max_ops, .dry_run = dry_run, .ignore_leases = options.ignore_leases});
+  Importer importer(session, *connection, {.max_ops = max_ops, .dry_run = dry_run});
   const absl::Status status = WriteFile(file, options, importer);
   PrintLeaseNotices(importer, dry_run);
   const Importer::Counts& counts = importer.counts();

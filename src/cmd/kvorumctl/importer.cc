@@ -128,9 +128,8 @@ absl::Status Importer::TryFlush() {
   auto next_old = found.begin();
   for (const auto& [key, pair] : waiting_) {
     const mvccpb::KeyValue& old = *next_old++;
-    const bool names_lease = pair.lease != 0 || pair.ttl;
-    std::optional<int64_t> lease = options_.ignore_leases ? 0 : old.lease();
-    if (names_lease) {
+    std::optional<int64_t> lease = 0;
+    if (pair.lease != 0 || pair.ttl) {
       KVORUM_ASSIGN_OR_RETURN(lease, LeaseFor(pair));
     }
     if (!lease) {
@@ -140,7 +139,6 @@ absl::Status Importer::TryFlush() {
       ++counts.same;
     } else {
       ++counts.written;
-      if (!names_lease && *lease != 0) ++counts.kept_leases;
       const bool is_new = old.key().empty();
       if (options_.dry_run) {
         session_.PrintResult(fmt::format("{} {}", is_new ? "+" : "~", cli::ReadableKey(key)),

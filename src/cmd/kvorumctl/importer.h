@@ -17,15 +17,13 @@ class Importer {
   struct Options {
     size_t max_ops = 128;
     bool dry_run = false;
-    bool ignore_leases = false;
   };
   /// Counts acknowledged changes, or planned changes in a dry run.
   struct Counts {
     uint64_t written = 0;
     uint64_t same = 0;
-    uint64_t left_out = 0;     ///< their lease has ended
-    uint64_t kept_leases = 0;  ///< written keys that have a lease in the cluster, but not in the file
-    uint64_t uncertain = 0;    ///< keys in a failed request that may have been applied
+    uint64_t left_out = 0;   ///< their lease has ended
+    uint64_t uncertain = 0;  ///< keys in a failed request that may have been applied
   };
   Importer(Session& session, cli::Connection& to, Options options)
       : session_(session), to_(to), options_(options) {}

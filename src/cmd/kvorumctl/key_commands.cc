@@ -77,6 +77,11 @@ absl::Status Get(Session& session) {
   if (!session.Text("output").empty() && session.Text("write-out") != "simple" &&
       session.Text("write-out") != session.Text("output"))
     return BadArguments("--output and --write-out contradict each other");
+  if (const std::string& output = session.Text("output"); !output.empty()) {
+    if (session.IsOn("count-only")) return BadArguments("--count-only cannot be used with --output");
+    if (session.IsOn("print-value-only") && output != "raw")
+      return BadArguments("--print-value-only cannot be used with --output " + output);
+  }
   KVORUM_ASSIGN_OR_RETURN(cli::Connection * connection, session.Connect());
   const bool is_by_key = request.sort_target() == etcdserverpb::RangeRequest::KEY &&
                          request.sort_order() != etcdserverpb::RangeRequest::DESCEND;

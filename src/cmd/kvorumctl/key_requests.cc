@@ -12,6 +12,8 @@
 #include "base/prefix.h"
 #include "base/status.h"
 #include "cmd/cli/ending.h"
+#include "cmd/cli/extra_words.h"
+#include "cmd/cli/password.h"
 #include "cmd/kvorumctl/session.h"
 #include "fmt/format.h"
 
@@ -92,6 +94,7 @@ absl::Status SetRevisions(const Arguments& arguments, RangeRequest* request) {
 
 /// Reads all of standard input, up to the maximum size of a request.
 absl::StatusOr<std::string> ReadValue(const Arguments& arguments) {
+  cli::ReserveInputForData();
   const size_t max_bytes = cli::MaxRequestBytes(arguments, cli::ProcessEnvironment());
   std::string value;
   for (std::array<char, 64 << 10> piece{};
@@ -139,6 +142,7 @@ const std::vector<CommandFlag>& GetFlags() {
 }
 
 absl::StatusOr<RangeRequest> GetRequest(const Arguments& arguments) {
+  KVORUM_RETURN_IF_ERROR(cli::RefuseExtraWords(arguments, 2));
   if (arguments.rest().empty()) {
     return BadArguments("get command needs one argument as key and an optional argument as range_end");
   }
@@ -175,6 +179,7 @@ absl::StatusOr<etcdserverpb::PutRequest> PutRequest(const Arguments& arguments, 
       "put command needs 1 argument and input from stdin or 2 arguments";
   const std::vector<std::string>& words = arguments.rest();
   if (words.empty()) return BadArguments(kUsage);
+  KVORUM_RETURN_IF_ERROR(cli::RefuseExtraWords(arguments, 2));
   etcdserverpb::PutRequest request;
   request.set_key(words[0]);
   request.set_ignore_value(arguments.IsOn("ignore-value"));

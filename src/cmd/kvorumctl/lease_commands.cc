@@ -5,6 +5,7 @@
 #include "api/client/renewer.h"
 #include "base/status.h"
 #include "cmd/cli/ending.h"
+#include "cmd/cli/extra_words.h"
 #include "cmd/kvorumctl/command.h"
 #include "cmd/kvorumctl/go_json.h"
 #include "fmt/format.h"
@@ -115,6 +116,7 @@ absl::Status TimeToLive(Session& session) {
 }
 
 absl::Status List(Session& session) {
+  KVORUM_RETURN_IF_ERROR(cli::RefuseExtraWords(session.arguments(), 0));
   const auto response = session.Read<etcdserverpb::LeaseLeasesResponse>(
       "/etcdserverpb.Lease/LeaseLeases", etcdserverpb::LeaseLeasesRequest(), cli::TimeLimit::kNoTimeout);
   if (!response.ok()) return AsConnectionError(response.status());

@@ -3,6 +3,7 @@
 #include "absl/strings/str_join.h"
 #include "base/clock.h"
 #include "base/status.h"
+#include "cmd/cli/extra_words.h"
 #include "cmd/kvorumctl/command.h"
 #include "cmd/kvorumctl/endpoints.h"
 #include "cmd/kvorumctl/members.h"
@@ -81,6 +82,7 @@ absl::Status DefragmentMember(Session& session, cli::Connection* connection) {
 }
 
 absl::Status Defragment(Session& session) {
+  KVORUM_RETURN_IF_ERROR(cli::RefuseExtraWords(session.arguments(), 0));
   KVORUM_ASSIGN_OR_RETURN(const std::vector<std::string> endpoints, EndpointsOf(session));
   bool failed = false;
   // One after the other: a member serves nobody meanwhile.
@@ -133,6 +135,8 @@ absl::Status Downgrade(Session& session, DowngradeRequest::DowngradeAction actio
     if (session.words().size() > 1) return BadArguments("too many arguments");
     if (session.words()[0].empty()) return BadArguments("target version not provided");
     request.set_version(session.words()[0]);
+  } else {
+    KVORUM_RETURN_IF_ERROR(cli::RefuseExtraWords(session.arguments(), 0));
   }
   KVORUM_ASSIGN_OR_RETURN(const auto response, session.Write<etcdserverpb::DowngradeResponse>(
                                                    "/etcdserverpb.Maintenance/Downgrade", request));

@@ -5,6 +5,7 @@
 #include "absl/strings/str_split.h"
 #include "base/shell_word.h"
 #include "base/status.h"
+#include "cmd/cli/extra_words.h"
 #include "cmd/kvorumctl/command.h"
 #include "cmd/kvorumctl/go_json.h"
 #include "cmd/kvorumctl/key_requests.h"
@@ -107,6 +108,7 @@ absl::Status Promote(Session& session) {
 }
 
 absl::Status List(Session& session) {
+  KVORUM_RETURN_IF_ERROR(cli::RefuseExtraWords(session.arguments(), 0));
   KVORUM_ASSIGN_OR_RETURN(const bool serializable, IsSerializable(session.Text("consistency")));
   etcdserverpb::MemberListRequest request;
   request.set_linearizable(!serializable);

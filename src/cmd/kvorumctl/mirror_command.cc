@@ -4,11 +4,13 @@
 #include <map>
 
 #include "absl/cleanup/cleanup.h"
+#include "api/client/encryption.h"
 #include "api/client/watcher.h"
 #include "base/counted.h"
 #include "base/random.h"
 #include "base/status.h"
 #include "cmd/cli/ending.h"
+#include "cmd/cli/password.h"
 #include "cmd/cli/terminal.h"
 #include "cmd/kvorumctl/batch.h"
 #include "cmd/kvorumctl/command.h"
@@ -31,6 +33,8 @@ absl::StatusOr<std::unique_ptr<cli::Connection>> Destination(Session& session, c
   cluster.token.clear();
   cluster.user = session.Text("dest-user");
   cluster.password = session.Text("dest-password");
+  if (cluster.user.empty() && !cluster.password.empty())
+    return BadArguments("--dest-password needs --dest-user");
   if (const size_t colon = cluster.user.find(':'); cluster.password.empty() && colon != std::string::npos) {
     cluster.password = cluster.user.substr(colon + 1);
     cluster.user.resize(colon);
@@ -41,6 +45,8 @@ absl::StatusOr<std::unique_ptr<cli::Connection>> Destination(Session& session, c
   tls.cert_file = session.Text("dest-cert");
   tls.key_file = session.Text("dest-key");
   tls.trusted_ca_file = session.Text("dest-cacert");
+  if (tls.cert_file.empty() != tls.key_file.empty())
+    return BadArguments("--dest-cert and --dest-key must be given together");
   if (!tls.cert_file.empty() || !tls.trusted_ca_file.empty()) {
     absl::StatusOr<std::shared_ptr<const http::TlsContext>> context = http::TlsContext::ForClient(tls);
     if (!context.ok()) return BadArguments(std::string(context.status().message()));
@@ -48,6 +54,9 @@ absl::StatusOr<std::unique_ptr<cli::Connection>> Destination(Session& session, c
   } else if (!session.IsOn("dest-insecure-transport")) {
     cluster.tls = http::TlsContext::SystemClient();
   }
+  if (const absl::Status encrypted = client::CheckAllUseTls(cluster.endpoints);
+      cluster.tls && !encrypted.ok())
+    return BadArguments(std::string(encrypted.message()));
   return cli::Connection::Open(settings);
 }
 

@@ -49,8 +49,20 @@ sigset_t SetOf(const std::vector<int>& numbers) {
   return set;
 }
 
-std::atomic<bool> is_interrupted{false};
+std::atomic<int64_t> interrupted_at_ms{0};  // by the monotonic clock; 0: never
 std::atomic<bool> adopts_orphans{false};
+
+/// `timeout` signals the process and then its group, so only a later signal counts as a second request.
+void OnInterrupt(int number) {
+  constexpr int64_t kRepeatMs = 1000;
+  timespec time{};
+  clock_gettime(CLOCK_MONOTONIC, &time);
+  const int64_t now_ms = time.tv_sec * 1000 + time.tv_nsec / 1'000'000 + 1;
+  int64_t first_ms = 0;
+  if (interrupted_at_ms.compare_exchange_strong(first_ms, now_ms) || now_ms - first_ms < kRepeatMs) return;
+  signal(number, SIG_DFL);
+  raise(number);
+}
 
 /// Maps each parent to the running children.
 std::multimap<pid_t, pid_t> ProcessTree() {
@@ -156,13 +168,13 @@ void Signals::Handle(std::function<void(Signal)> on_signal) const {
 
 void CatchInterrupts() {
   struct sigaction action {};
-  action.sa_handler = [](int) { is_interrupted = true; };
-  action.sa_flags = static_cast<int>(SA_RESTART | SA_RESETHAND);
+  action.sa_handler = &OnInterrupt;
+  action.sa_flags = SA_RESTART;
   for (const int number : TerminationSignals()) sigaction(number, &action, nullptr);
 }
 
 absl::Status CheckInterrupt() {
-  return is_interrupted ? cli::ExitWith(cli::kExitInterrupted, "interrupted") : absl::OkStatus();
+  return interrupted_at_ms != 0 ? cli::ExitWith(cli::kExitInterrupted, "interrupted") : absl::OkStatus();
 }
 
 }  // namespace kvorum::ctl

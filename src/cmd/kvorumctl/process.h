@@ -41,7 +41,7 @@ class Signals {
 };
 
 /// Makes the first such signal fail CheckInterrupt instead of ending the process, so that a command can
-/// report partial progress.
+/// clean up or report partial progress. Another signal, at least a second later, ends the process.
 void CatchInterrupts();
 absl::Status CheckInterrupt();
 

@@ -3,6 +3,7 @@
 #include "absl/strings/ascii.h"
 #include "base/prefix.h"
 #include "base/status.h"
+#include "cmd/cli/extra_words.h"
 #include "cmd/kvorumctl/command.h"
 #include "cmd/kvorumctl/role_output.h"
 #include "fmt/format.h"
@@ -91,11 +92,14 @@ struct Range {
 
 /// KEY [END] with --prefix and --from-key. The empty key is the first one there is.
 absl::StatusOr<Range> RangeOf(Session& session, size_t first) {
+  KVORUM_RETURN_IF_ERROR(cli::RefuseExtraWords(session.arguments(), first + 2));
   const std::vector<std::string>& words = session.words();
   const bool prefix = session.IsOn("prefix");
   const bool from_key = session.IsOn("from-key");
   const std::string& key = words[first];
   if (prefix && from_key) return BadArguments("--from-key and --prefix flags are mutually exclusive");
+  if (key.empty() && words.size() > first + 1)
+    return BadArguments("unexpected endkey argument with an empty key");
   if (key.empty()) return Range{kOpenEnd, prefix || from_key ? kOpenEnd : ""};
   if (words.size() == first + 1) return Range{key, prefix ? PrefixEnd(key) : from_key ? kOpenEnd : ""};
   if (prefix) return BadArguments("unexpected endkey argument with --prefix flag");

@@ -6,6 +6,7 @@
 #include "api/client/watcher.h"
 #include "base/status.h"
 #include "cmd/cli/ending.h"
+#include "cmd/cli/extra_words.h"
 #include "cmd/cli/readable.h"
 #include "cmd/kvorumctl/batch.h"
 #include "cmd/kvorumctl/command.h"
@@ -140,6 +141,7 @@ void PrintLoads(Session& session, const Loads& loads, size_t count) {
 }
 
 absl::Status Top(Session& session) {
+  KVORUM_RETURN_IF_ERROR(cli::RefuseExtraWords(session.arguments(), 0));
   KVORUM_ASSIGN_OR_RETURN(const int64_t count, IntegerOf(session.arguments(), "count"));
   KVORUM_ASSIGN_OR_RETURN(const int64_t interval, IntegerOf(session.arguments(), "interval"));
   KVORUM_ASSIGN_OR_RETURN(const int64_t heaviest, IntegerOf(session.arguments(), "heaviest"));

@@ -2,6 +2,7 @@
 
 #include "absl/strings/strip.h"
 #include "base/status.h"
+#include "cmd/cli/password.h"
 #include "cmd/kvorumctl/command.h"
 #include "cmd/kvorumctl/key_output.h"
 #include "cmd/kvorumctl/txn_text.h"
@@ -51,11 +52,11 @@ void PrintFields(Session& session, const etcdserverpb::TxnResponse& response) {
 
 absl::Status Txn(Session& session) {
   if (!session.words().empty()) return BadArguments("txn command does not accept argument");
+  cli::ReserveInputForData();
   KVORUM_ASSIGN_OR_RETURN(const cli::Settings* settings, session.Configure());
   const size_t max_bytes = 4 * settings->cluster.max_send_bytes;  // each byte may be escaped
   const auto prompt = [&](const char* text) {
-    if (session.IsOn("interactive"))
-      session.out << text << std::endl;  // NOLINT(performance-avoid-endl): is read now
+    if (session.IsOn("interactive")) cli::PrintNotice(std::string(text) + "\n");
   };
   etcdserverpb::TxnRequest request;
   prompt("compares:");
@@ -64,6 +65,10 @@ absl::Status Txn(Session& session) {
   KVORUM_RETURN_IF_ERROR(ReadPart(&OperationFrom, request.mutable_success(), max_bytes));
   prompt("failure requests (get, put, del):");
   KVORUM_RETURN_IF_ERROR(ReadPart(&OperationFrom, request.mutable_failure(), max_bytes));
+  if (const std::vector<std::string> rest = cli::ReadLeftoverLines(); !rest.empty()) {
+    return cli::ExitWith(cli::kExitInvalidInput, "unexpected line after the transaction: " + Quoted(rest[0]),
+                         "A transaction has three parts, and each empty line ends one.");
+  }
   KVORUM_ASSIGN_OR_RETURN(
       const auto response,
       session.Write<etcdserverpb::TxnResponse>("/etcdserverpb.KV/Txn", request, cli::TimeLimit::kNoTimeout));

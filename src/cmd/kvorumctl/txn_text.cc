@@ -2,6 +2,7 @@
 
 #include <iterator>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
 #include "base/hex.h"
 #include "base/status.h"
@@ -39,6 +40,26 @@ size_t LiteralEnd(std::string_view text) {
   return 0;
 }
 
+/// Go's escapes are C's, except that \x has exactly two digits. Each escape is therefore decoded alone.
+std::optional<std::string> Unescape(std::string_view text) {
+  std::string value;
+  while (!text.empty()) {
+    // A piece is one escape, and the plain text up to the next one.
+    size_t end = text.find('\\', text[0] == '\\' ? 2 : 1);
+    if (text.starts_with("\\x") || text.starts_with("\\X")) {
+      end = 4;
+      if (text.size() < end || !absl::ascii_isxdigit(static_cast<unsigned char>(text[3])))
+        return std::nullopt;
+    }
+    const std::string piece(text.substr(0, end));
+    std::string bytes;
+    if (!absl::CUnescape(piece, &bytes)) return std::nullopt;
+    value += bytes;
+    text.remove_prefix(piece.size());
+  }
+  return value;
+}
+
 absl::Status SetTarget(std::string_view target, const std::string& value, std::string_view line,
                        Compare* compare) {
   const std::optional<int64_t> number = ParseDecimal(value);
@@ -72,12 +93,8 @@ std::optional<std::string> TakeQuoted(std::string_view* text) {
   const size_t end = LiteralEnd(*text);
   if (end == 0) return std::nullopt;
   const std::string_view inside = text->substr(1, end - 2);
-  std::string value(inside);
-  // Go's escapes are C's, except that \x has two digits.
-  if ((*text)[0] == '"' && !absl::CUnescape(absl::string_view(inside.data(), inside.size()), &value)) {
-    return std::nullopt;
-  }
-  text->remove_prefix(end);
+  std::optional<std::string> value = (*text)[0] == '"' ? Unescape(inside) : std::string(inside);
+  if (value) text->remove_prefix(end);
   return value;
 }
 
@@ -122,6 +139,12 @@ absl::StatusOr<Compare> CompareFrom(std::string_view line) {
     return Invalid(fmt::format("malformed comparison: {}; got {}({}) {} {}", line, target,
                                Quoted(key.value_or("")), sign, Quoted("")));
   }
+  SkipSpaces(&rest);
+  if (!rest.empty()) {
+    return cli::ExitWith(cli::kExitInvalidInput,
+                         fmt::format("unexpected text after the comparison: {}", rest),
+                         "Write each comparison on its own line. All comparisons must hold.");
+  }
   static constexpr std::pair<std::string_view, Compare::CompareResult> kSigns[] = {
       {"=", Compare::EQUAL}, {"!=", Compare::NOT_EQUAL}, {">", Compare::GREATER}, {"<", Compare::LESS}};
   const auto* result =
@@ -146,11 +169,14 @@ absl::StatusOr<etcdserverpb::RequestOp> OperationFrom(std::string_view line) {
                                           : is_put ? PutFlags()
                                                    : DeleteFlags(),
                                           std::span(words).subspan(1));
-  if (!arguments.ok() || (!is_get && !is_put && words[0] != "del")) {
+  if (!arguments.ok() || arguments->help() || (!is_get && !is_put && words[0] != "del")) {
     return Invalid(fmt::format("invalid txn request: {}", line));
   }
   etcdserverpb::RequestOp operation;
   if (is_get) {
+    for (const char* flag : {"output", "print-value-only", "stream"}) {
+      if (arguments->IsGiven(flag)) return Invalid(fmt::format("--{} cannot be used in a transaction", flag));
+    }
     KVORUM_ASSIGN_OR_RETURN(*operation.mutable_request_range(), GetRequest(*arguments));
   } else if (is_put) {
     KVORUM_ASSIGN_OR_RETURN(*operation.mutable_request_put(), PutRequest(*arguments, false));

@@ -17,6 +17,20 @@ TEST(KvorumctlTxnText, SplitsWordsAsEtcdctl) {
   for (const char* bad : {"put \"a", "put 'a", R"(put "\q")"}) EXPECT_FALSE(WordsOf(bad).ok()) << bad;
 }
 
+TEST(KvorumctlTxnText, AHexEscapeHasTwoDigits) {
+  EXPECT_THAT(*WordsOf(R"("id\x00a" "\\x41\x4142\101\u00e4f")"),
+              ElementsAre(std::string("id\0a", 4), "\\x41A42A\u00e4f"));
+  for (const char* bad : {R"("\x4")", R"("\x4g")", R"("\xg4")", R"("\x\x41")"})
+    EXPECT_FALSE(WordsOf(bad).ok()) << bad;
+}
+
+TEST(KvorumctlTxnText, RefusesLeftoverInput) {
+  EXPECT_THAT(cli::ErrorText(CompareFrom(R"(val("a") = "1" && val("b") = "2")").status()),
+              HasSubstr("its own line"));
+  for (const char* bad : {R"(put k {"port": 80})", "get a b c", "del k --help", "get k -o raw"})
+    EXPECT_FALSE(OperationFrom(bad).ok()) << bad;
+}
+
 TEST(KvorumctlTxnText, ReadsComparisons) {
   const auto revision = CompareFrom(R"(mod("key 1") > "12")");
   ASSERT_TRUE(revision.ok()) << revision.status();

@@ -2,6 +2,7 @@
 
 #include "absl/strings/ascii.h"
 #include "base/status.h"
+#include "cmd/cli/password.h"
 #include "cmd/cli/terminal.h"
 #include "cmd/kvorumctl/command.h"
 #include "cmd/kvorumctl/role_output.h"
@@ -68,11 +69,18 @@ absl::Status ShowAuth(Session& session) {
 /// Prompts twice, or with --interactive=false reads a line of standard input.
 absl::StatusOr<std::string> NewPassword(Session& session, const std::string& user) {
   if (!session.IsOn("interactive")) {
+    cli::ReserveInputForData();
     while (true) {
       KVORUM_ASSIGN_OR_RETURN(const std::optional<std::string> line,
                               cli::ReadInputLine(cli::kMaxPasswordBytes));
       const absl::string_view password = absl::StripAsciiWhitespace(line ? *line : absl::string_view());
-      if (!line || !password.empty()) return std::string(password);
+      if (line && password.empty()) continue;
+      // Scripts often send the password twice, as for the prompts.
+      for (const std::string& other : cli::ReadLeftoverLines()) {
+        if (other != password)
+          return cli::ExitWith(cli::kExitInvalidInput, "standard input has more lines than the new password");
+      }
+      return std::string(password);
     }
   }
   const auto ask = [&](const std::string& prompt) -> absl::StatusOr<std::string> {
@@ -96,7 +104,8 @@ absl::Status AddUser(Session& session) {
   request.mutable_options()->set_no_password(session.IsOn("no-password"));
   const size_t colon = word.find(':');
   if (session.IsOn("no-password")) {
-    // The user authenticates with a certificate.
+    if (!session.Text("new-user-password").empty())
+      return BadArguments("--no-password cannot be used with --new-user-password");
   } else if (!session.Text("new-user-password").empty()) {
     request.set_password(session.Text("new-user-password"));
   } else if (colon == std::string::npos) {

@@ -9,6 +9,8 @@
 #include "base/prefix.h"
 #include "base/status.h"
 #include "cmd/cli/ending.h"
+#include "cmd/cli/extra_words.h"
+#include "cmd/cli/password.h"
 #include "cmd/kvorumctl/command.h"
 #include "cmd/kvorumctl/go_json.h"
 #include "cmd/kvorumctl/process.h"
@@ -67,6 +69,8 @@ absl::StatusOr<WatchSpec> ParseWatchSpec(const Arguments& arguments) {
     if (!end.empty()) keys.push_back(end);
   }
   if (keys.empty()) return BadArguments(kBadNumber);
+  if (keys.size() > 2)
+    return cli::WithAdvice(cli::RefuseExtraWords(arguments, 2), "Put -- before a program to run.");
 
   etcdserverpb::WatchCreateRequest& request = spec.request;
   request.set_key(keys[0]);
@@ -118,12 +122,12 @@ void PrintFields(Session& session, const WatchResponse& response) {
 
 absl::Status RunForEach(const std::vector<std::string>& program, const WatchResponse& response) {
   for (const mvccpb::Event& event : response.events()) {
-    const absl::Status ended = RunProgram(
-        program, {.variables = {fmt::format("ETCD_WATCH_REVISION={}", response.header().revision()),
-                                fmt::format("ETCD_WATCH_EVENT_TYPE=\"{}\"",
-                                            mvccpb::Event::EventType_Name(event.type())),
-                                "ETCD_WATCH_KEY=" + Quoted(event.kv().key()),
-                                "ETCD_WATCH_VALUE=" + Quoted(event.kv().value())}});
+    const absl::Status ended =
+        RunProgram(program, {.variables = {fmt::format("ETCD_WATCH_REVISION={}", event.kv().mod_revision()),
+                                           fmt::format("ETCD_WATCH_EVENT_TYPE=\"{}\"",
+                                                       mvccpb::Event::EventType_Name(event.type())),
+                                           "ETCD_WATCH_KEY=" + Quoted(event.kv().key()),
+                                           "ETCD_WATCH_VALUE=" + Quoted(event.kv().value())}});
     if (ended.ok()) continue;
     std::vector<std::string> words;
     for (const std::string& word : program) words.push_back(Quoted(word));
@@ -215,6 +219,12 @@ absl::Status Interact(Session& session, cli::Connection& connection) {
 
 absl::Status Watch(Session& session) {
   if (session.IsOn("interactive")) {
+    KVORUM_RETURN_IF_ERROR(cli::RefuseExtraWords(session.arguments(), 0));
+    for (const CommandFlag& flag : Flags()) {
+      if (flag.name != "interactive" && session.arguments().IsGiven(flag.name))
+        return BadArguments(fmt::format("with --interactive, put --{} on each `watch` line", flag.name));
+    }
+    cli::ReserveInputForData();
     KVORUM_ASSIGN_OR_RETURN(cli::Connection * connection, session.Connect());
     return Interact(session, *connection);
   }

@@ -7,7 +7,6 @@ kvorum_library(cmd_kvorumutl COLD
     loss_report.cc
     run.cc
     reading.cc
-    scratch_directory.cc
   USES base settings config cmd_cli cmd_setup snap backend bbolt mvcc cluster archive bootstrap restore
   TESTS
     commands_test.cc

@@ -16,6 +16,7 @@
 #include "cmd/cli/completion.h"
 #include "cmd/cli/ending.h"
 #include "cmd/cli/exit.h"
+#include "cmd/cli/extra_words.h"
 #include "cmd/cli/json_object.h"
 #include "cmd/cli/output.h"
 #include "cmd/cli/settings.h"
@@ -358,6 +359,8 @@ int CompletionCommand(const Arguments& arguments, const Context& with) {
 }
 
 int MigrateCommand(const Arguments& arguments, const Context& with) {
+  if (const absl::Status extra = cli::RefuseExtraWords(arguments, 0); !extra.ok())
+    return Fail(with, cli::OneLineText(extra), cli::kExitBadArguments);
   bootstrap::MigrateOptions options;
   options.data_dir = arguments.Text("data-dir");
   if (options.data_dir.empty()) return Fail(with, "required flag(s) \"data-dir\" not set", cli::kExitError);
@@ -390,7 +393,9 @@ int SetupCommand(const Arguments& arguments, const Context& with) {
   return 0;
 }
 
-int VersionCommand(const Arguments& /*arguments*/, const Context& with) {
+int VersionCommand(const Arguments& arguments, const Context& with) {
+  if (const absl::Status extra = cli::RefuseExtraWords(arguments, 0); !extra.ok())
+    return Fail(with, cli::OneLineText(extra), cli::kExitBadArguments);
   with.out << "etcdutl version: " << kApiVersion << '\n'
            << "API version: " << kApiVersion.substr(0, kApiVersion.rfind('.')) << '\n'
            << "Kvorum version: " << kKvorumVersion << '\n';

@@ -14,8 +14,8 @@
 #include "base/status.h"
 #include "cmd/cli/pair_text.h"
 #include "cmd/cli/readable.h"
+#include "cmd/cli/scratch_directory.h"
 #include "cmd/cli/terminal.h"
-#include "cmd/kvorumutl/scratch_directory.h"
 #include "fmt/format.h"
 #include "store/mvcc/record_format.h"
 
@@ -35,7 +35,7 @@ using Use = absl::FunctionRef<absl::Status(backend::ReadView&, const restore::Re
 absl::Status WithDatabase(
     const Source& source, const restore::RebuildOptions& wanted, const Context& context,
     absl::FunctionRef<absl::Status(backend::Backend&, const restore::RebuiltPoint&)> use) {
-  KVORUM_ASSIGN_OR_RETURN(const auto directory, ScratchDirectory::Make());
+  KVORUM_ASSIGN_OR_RETURN(const auto directory, cli::ScratchDirectory::Make());
   return restore::RebuildPoint(source, wanted, directory->path() + "/backend",
                                {.env = context.env, .logger = context.logger}, use);
 }

@@ -2,6 +2,7 @@
 #include <ostream>
 #include <set>
 
+#include "base/url_password.h"
 #include "cmd/cli/command_name.h"
 #include "cmd/cli/completion.h"
 #include "cmd/cli/exit.h"
@@ -105,6 +106,12 @@ int RunCommand(std::span<const std::string> words, const Context& context) {
   if (!arguments.ok()) {
     context.error << cli::ErrorText(arguments.status());
     return cli::kExitError;
+  }
+  const bool has_archive = std::ranges::count(command->flags, "archive", &CommandFlag::name) != 0;
+  if ((!arguments->rest().empty() && HasUrlPassword(arguments->rest()[0])) ||
+      (has_archive && HasUrlPassword(arguments->Text("archive")))) {
+    context.error << "Error: " << kUrlPasswordError << '\n';
+    return cli::kExitBadArguments;
   }
   if (const absl::Status lmdb = backend::CheckLmdbVersion(); !lmdb.ok()) {
     context.error << cli::ErrorText(lmdb);

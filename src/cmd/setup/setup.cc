@@ -123,17 +123,24 @@ absl::StatusOr<MemberConfig> PlanConfig(const Folder& folder, const Request& req
 }
 
 /// The administrator's context, with any flags that the administrator has added. A context of this name is
-/// replaced only if its CA file is the folder's, is a copy of the folder's, or has moved away.
+/// replaced only if its CA file has the folder's CA, or has moved away and the context names one of
+/// `known_machines`. Those are the machines of earlier runs, so a new cluster never takes over a context.
 absl::StatusOr<cli::Contexts::Flags> PlanContext(const Request& request, Env& env,
-                                                 const cli::Contexts& contexts) {
+                                                 const cli::Contexts& contexts,
+                                                 const std::vector<std::string>& known_machines) {
   const Folder folder(&env, request.absolute_folder);
   cli::Contexts::Flags flags;
   if (std::ranges::count(contexts.Names(), request.name) != 0) {
     KVORUM_ASSIGN_OR_RETURN(flags, contexts.Read(request.name));
     const std::string& ca_file = flags["cacert"];
     const absl::StatusOr<std::string> ca = env.ReadFile(ca_file);
-    const bool is_ours = !ca_file.empty() &&
-                         (ca.ok() ? *ca == folder.Read(kCaFile).value_or("") : absl::IsNotFound(ca.status()));
+    const std::vector<std::string> endpoints = cli::EndpointsIn(flags["endpoints"]);
+    const bool names_machine = std::ranges::any_of(known_machines, [&](const std::string& machine) {
+      return std::ranges::count(endpoints, ClientEndpoints({machine})) != 0;
+    });
+    const bool is_ours =
+        !ca_file.empty() && !known_machines.empty() &&
+        (ca.ok() ? *ca == folder.Read(kCaFile).value_or("") : absl::IsNotFound(ca.status()) && names_machine);
     if (!is_ours)
       return absl::FailedPreconditionError(
           fmt::format("the context {0} belongs to another cluster: choose a folder with another name, or run "
@@ -275,7 +282,13 @@ absl::StatusOr<Outcome> SetUp(const Request& request, Env& env, const cli::Conte
   // These checks come before the lock, so that a mistyped --out creates nothing.
   KVORUM_ASSIGN_OR_RETURN(bool is_in_use, IsInUse(folder));
   KVORUM_RETURN_IF_ERROR(PlanConfig(folder, request, is_in_use).status());
-  KVORUM_ASSIGN_OR_RETURN(cli::Contexts::Flags context, PlanContext(request, env, contexts));
+  std::vector<std::string> known_machines;
+  if (is_in_use) {
+    KVORUM_ASSIGN_OR_RETURN(const std::string text, folder.Read(kConfigFile));
+    KVORUM_ASSIGN_OR_RETURN(const MemberConfig earlier, MemberConfig::Parse(text));
+    known_machines = earlier.machines();
+  }
+  KVORUM_ASSIGN_OR_RETURN(cli::Contexts::Flags context, PlanContext(request, env, contexts, known_machines));
 
   KVORUM_RETURN_IF_ERROR(folder.Lock());
   KVORUM_ASSIGN_OR_RETURN(is_in_use, IsInUse(folder));

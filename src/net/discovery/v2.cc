@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/status.h"
+#include "base/url_password.h"
 #include "fmt/format.h"
 #include "net/discovery/keys_answer.h"
 #include "net/http/url.h"
@@ -37,7 +38,7 @@ absl::StatusOr<std::string> ProxyUrl(const std::string& proxy) {
   const std::string url =
       proxy.starts_with("http") && http::ParseHttpUrl(proxy).ok() ? proxy : "http://" + proxy;
   if (http::ParseHttpUrl(url).ok()) return url;
-  return absl::InvalidArgumentError(fmt::format("invalid proxy address \"{}\": {}", proxy,
+  return absl::InvalidArgumentError(fmt::format("invalid proxy address \"{}\": {}", WithoutPassword(proxy),
                                                 std::string(http::ParseHttpUrl(proxy).status().message())));
 }
 

@@ -1,5 +1,6 @@
 #include "net/http/url.h"
 
+#include "base/url_password.h"
 #include "fmt/format.h"
 #include "net/http/text.h"
 
@@ -8,7 +9,7 @@ namespace kvorum::http {
 namespace {
 
 absl::Status Bad(std::string_view url, std::string_view why) {
-  return absl::InvalidArgumentError(fmt::format("parse \"{}\": {}", url, why));
+  return absl::InvalidArgumentError(fmt::format("parse \"{}\": {}", WithoutPassword(url), why));
 }
 
 /// REQUIRES: `path` is behind "unix://" or "unixs://"
@@ -70,6 +71,7 @@ absl::StatusOr<HttpUrl> ParseHttpUrl(std::string_view url, std::string_view belo
   if (!authority.empty() && authority != ":") {
     uint64_t port = 0;
     if (!authority.starts_with(':') || !ParseDecimal(authority.substr(1), &port) || port > 65535) {
+      if (WithoutPassword(url) != url) return Bad(url, "user information is not allowed");
       return Bad(url, fmt::format("invalid port \"{}\" after host", authority));
     }
     parsed.port = authority.substr(1);

@@ -71,8 +71,9 @@ def test_leases_are_carried_or_named():
         lease = tool.run("lease", "grant", "600").split()[1]
         tool.run("put", "node", "weight=1", "--lease", lease)
         exported, dumped = tool.run("export"), tool.run("get", "node", "-w", "json")
-        assert "1 key keeps its existing lease" in tool.run("import", "-", text=lines([("node", "weight=2")]))
+        assert "wrote 1 key" in tool.run("import", "-", text=lines([("node", "weight=1")]))
         tool.run("lease", "revoke", lease)
+        assert tool.run("del", "node") == "1\n", "a key without a lease in the file is permanent"
         assert not stored(tool)
         assert "--ignore-leases" in tool.run("import", "-", text=dumped, status=3)
         assert "1 is left out" in tool.run("import", "-", text=tool.run("export", "--rev", "2")) and not stored(tool)

@@ -161,6 +161,11 @@ def test_the_context_of_another_cluster_is_kept(admin):
     assert "belongs to another cluster" in admin.refused("b", out="staging/site")
     (admin.home / "moved").mkdir()
     admin.site.rename(admin.home / "moved/site")
+    assert "belongs to another cluster" in admin.refused("a"), "a new CA at the old path"
+    admin.environment["XDG_CONFIG_HOME"] = str(admin.home / "another administrator")
+    admin.setup("b", out="staging/site")
+    del admin.environment["XDG_CONFIG_HOME"]
+    assert "belongs to another cluster" in admin.refused(out="staging/site")
     admin.setup(out="moved/site/")
     assert "moved/site/root.key" in (admin.home / ".config/kvorum/contexts/site.yaml").read_text()
 

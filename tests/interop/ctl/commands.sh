@@ -39,7 +39,8 @@ run etcdctl elect chief
 run etcdctl elect -l chief me
 run etcdctl get --prefix held
 run etcdctl get --prefix chief
-run etcdctl watch a --rev 2 -- sh -c 'env | grep ETCD_WATCH | sort; exit 4'
+# The revision differs on purpose: etcdctl passes that of the response.
+run etcdctl watch a --rev 2 -- sh -c 'env | grep ETCD_WATCH | grep -v REVISION | sort; exit 4'
 run env ETCDCTL_WATCH_KEY=a etcdctl watch --rev 2 -- sh -c 'exit 1'
 run env ETCDCTL_WATCH_KEY=a etcdctl watch b
 run env ETCDCTL_WATCH_RANGE_END=a etcdctl watch b

@@ -8,7 +8,7 @@
 
 #include "absl/status/statusor.h"
 
-namespace kvorum::utl {
+namespace kvorum::cli {
 
 /// A private directory under $TMPDIR, for data that includes secrets. The destructor removes the directory.
 /// If this process is killed, a child process does.
@@ -29,4 +29,4 @@ class ScratchDirectory {
   pid_t cleaner_ = -1;
 };
 
-}  // namespace kvorum::utl
+}  // namespace kvorum::cli

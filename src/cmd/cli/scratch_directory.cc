@@ -1,4 +1,4 @@
-#include "cmd/kvorumutl/scratch_directory.h"
+#include "cmd/cli/scratch_directory.h"
 
 #include <fcntl.h>
 #include <sys/wait.h>
@@ -12,7 +12,7 @@
 #include "base/env.h"
 #include "fmt/format.h"
 
-namespace kvorum::utl {
+namespace kvorum::cli {
 namespace {
 
 [[noreturn]] void CleanAfter(const std::array<int, 2>& pipe, const std::string& path) {
@@ -34,7 +34,7 @@ namespace {
 absl::StatusOr<std::unique_ptr<ScratchDirectory>> ScratchDirectory::Make() {
   const char* const temporary = std::getenv("TMPDIR");
   std::string path =
-      fmt::format("{}/kvorumutl-XXXXXX", temporary == nullptr || *temporary == 0 ? "/tmp" : temporary);
+      fmt::format("{}/kvorum-XXXXXX", temporary == nullptr || *temporary == 0 ? "/tmp" : temporary);
   if (mkdtemp(path.data()) == nullptr)
     return absl::InternalError(fmt::format("cannot create {}: set TMPDIR to a writable directory", path));
   std::unique_ptr<ScratchDirectory> made(new ScratchDirectory(path));
@@ -55,4 +55,4 @@ ScratchDirectory::~ScratchDirectory() {
   if (pipe_ >= 0) close(pipe_);
 }
 
-}  // namespace kvorum::utl
+}  // namespace kvorum::cli
