@@ -14,7 +14,7 @@ class ForceFlagTest : public ::testing::Test {
   ForceFlagTest() {
     options_.data_dir = "data";
     options_.wal.env = &env_;
-    EXPECT_TRUE(env_.CreateDirectories("data/member").ok());
+    EXPECT_TRUE(env_.CreateDirectories("data/member", 0700).ok());
     Change([](IdentityRecord& record) {
       record = {.stage = IdentityRecord::Stage::kMember, .id = MemberId(1), .history = {.value = 5}};
     });
