@@ -1,6 +1,7 @@
 #include <openssl/err.h>
 #include <openssl/x509.h>
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -24,12 +25,18 @@ using StorePtr = std::unique_ptr<X509_STORE, FreeWith<X509_STORE_free>>;
 using ContextPtr = std::unique_ptr<X509_STORE_CTX, FreeWith<X509_STORE_CTX_free>>;
 void FreeList(STACK_OF(X509) * list) { sk_X509_free(list); }
 
-bool IsSignedBy(X509* certificate, const std::vector<X509Ptr>& others) {
-  for (const X509Ptr& other : others) {
-    EVP_PKEY* const key = X509_get0_pubkey(other.get());
-    if (key != nullptr && X509_verify(certificate, key) == 1) return true;
+/// Whether the leaf is the trusted CA, or a path of signatures leads from that CA to the leaf.
+bool HasPathToTrustedCa(const std::vector<X509Ptr>& certificates) {
+  std::vector<X509*> reached = {certificates[0].get()};
+  for (size_t signer = 0; signer < reached.size(); ++signer) {
+    if (X509_cmp(reached[signer], certificates[1].get()) == 0) return true;
+    EVP_PKEY* const key = X509_get0_pubkey(reached[signer]);
+    for (const X509Ptr& next : certificates) {
+      if (key != nullptr && std::ranges::count(reached, next.get()) == 0 && X509_verify(next.get(), key) == 1)
+        reached.push_back(next.get());
+    }
   }
-  return X509_cmp(certificate, others.front().get()) == 0;
+  return false;
 }
 
 void Check(const std::vector<X509Ptr>& certificates, CertificateOf side) {
@@ -43,7 +50,7 @@ void Check(const std::vector<X509Ptr>& certificates, CertificateOf side) {
       VerifyCertificate(context.get(), side, side == CertificateOf::kServer ? "localhost" : "");
   KVORUM_CHECK((refusal.error == X509_V_OK) == refusal.why.empty(), "{}", refusal.why);
   if (refusal.why.empty())
-    KVORUM_CHECK(IsSignedBy(certificates[1].get(), certificates), "nobody vouches for it");
+    KVORUM_CHECK(HasPathToTrustedCa(certificates), "accepted a certificate without a path to the trusted CA");
 }
 
 void Read(std::string_view text) {
