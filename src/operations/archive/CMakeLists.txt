@@ -2,7 +2,7 @@ kvorum_library(archive COLD
   SRCS
     moments.cc
     format/base_backup.cc format/catalog.cc format/codec.cc format/condition.cc format/encryption.cc format/link.cc
-    format/log_object.cc format/pack.cc format/timeline.cc
+    format/log_object.cc format/pack.cc format/redaction.cc format/timeline.cc
     target/directory_target.cc target/timeout_target.cc target/s3_target.cc target/target.cc
     reader/rewind.cc reader/find_point.cc reader/log_reader.cc reader/rebuild.cc reader/uncertain_v2_writes.cc reader/verify.cc
     writer/archive_state.cc writer/archiver.cc writer/own_log.cc writer/own_timeline.cc writer/recent_log.cc

@@ -4,6 +4,7 @@
 
 #include "base/crc32c.h"
 #include "fmt/format.h"
+#include "operations/archive/format/redaction.h"
 #include "store/apply/log_clock.h"
 
 namespace kvorum::archive {
@@ -36,7 +37,9 @@ kvorumpb::LogLink MessageOf(const Link& link) {
 HistoryMatch Compare(const Link& a, const Link& b) {
   if (a.term != 0 && b.term != 0 && a.term != b.term) return HistoryMatch::kDifferent;
   if (a.witness == 0 || b.witness == 0) return HistoryMatch::kUnknown;
-  return a.witness == b.witness && a.digest == b.digest ? HistoryMatch::kSame : HistoryMatch::kDifferent;
+  const bool has_same_digest =
+      a.digest == b.digest || a.unredacted_digest == b.digest || b.unredacted_digest == a.digest;
+  return a.witness == b.witness && has_same_digest ? HistoryMatch::kSame : HistoryMatch::kDifferent;
 }
 
 void Chain::Add(raft::EntryType type, raft::Term term, std::string_view data) {
@@ -45,6 +48,8 @@ void Chain::Add(raft::EntryType type, raft::Term term, std::string_view data) {
     link_.witness = link_.index + 1;
   } else if (link().witness != 0) {
     link_.digest = Digest(link_.digest, type, term.value(), data);
+    if (link_.unredacted_digest)
+      link_.unredacted_digest = Digest(*link_.unredacted_digest, type, term.value(), data);
   }
   apply::LogClock clock{.term = link_.term, .unix_seconds = link_.unix_seconds};
   clock.Advance(term, type, data);
@@ -59,8 +64,11 @@ void Chain::Add(std::span<const raft::Entry> entries) {
 }
 
 const Link& Chain::link() {
-  if (!witness_.empty())
-    link_.digest = Digest(0, raft::EntryType::kNormal, link_.term, std::exchange(witness_, {}));
+  if (witness_.empty()) return link_;
+  const std::optional<std::string> redacted = Redacted(raft::EntryType::kNormal, witness_);
+  const uint32_t original = Digest(0, raft::EntryType::kNormal, link_.term, std::exchange(witness_, {}));
+  link_.digest = redacted ? Digest(0, raft::EntryType::kNormal, link_.term, *redacted) : original;
+  link_.unredacted_digest = link_.digest == original ? std::nullopt : std::optional(original);
   return link_;
 }
 

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <string_view>
 
@@ -19,6 +20,9 @@ struct Link {
   uint64_t witness = 0;      ///< the index of the last request; 0: not known
   uint32_t digest = 0;       ///< checksum of the entries from the witness on
   int64_t unix_seconds = 0;  ///< from apply::LogClock; not part of the identity
+  /// `digest` covers the redacted witness. If that has lost a password, this is the digest of the original,
+  /// as archives up to release 1.1.0 have it. Never stored.
+  std::optional<uint32_t> unredacted_digest{};
 
   bool operator==(const Link&) const = default;
 };

@@ -1,5 +1,6 @@
 #include "operations/archive/format/log_object.h"
 
+#include <map>
 #include <utility>
 
 #include "base/check.h"
@@ -7,10 +8,37 @@
 #include "base/wire.h"
 #include "consensus/raft/codec.h"
 #include "operations/archive/format/pack.h"
+#include "operations/archive/format/redaction.h"
 #include "proto/archive.pb.h"
 #include "store/apply/log_clock.h"
 
 namespace kvorum::archive {
+namespace {
+
+/// Copies the chunk only if an entry has a credential.
+std::shared_ptr<const LogChunk> WithoutCredentials(std::shared_ptr<const LogChunk> chunk) {
+  std::map<uint64_t, std::string> redacted;  // by index
+  uint64_t index = chunk->first;
+  chunk->ForEach(chunk->last, [&](raft::EntryType type, raft::Term /*term*/, std::string_view data) {
+    if (std::optional<std::string> clean = Redacted(type, data)) redacted[index] = *std::move(clean);
+    ++index;
+  });
+  if (redacted.empty()) return chunk;
+  auto copy = std::make_shared<LogChunk>();
+  index = chunk->first;
+  chunk->ForEach(chunk->last, [&](raft::EntryType type, raft::Term term, std::string_view data) {
+    raft::Entry entry;
+    entry.type = type;
+    entry.term = term;
+    entry.index = raft::Index(index++);
+    const auto clean = redacted.find(entry.index.value());
+    if (!data.empty()) entry.data = Bytes::Copy(clean == redacted.end() ? data : clean->second);
+    copy->Append(entry);
+  });
+  return copy;
+}
+
+}  // namespace
 
 Link LogPart::LinkAt(uint64_t index) const {
   const uint64_t before = entries.front().index.value() - 1;
@@ -69,6 +97,7 @@ Chunks ToChunks(std::span<const raft::Entry> entries) {
 
 EncodedLog Continue(Tip* tip, Chunks chunks, int64_t revision) {
   KVORUM_CHECK(!chunks.empty() && chunks.front()->first == tip->link.index + 1, "no entry follows");
+  for (std::shared_ptr<const LogChunk>& chunk : chunks) chunk = WithoutCredentials(std::move(chunk));
   EncodedLog log{.chunks = std::move(chunks), .marks = {}, .previous = tip->link};
   Chain chain(tip->link);
   Position at = tip->at;

@@ -62,8 +62,8 @@ struct EncodedLog {
   std::vector<Position> marks;  ///< as LogPart's
   std::optional<Link> previous;
 };
-/// Encodes the entries that follow `*tip`, with the times from their stamps. Advances `*tip` to the last
-/// entry, at which the store has `revision`. REQUIRES: `chunks` is not empty
+/// Encodes the entries that follow `*tip`, with the times from their stamps and without credentials. Advances
+/// `*tip` to the last entry, at which the store has `revision`. REQUIRES: `chunks` is not empty
 EncodedLog Continue(Tip* tip, Chunks chunks, int64_t revision);
 
 /// Returns the content of the object for `log`. REQUIRES: `log` is not empty
