@@ -17,9 +17,8 @@ COPY --from=build /files/bin/ /usr/bin/
 COPY --from=build /files/share/doc/kvorum/sbom.cdx.json /usr/share/doc/kvorum/
 COPY --from=build /files/share/doc/kvorum/licenses/ /usr/share/doc/kvorum/licenses/
 
-# Flags and ETCD_ variables override these settings.
+# Flags and ETCD_ variables override these settings. A published port needs --listen-client-urls http://0.0.0.0:2379.
 ENV KVORUM_DEFAULT_DATA_DIR=/var/lib/kvorum \
-    KVORUM_DEFAULT_LISTEN_CLIENT_URLS=http://0.0.0.0:2379 \
     KVORUM_DEFAULT_ADVERTISE_CLIENT_URLS=http://127.0.0.1:2379
 VOLUME /var/lib/kvorum
 EXPOSE 2379 2380

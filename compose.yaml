@@ -14,7 +14,9 @@ x-cluster: &cluster
   ETCD_JOIN: http://m1:2380,http://m2:2380,http://m3:2380
   # The peer ports are not published. Between machines, use a join secret or TLS instead (docs/guide/cluster.md).
   ETCD_JOIN_TRUST_NETWORK: "true"
-  # Off by default on a port that is not local. Here the ports are published only on 127.0.0.1.
+  # Anybody who reaches these ports has full access, so they are published only on 127.0.0.1.
+  ETCD_LISTEN_CLIENT_URLS: http://0.0.0.0:2379
+  # Off by default on a port that is not local.
   ETCD_CONSOLE: "true"
 
 services:

@@ -33,11 +33,9 @@ retry kvorumctl endpoint health
 destroy m1 m2 m3
 
 # The same cluster with static bootstrap, and with a revoked client certificate.
-printf '[ca]\ndefault_ca = this\n[this]\ndatabase = revoked.txt\ndefault_md = sha256\n' > crl.cnf
-touch revoked.txt
-openssl ca -config crl.cnf -cert ca/ca.pem -keyfile ca/ca.key -revoke ca/clients/stolen.pem
-openssl ca -config crl.cnf -cert ca/ca.pem -keyfile ca/ca.key -gencrl -crldays 365 -out crl.pem
-start_with_tls --client-crl-file crl.pem \
+cp ca/clients/stolen.{pem,key} .
+kvorumutl setup --out ca --revoke stolen > /dev/null
+start_with_tls --client-crl-file ca/crl.pem \
   --initial-cluster m1=https://127.0.0.1:2380,m2=https://127.0.0.2:2380,m3=https://127.0.0.3:2380
 retry kvorumctl endpoint health
 # prints:  is healthy
@@ -48,7 +46,7 @@ curl -sw '\n' --cacert ca/ca.pem --cert ca/clients/client.pem --key ca/clients/c
 # prints: {"health":"true"
 curl -s --cacert ca/ca.pem https://127.0.0.1:2379/health || echo "refused: no certificate"
 # prints: refused: no certificate
-curl -s --cacert ca/ca.pem --cert ca/clients/stolen.pem --key ca/clients/stolen.key https://127.0.0.1:2379/health || echo "refused: revoked"
+curl -s --cacert ca/ca.pem --cert stolen.pem --key stolen.key https://127.0.0.1:2379/health || echo "refused: revoked"
 # prints: refused: revoked
 curl -s --cacert peer-ca/ca.pem --cert ca/clients/client.pem --key ca/clients/client.key https://127.0.0.1:2380/version ||
   echo "refused: a client is not a peer"

@@ -295,7 +295,7 @@ groups:
           manual: See "The archive is behind" in share/doc/kvorum/manual/guide/troubleshooting.md
 
       - alert: KvorumProblem
-        expr: kvorum_problem_severity{code=~"few-voters|flag-differs|plaintext-peers|members-apart|member-starting|member-not-voting|database-fragmented|v2-open|files-kept|shadow-promoted|setting-ignored|tls-files-rejected"} >= 2
+        expr: kvorum_problem_severity{code=~"few-voters|flag-differs|plaintext-peers|members-apart|member-starting|member-not-voting|database-fragmented|dictionaries-kept|files-kept|shadow-promoted|setting-ignored|tls-files-rejected"} >= 2
         for: 1h
         labels: { severity: warning, source: problems }
         annotations:

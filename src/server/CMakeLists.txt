@@ -2,6 +2,7 @@ kvorum_library(server COLD
   SRCS
     apis.cc
     certificate_metrics.cc
+    cluster_origin.cc
     initial_cluster.cc
     joining.cc
     listeners.cc

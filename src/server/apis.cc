@@ -11,6 +11,7 @@
 #include "base/config/flag_table.h"
 #include "node/peer/calls.h"
 #include "node/peer/peer_handler.h"
+#include "server/cluster_origin.h"
 #include "server/settings.h"
 
 namespace kvorum::server {
@@ -41,6 +42,16 @@ Handlers Apis::handlers() const {
           .peer = peer_handler_.get()};
 }
 
+void Apis::Start() {
+  reporter_->Start();
+  if (config_.is_shadow()) return;
+  const bool began_on_etcd = SettleOrigin(member_, config_.data_dir);
+  serves_v2_.store(config_.v2_requested || !began_on_etcd);
+  if (config_.enable_v2 && !serves_v2_.load())
+    KVORUM_LOG(*parts_.logger, kInfo,
+               "the v2 API is off, because this cluster began on etcd; --enable-v2 turns it on");
+}
+
 void Apis::AddGrpc() {
   api_v3::ServicesOptions options;
   options.member = &member_;
@@ -68,11 +79,6 @@ void Apis::AddGrpc() {
     };
   }
   options.archive = config_.archive;
-  if (config_.enable_v2) {
-    open_keys_warning_.emplace(&member_, parts_.platform->threads().background, parts_.logger,
-                               parts_.metrics);
-    options.v2_open = [this] { return open_keys_warning_->applies(); };
-  }
   if (config_.is_shadow())
     options.shadow_record = [this] { return parts_.assembly->self_repair().EncodeShadowRecord(); };
   options.report_members = [this](int64_t since, absl::AnyInvocable<void(std::string)> done) {
@@ -98,8 +104,7 @@ void Apis::AddHttp() {
   admin.metrics = parts_.metrics;
   admin.set_log_level = [logger = parts_.logger](LogLevel level) { logger->SetLevel(level); };
   admin.check_root = services_->NewRootCheck(api_v3::Confirmation::kNone);
-  admin.cors = config_.cors;
-  admin.host_whitelist = config_.host_whitelist;
+  admin.access = AccessOptions(config_);
   admin.command_line = parts_.arguments;
   if (config_.enable_grpc_gateway) {
     // Twice the message limit allows for JSON's base64 and field names.
@@ -116,15 +121,16 @@ void Apis::AddHttp() {
     }
   }
   if (config_.enable_v2) {
-    v2_handler_ =
-        api_v2::NewHandler({.member = &member_,
-                            .stats = &parts_.platform->transport().stats(),
-                            .password_executor = &password_executor_,
-                            .logger = parts_.logger,
-                            .metrics = parts_.metrics,
-                            .discovery_scheme = DiscoveryScheme(config_),
-                            .check_v3_root = services_->NewRootCheck(api_v3::Confirmation::kAlways)});
+    v2_handler_ = api_v2::NewHandler({.member = &member_,
+                                      .stats = &parts_.platform->transport().stats(),
+                                      .password_executor = &password_executor_,
+                                      .logger = parts_.logger,
+                                      .metrics = parts_.metrics,
+                                      .discovery_scheme = DiscoveryScheme(config_),
+                                      .check_v3_root = services_->NewRootCheck(api_v3::Confirmation::kAlways),
+                                      .check_v3_root_locally = admin.check_root});
     admin.v2 = v2_handler_.get();
+    admin.serves_v2 = &serves_v2_;
   }
   client_handler_ = api_admin::NewClientHandler(admin);
   metrics_handler_ = api_admin::NewMetricsHandler(admin);

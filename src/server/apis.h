@@ -1,12 +1,12 @@
 #pragma once
 
+#include <atomic>
 #include <memory>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "api/console/reporter.h"
-#include "api/v2/open_keys_warning.h"
 #include "api/v3/older_clients.h"
 #include "api/v3/services.h"
 #include "base/config/config.h"
@@ -39,8 +39,8 @@ class Apis {
   explicit Apis(Parts parts);
 
   Handlers handlers() const;
-  /// Call this when the member is ready.
-  void Start() { reporter_->Start(); }
+  /// Call this when the member is ready, before clients are served.
+  void Start();
   /// Thread-safe.
   void SetServing(bool serving) { grpc_health_->SetServing(serving); }
   /// Joins the threads that post to the I/O loops. REQUIRES: no more client requests arrive
@@ -58,7 +58,7 @@ class Apis {
   member::Member& member_;
 
   // Each field may use the fields above.
-  std::optional<api_v2::OpenKeysWarning> open_keys_warning_;
+  std::atomic<bool> serves_v2_{config_.v2_requested};
   std::optional<api_v3::OlderClients> older_clients_;
   std::unique_ptr<api_v3::Services> services_;
   std::optional<console::Reporter> reporter_;

@@ -7,6 +7,7 @@
 
 #include "api/gateway/transcoder.h"
 #include "base/status.h"
+#include "net/http/browser.h"
 #include "net/http/client/client.h"
 #include "net/http/connection_limit.h"
 #include "net/http/not_serving.h"
@@ -114,7 +115,8 @@ Listeners::Listeners(const config::Config& config, const ProcessTls& tls, http::
           config.older_clients ? &SendClientElsewhere<api_gateway::ErrorFields::kAlsoOlder>
                                : &SendClientElsewhere<api_gateway::ErrorFields::kCurrent>)),
       metrics_(std::make_unique<http::LateHandler>()),
-      peer_(std::make_unique<http::LateHandler>()) {}
+      peer_(std::make_unique<http::LateHandler>()),
+      peer_without_browsers_(http::NewBrowserFilter(peer_.get())) {}
 
 Listeners::~Listeners() = default;
 
@@ -134,7 +136,7 @@ Listeners::Group Listeners::MakeGroup(const std::vector<config::Url>& urls, std:
   options.tls = peer ? tls_.peers.server : tls_.clients.server;
   if (peer) {
     options.name = "peer endpoint";
-    options.handler = peer_.get();
+    options.handler = peer_without_browsers_.get();
     options.header_timeout = peer::kSilenceLimit;
     options.idle_timeout = peer::kSilenceLimit;
     options.handshake_timeout = http::kSharedHandshakeTimeout;

@@ -92,6 +92,8 @@ class Listeners {
   std::unique_ptr<http::LateHandler> client_;
   std::unique_ptr<http::LateHandler> metrics_;
   std::unique_ptr<http::LateHandler> peer_;
+  /// Without TLS or a join secret, a page could otherwise send Raft messages under a rebound host name.
+  std::unique_ptr<http::Handler> peer_without_browsers_;
   Handlers handlers_;
   std::vector<Group> inner_;    // peers, metrics
   std::vector<Group> clients_;  // gRPC and HTTP

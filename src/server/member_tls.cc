@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/config/protection.h"
 #include "base/status.h"
 #include "fmt/format.h"
 #include "server/self_signed_certificate.h"
@@ -243,25 +244,8 @@ void WarnOfPlainUrls(const config::Config& config, const ProcessTls& tls, Logger
   }
 }
 
-bool EncryptsBySecret(const config::Config& config) {
-  return !config.join_secret_file.empty() && config.peer_cert_file.empty() && !config.peer_auto_tls &&
-         config.peer_trusted_ca_file.empty() && !HasSecure(config.listen_peer_urls) &&
-         !HasSecure(config.initial_advertise_peer_urls);
-}
-
-void WarnOfUnguardedPeerPort(const config::Config& config, Logger& logger) {
-  const bool requires_certificate = !config.peer_trusted_ca_file.empty() &&
-                                    std::ranges::all_of(config.listen_peer_urls, &config::Url::IsSecure);
-  if (config.join_secret_file.empty() || EncryptsBySecret(config) || requires_certificate) return;
-  KVORUM_LOG(logger, kWarn,
-             "anyone who can reach the peer port can act as a member: when peer certificates are "
-             "configured, --join-secret-file only controls who may join. Use https with "
-             "--peer-trusted-ca-file, or remove the peer certificates");
-}
-
 absl::Status AddSecretTls(const config::Config& config, const std::vector<std::string>& secrets,
                           Logger* logger, ProcessTls& tls) {
-  WarnOfUnguardedPeerPort(config, *logger);
   if (!EncryptsBySecret(config)) return absl::OkStatus();
   tls.peers_need_tls = std::make_shared<std::atomic<bool>>(false);
   const http::TlsOptions options{

@@ -37,12 +37,8 @@ ProcessTls CheckProcessTls(const config::Config& config, bool is_proxy, Logger* 
                            std::vector<absl::Status>& errors);
 /// Logs the URLs for which certificates are configured in vain.
 void WarnOfPlainUrls(const config::Config& config, const ProcessTls& tls, Logger& logger);
-/// Logs a join secret that does not protect the peer port.
-void WarnOfUnguardedPeerPort(const config::Config& config, Logger& logger);
 
-/// It has a join secret, and no certificates for its peers.
-bool EncryptsBySecret(const config::Config& config);
-/// If so, gives `tls.peers` contexts of these secrets, for the same URLs of http.
+/// If config::EncryptsBySecret, gives `tls.peers` contexts of these secrets, for the same URLs of http.
 absl::Status AddSecretTls(const config::Config& config, const std::vector<std::string>& secrets,
                           Logger* logger, ProcessTls& tls);
 /// Whether peers that speak plainly are refused from now on. REQUIRES: EncryptsBySecret

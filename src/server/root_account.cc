@@ -12,6 +12,7 @@
 #include "node/member/old_password.h"
 #include "proto/rpc.pb.h"
 #include "store/auth/bcrypt.h"
+#include "store/auth/root_passwords.h"
 
 namespace kvorum::server {
 
@@ -89,13 +90,26 @@ std::optional<RootAccount::Step> RootAccount::NextStep() const {
     request.set_role(root);
     return Step{kAuthUserGrantRole, request.SerializeAsString(), "granting the role"};
   }
+  // Each hash is remembered before it can be replaced.
+  if (const std::optional<auth::Permission> permission = auth::PermissionToRememberRootHash(store)) {
+    etcdserverpb::AuthRoleGrantPermissionRequest request;
+    request.set_name(root);
+    request.mutable_perm()->set_key(permission->key);
+    return Step{kAuthRoleGrantPermission, request.SerializeAsString(), "remembering the password's hash"};
+  }
+  const auto matches = [this](const std::string& hash) { return auth::PasswordMatches(password_, hash); };
   if (user->no_password.value_or(false)) {
     KVORUM_LOG(logger_, kWarn,
                "--root-password-file cannot set a password: the root user was created without one, and "
                "authenticates only by certificate");
-  } else if (!auth::PasswordMatches(password_, user->password)) {
-    return Step{kAuthUserChangePassword, with_password(etcdserverpb::AuthUserChangePasswordRequest()),
-                "changing the password"};
+  } else if (!matches(user->password)) {
+    if (std::ranges::none_of(auth::RememberedRootHashes(store), matches)) {
+      return Step{kAuthUserChangePassword, with_password(etcdserverpb::AuthUserChangePasswordRequest()),
+                  "changing the password"};
+    }
+    KVORUM_LOG(logger_, kWarn,
+               "--root-password-file has an earlier password of root, which stays invalid: put the current "
+               "password or a new one into the file");
   }
   return store.enabled() ? std::nullopt : std::optional(Step{kAuthEnable, "", "turning authentication on"});
 }

@@ -14,8 +14,8 @@ namespace kvorum::server {
 /// Empty without --root-password-file. Errors: InvalidArgument, with the flag and the file.
 absl::StatusOr<std::string> ReadRootPassword(const config::Config& config);
 
-/// Ensures that root has the password, and that authentication is enabled. Each step first checks what is
-/// missing, so several members may do this at once, and any may crash meanwhile.
+/// Ensures that root has the password, unless that was replaced, and that authentication is enabled. Each
+/// step first checks what is missing, so several members may do this at once, and any may crash meanwhile.
 class RootAccount {
  public:
   /// Borrows the pointers.

@@ -178,8 +178,8 @@ void Server::Start(absl::AnyInvocable<void()> ready) {
   if (has_served) platform_.threads().maintenance->Post([this] { AwaitLeader(0); });
   auto serve = [this, ready = std::move(ready)]() mutable {
     WarnOfPeerUrls();
-    listeners_.StartClients();
     apis_->Start();
+    listeners_.StartClients();
     ready();
   };
   auto secure = [this, serve = std::move(serve)]() mutable {

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <filesystem>
 
+#include "base/config/protection.h"
 #include "base/memory_limit.h"
 #include "base/random.h"
 #include "base/status.h"
@@ -186,6 +187,12 @@ wal::Options WalOptions(const config::Config& config, Logger* logger, metrics::R
   options.logger = logger;
   options.metrics = metrics;
   options.unsafe_no_fsync = config.unsafe_no_fsync;
+  return options;
+}
+
+api_admin::AccessRules::Options AccessOptions(const config::Config& config) {
+  api_admin::AccessRules::Options options{.cors = config.cors, .host_whitelist = config.host_whitelist};
+  for (const config::Url& url : config.advertise_client_urls) options.own_hosts.push_back(url.Hostname());
   return options;
 }
 

@@ -4,6 +4,7 @@
 #include <memory>
 
 #include "absl/status/statusor.h"
+#include "api/admin/access.h"
 #include "base/config/config.h"
 #include "base/memory_budget.h"
 #include "net/admission/admission.h"
@@ -40,5 +41,7 @@ template <typename T>
 T OrDefault(T value, T fallback) {
   return value == T{} ? fallback : value;
 }
+
+api_admin::AccessRules::Options AccessOptions(const config::Config& config);
 
 }  // namespace kvorum::server

@@ -157,12 +157,12 @@ def without_what_changes(answer):
 
 def answers_of(proxy_kind, members, mode):
     """What a fresh cluster answers through a proxy, while it lives and when it is dead."""
-    with Cluster([members], ["--enable-v2"]) as cluster:
+    with Cluster([members], ["--enable-v2", "--cors=*"]) as cluster:
         cluster.start()
         # The members' choice of a version is a write too, and takes an index.
         wait_until(lambda: "not_decided" not in raw(cluster.members[0], "GET", "/version", None)[2], "a version is chosen")
         assert v2(cluster.members[0]).put("/a", "0").status == 201
-        with Proxy(proxy_kind, cluster, mode=mode) as proxy:
+        with Proxy(proxy_kind, cluster, ["--cors=*"], mode) as proxy:
             answers = [without_what_changes(raw(proxy, *request)) for request in REQUESTS]
             assert v2(cluster.members[0]).put("/w", "0").status == 201  # nobody has an old index
             cluster.members[0].kill()

@@ -468,7 +468,8 @@ def what_does_not_fit_is_refused():
         says(f"open {missing}: no such file or directory", f"--cert-file={missing}", pair[1], *peer_pair)
         says("tls: private key does not match public key", pair[0], f"--key-file={other}", *peer_pair)
         says(f"open {missing}: no such file or directory", *pair, f"--trusted-ca-file={missing}", *peer_pair)
-        says(f"open {missing}: no such file or directory", *pair, *peer_pair, f"--peer-crl-file={missing}")
+        says(f"open {missing}: no such file or directory", *pair, *peer_pair, f"--peer-trusted-ca-file={cluster.authority.file}",
+             f"--peer-crl-file={missing}")
         says(f"ClientKeyFile and ClientCertFile must both be present or both absent: key: , cert: {cert}]", *pair,
              *peer_pair, f"--client-cert-file={cert}")
         says(f"ClientKeyFile and ClientCertFile must both be present or both absent: key: {key}, cert: ]", *pair,

@@ -99,7 +99,7 @@ def members_find_each_other_by_secure_records():
 
 def without_an_authority_the_domain_is_what_counts():
     """Members that the system's authorities vouch for have the domain in their certificates."""
-    with NamedCluster(KVORUM3, (), ("--peer-client-cert-auth",)) as cluster, Dns(cluster.records()) as dns:
+    with NamedCluster(KVORUM3, (), ("--peer-client-cert-auth", "--peer-cert-allowed-hostname=d.test")) as cluster, Dns(cluster.records()) as dns:
         trust = {"SSL_CERT_FILE": cluster.authority.file}
         for member in cluster.members:
             names = f"DNS:{member.name}.d.test"

@@ -131,6 +131,12 @@ def rights(read=None, write=None):
     return {"kv": {key: value for key, value in (("read", read), ("write", write)) if value is not None}}
 
 
+def open_to_guests(pair):
+    """Without a role guest, enabling auth creates one: etcd's has all permissions, and Kvorum's has none."""
+    pair.ask("PUT", "/v2/auth/roles/guest", role("guest", permissions=rights(["/*"], [])))
+    pair.ask("PUT", "/v2/auth/roles/guest", role("guest", grant=rights([], ["/*"])))
+
+
 def users_and_roles_are_etcds():
     with Pair() as pair:
         begin = pair.index()
@@ -180,6 +186,7 @@ def enabled_auth_lets_the_same_pass():
         pair.ask("PUT", "/v2/auth/roles/dir", role("dir", permissions=rights(["/d/*", "/one"], ["/d/*"])))
         pair.ask("PUT", "/v2/auth/users/u", user("u", password="pw", roles=["gone", "dir"]))
         pair.ask("PUT", "/v2/auth/users/plain", user("plain", password="pw"))
+        open_to_guests(pair)
         for enabled in (False, True):
             if enabled:
                 pair.ask("PUT", "/v2/auth/enable")
@@ -240,6 +247,7 @@ def any_sequence_has_the_same_answers():
 
     statuses = {}
     with Pair() as pair:
+        open_to_guests(pair)
         root_password = "none"
         for _ in range(300):
             credentials = chosen.choice([None] + [f"{name}:{password}" for name in names for password in ("p", "q")])
@@ -254,7 +262,7 @@ def any_sequence_has_the_same_answers():
                 answer = pair.ask(chosen.choice(["GET", "PUT", "DELETE"]), "/v2/auth/enable", credentials=credentials)
             else:
                 name = chosen.choice(names if family == "users" else roles)
-                method = chosen.choice(["GET", "PUT", "PUT", "PUT", "DELETE"])
+                method = chosen.choice(["GET", "PUT", "PUT", "PUT", "GET" if name == "guest" else "DELETE"])
                 body = (body_for_user if family == "users" else body_for_role)(name) if method == "PUT" else None
                 path = f"/v2/auth/{family}/{name if chosen.random() < 0.9 else ''}"
                 answer = pair.ask(method, path, body, credentials=credentials)
@@ -387,6 +395,7 @@ def auth_is_one_in_a_cluster_with_etcd():
         change(0, "PUT", "roles/r", role("r", permissions=rights(["/a/*"], ["/a/*"])))
         change(1, "PUT", "users/theirs", user("theirs", password="pässwörd", roles=["r"]))
         change(0, "PUT", "users/ours", user("ours", password="geheimniß", roles=["r"]))
+        change(0, "PUT", "roles/guest", role("guest", permissions=rights(["/*"], ["/*"])))
         change(0, "PUT", "enable")
         everywhere(200, "GET", "/v2/auth/users", "root:rootpw")
         everywhere(401, "GET", "/v2/auth/users")

@@ -334,7 +334,7 @@ HEADERS = ("content-type", "allow", "x-content-type-options", "location", "acces
 
 
 def test_pages_are_alike() -> None:
-    with Pair() as pair:
+    with Pair("--cors=*") as pair:
         for alarm in (0, 9, 1, 2):
             for member in (pair.etcd, pair.kvorum):  # one at a time, because etcd reports an arbitrary one of several
                 for past in (9, 1):

@@ -35,7 +35,7 @@ Server::Kind Subject() {
 
 class V2Difference : public testing::Test {
  protected:
-  const std::vector<std::string> flags_{"--enable-v2"};
+  const std::vector<std::string> flags_{"--enable-v2", "--cors=*"};
   const Server reference_{Server::Kind::kEtcd, flags_};
   const Server subject_{Subject(), flags_};
   Player player_{&reference_, &subject_};

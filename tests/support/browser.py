@@ -91,7 +91,7 @@ class Browser:
 
 
 @contextlib.contextmanager
-def browser(member: cluster.Member) -> Iterator[Browser]:
+def browser(member: cluster.Member, *extra_flags: str) -> Iterator[Browser]:
     assert webdriver, f"{sys.executable} has no Selenium: run scripts/install --clients, and use /usr/bin/python3"
     folder = tempfile.mkdtemp(prefix="kvorum-browser-")
     options = webdriver.ChromeOptions()
@@ -99,7 +99,7 @@ def browser(member: cluster.Member) -> Iterator[Browser]:
     options.set_capability("goog:loggingPrefs", {"browser": "ALL"})
     flags = ["--headless", "--disable-gpu", "--disable-quic", "--no-first-run", "--disable-background-networking",
              "--disable-component-update", "--disable-sync", "--hide-scrollbars", "--lang=en", "--window-size=1440,900",
-             f"--user-data-dir={folder}"]
+             f"--user-data-dir={folder}", *extra_flags]
     if os.geteuid() == 0:
         flags.append("--no-sandbox")
     for flag in flags:

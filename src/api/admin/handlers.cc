@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/version.h"
 #include "fmt/format.h"
+#include "net/http/browser.h"
 #include "net/http/path.h"
 #include "net/http/redirect.h"
 #include "node/member/observation.h"
@@ -108,7 +109,7 @@ class ClientPages final : public http::Handler {
 
   std::unique_ptr<http::RequestSink> Start(const http::Request& request,
                                            http::ResponseWriter& writer) override {
-    if (options_.v2 != nullptr && IsV2(request.path)) return options_.v2->Start(request, writer);
+    if (ServesV2() && IsV2(request.path)) return options_.v2->Start(request, writer);
     std::string decoded;
     const std::optional<std::string_view> path = http::DecodePath(request.path, &decoded);
     if (!path || !path->starts_with('/')) {
@@ -118,7 +119,7 @@ class ClientPages final : public http::Handler {
     const bool is_clean = http::IsCleanPath(*path);
     const std::string clean = is_clean ? std::string() : http::CleanPath(*path);
     // The v2 API decodes paths itself, and has redirects of its own.
-    if (options_.v2 != nullptr && IsV2(is_clean ? *path : clean)) return options_.v2->Start(request, writer);
+    if (ServesV2() && IsV2(is_clean ? *path : clean)) return options_.v2->Start(request, writer);
     if (!is_clean) {
       http::RedirectTo(307, clean, request, writer);
       return std::make_unique<Exchange>();
@@ -144,7 +145,7 @@ class ClientPages final : public http::Handler {
   /// REQUIRES: the request's path is decoded and clean
   std::unique_ptr<http::RequestSink> StartPage(const http::Request& request, http::ResponseWriter& writer) {
     if (const Page* page = pages_.Find(request.path)) return (*page)(request, writer);
-    if (options_.v2 != nullptr) return options_.v2->Start(request, writer);  // its other paths, and 404
+    if (ServesV2()) return options_.v2->Start(request, writer);  // its other paths, and 404
     ReplyNotFound(writer);
     return std::make_unique<Exchange>();
   }
@@ -156,6 +157,9 @@ class ClientPages final : public http::Handler {
     return std::make_unique<RewrittenSink>(std::move(rewritten), std::move(inner));
   }
 
+  bool ServesV2() const {
+    return options_.v2 != nullptr && (options_.serves_v2 == nullptr || options_.serves_v2->load());
+  }
   static bool IsV2(std::string_view path) { return IsBelow(path, kV2Path); }
 
   const HandlerOptions options_;
@@ -167,22 +171,15 @@ class ClientPages final : public http::Handler {
 class ClientHandler final : public http::Handler {
  public:
   explicit ClientHandler(const HandlerOptions& options)
-      : logger_(*options.logger), rules_(options.cors, options.host_whitelist), pages_(options) {}
+      : rules_(options.access, options.logger), pages_(options) {}
 
   std::vector<std::string> Routes() const override { return pages_.Routes(); }
 
   std::unique_ptr<http::RequestSink> Start(const http::Request& request,
                                            http::ResponseWriter& writer) override {
-    if (!request.secure && !rules_.HostAllowed(request.authority)) {
-      const std::string_view host = HostOf(request.authority);
-      KVORUM_LOG(logger_, kWarn, "rejecting HTTP request to prevent DNS rebinding attacks", {"host", host});
-      writer.ReplyError(421, UnrecognizedHostText(host));
-      return std::make_unique<Exchange>();
-    }
+    if (!rules_.Admit(request, writer)) return std::make_unique<Exchange>();
     // No other site's scripts have anything to do with the console's page.
-    const std::optional<std::string_view> origin =
-        IsBelow(request.path, kConsolePath) ? std::nullopt : rules_.AllowedOrigin(request.Find("origin"));
-    if (origin) AddCorsHeaders(*origin, writer);
+    if (!IsBelow(request.path, kConsolePath)) rules_.AddCorsHeaders(request, writer);
     http::Handler& pages = request.method == "OPTIONS" ? static_cast<http::Handler&>(preflight_) : pages_;
     return pages.Start(request, writer);
   }
@@ -197,7 +194,6 @@ class ClientHandler final : public http::Handler {
     }
   };
 
-  Logger& logger_;
   const AccessRules rules_;
   ClientPages pages_;
   Preflight preflight_;
@@ -205,12 +201,21 @@ class ClientHandler final : public http::Handler {
 
 class MetricsHandler final : public PagesHandler {
  public:
-  explicit MetricsHandler(const HandlerOptions& options) : health_(options), metrics_(options.metrics) {
+  explicit MetricsHandler(const HandlerOptions& options)
+      : rules_(options.access, options.logger), health_(options), metrics_(options.metrics) {
     health_.AddPages(&pages_);
     pages_.Add("/metrics", AtOnce(std::bind_front(&MetricsPage::Serve, &metrics_)));
   }
 
+  std::unique_ptr<http::RequestSink> Start(const http::Request& request,
+                                           http::ResponseWriter& writer) override {
+    // As in etcd, --host-whitelist does not restrict the scrapers of this port.
+    if (http::IsFromBrowser(request) && !rules_.Admit(request, writer)) return std::make_unique<Exchange>();
+    return PagesHandler::Start(request, writer);
+  }
+
  private:
+  const AccessRules rules_;
   Health health_;
   MetricsPage metrics_;
 };

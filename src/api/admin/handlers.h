@@ -1,10 +1,12 @@
 #pragma once
 
+#include <atomic>
 #include <functional>
 #include <memory>
 #include <string>
 #include <vector>
 
+#include "api/admin/access.h"
 #include "base/log.h"
 #include "base/metrics.h"
 #include "net/http/handler.h"
@@ -19,10 +21,9 @@ struct HandlerOptions {
   metrics::Registry* metrics = nullptr;  ///< borrowed
   /// Changes the log level at run time (PUT /config/local/log); empty: that path is 404. Thread-safe.
   std::function<void(LogLevel)> set_log_level;
-  http::RootCheck check_root;                       ///< who may do that
-  std::vector<std::string> cors = {"*"};            ///< --cors
-  std::vector<std::string> host_whitelist = {"*"};  ///< --host-whitelist
-  std::vector<std::string> command_line;            ///< for /debug/vars
+  http::RootCheck check_root;  ///< who may do that
+  AccessRules::Options access;
+  std::vector<std::string> command_line;  ///< for /debug/vars
   /// Answers /v3/… and /v3beta/… (rewritten to /v3/…); null: 404. Borrowed.
   http::Handler* gateway = nullptr;
   /// Answers /console and /console/…; null: 404. Borrowed.
@@ -30,6 +31,8 @@ struct HandlerOptions {
   /// Answers /v2 and /v2/…, also where the path only says so once it is decoded or cleaned; null: 404.
   /// Borrowed.
   http::Handler* v2 = nullptr;
+  /// While this is false, `v2` counts as null. Borrowed; null: always true.
+  const std::atomic<bool>* serves_v2 = nullptr;
 };
 
 // Handlers for plain HTTP requests (docs/internals/etcd/http-endpoints.md). Thread-safe; each outlives the

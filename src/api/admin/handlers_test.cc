@@ -281,9 +281,13 @@ TEST_F(ApiAdmin, ChangesTheLogLevel) {
 
 TEST_F(ApiAdmin, AddsCorsHeaders) {
   const std::string any = "access-control-allow-origin: *\r\n";
-  EXPECT_THAT(Get("/version").head, HasSubstr(any));
-  EXPECT_THAT(Get("/nothing").head, HasSubstr(any));
-  const Response options = Do("OPTIONS", "/any/path");
+  EXPECT_THAT(Get("/version").head, Not(HasSubstr("access-control")));
+  HandlerOptions open = Options();
+  open.access.cors = {"*"};
+  Listener for_all(NewClientHandler(open));
+  EXPECT_THAT(Ask(for_all.address(), "GET", "/version", "").head, HasSubstr(any));
+  EXPECT_THAT(Ask(for_all.address(), "GET", "/nothing", "").head, HasSubstr(any));
+  const Response options = Ask(for_all.address(), "OPTIONS", "/any/path", "");
   EXPECT_EQ(options.status, 200);
   EXPECT_EQ(options.body, "");
   EXPECT_THAT(options.head, HasSubstr("access-control-allow-methods: post, get, options, put, delete\r\n"));
@@ -291,7 +295,7 @@ TEST_F(ApiAdmin, AddsCorsHeaders) {
               HasSubstr("access-control-allow-headers: accept, content-type, authorization\r\n"));
 
   HandlerOptions limited = Options();
-  limited.cors = {"http://a.example"};
+  limited.access.cors = {"http://a.example"};
   Listener listener(NewClientHandler(limited));
   EXPECT_THAT(Ask(listener.address(), "GET", "/version", "Origin: http://a.example\r\n").head,
               HasSubstr("access-control-allow-origin: http://a.example\r\n"));
@@ -301,7 +305,7 @@ TEST_F(ApiAdmin, AddsCorsHeaders) {
 
 TEST_F(ApiAdmin, AnswersOnlyToItsNames) {
   HandlerOptions limited = Options();
-  limited.host_whitelist = {"example.com", "::1"};
+  limited.access.host_whitelist = {"example.com", "::1"};
   Listener listener(NewClientHandler(limited));
   const std::pair<std::string, bool> cases[] = {{"example.com", true}, {"example.com:2379", true},
                                                 {"[::1]:2379", true},  {"[::1]", true},

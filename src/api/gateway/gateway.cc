@@ -16,6 +16,7 @@
 #include "net/admission/client.h"
 #include "net/grpc/framing.h"
 #include "net/grpc/metadata.h"
+#include "net/http/browser.h"
 
 namespace kvorum::api_gateway {
 namespace {
@@ -52,14 +53,6 @@ bool IsEndless(std::string_view timeout) {
   return timeout.empty() || grpc::ParseTimeout(timeout) == std::chrono::nanoseconds(0);
 }
 
-/// Whether a browser sends it for a page of another server. It shows its user's certificate there, too.
-bool IsForAnotherSite(const http::Request& request) {
-  const std::string_view* origin = request.Find("origin");
-  if (origin == nullptr) return false;
-  const size_t host = origin->find("://");
-  return host == std::string_view::npos || origin->substr(host + 3) != request.authority;
-}
-
 /// A WebSocket passes its request on as a POST, with its own headers.
 bool HasChunks(const http::Request& request) {
   return request.protocol == http::Protocol::kHttp1 && request.Find("sec-websocket-key") == nullptr;
@@ -75,7 +68,7 @@ struct CallRequest final : http::Request {
     remote = outer.remote;
     // Every secure call counts as a login by certificate. As in etcd, a JSON caller whose certificate has no
     // name is not logged in. Neither is the page of another site.
-    secure = outer.secure && !outer.common_name.empty() && !IsForAnotherSite(outer);
+    secure = outer.secure && !outer.common_name.empty() && !http::IsCrossOrigin(outer);
     client = outer.client;
     if (secure) common_name = outer.common_name;
     Add("content-type", "application/grpc");

@@ -17,7 +17,7 @@ kvorum_library(api_v2
     key_watch.cc
     keys.cc
     members_endpoint.cc
-    open_keys_warning.cc proposal_batcher.cc
+    proposal_batcher.cc
     stats_endpoint.cc
     token_endpoint.cc
   USES base admission config auth raft cluster v2store http apply member

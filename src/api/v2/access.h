@@ -1,6 +1,8 @@
 #pragma once
 
+#include <functional>
 #include <memory>
+#include <string>
 #include <string_view>
 
 #include "absl/functional/any_invocable.h"
@@ -15,24 +17,37 @@ using auth::Verdict;  // kBusy: 503 with kBusyText
 inline constexpr std::string_view kDeniedText = "Insufficient credentials";
 inline constexpr std::string_view kBusyText = "too many passwords are being checked, try again";
 
-/// Who may do what while v2 auth is on (docs/internals/etcd/v2-keys.md, "Permissions"). Reads users and roles
-/// from this member's v2 store. Thread-safe.
+/// Who may do what while the authentication of either API is on (docs/internals/etcd/v2-keys.md,
+/// "Permissions"): the users of this member's v2 store, the role guest, and v3's administrators. Thread-safe.
 class AccessControl {
  public:
   virtual ~AccessControl() = default;
 
-  /// Whether v2 auth is on; no lock while it never was.
+  /// Whether callers are checked; no lock while authentication never was on.
   virtual bool enabled() const = 0;
 
   using Ticket = auth::Passwords::Ticket;
   using Done = auth::Passwords::Done;
-  /// `key`: the decoded, uncleaned path after "/v2/keys".
+  /// Whether an access that was allowed is still allowed. Thread-safe; null for an access without a check.
+  using Permit = std::function<bool()>;
+  /// `permit` is set only for Verdict::kAllowed.
+  using KeyDone = absl::AnyInvocable<void(Verdict verdict, Permit permit)>;
+  struct KeyAccess {
+    std::string key;  ///< the decoded path after "/v2/keys"
+    bool write = false;
+    bool recursive = false;
+  };
+  /// `request` and `writer` must outlive the ticket.
   virtual std::unique_ptr<Ticket> CheckKey(const http::Request& request, http::ResponseWriter& writer,
-                                           std::string_view key, bool write, bool recursive, Done done) = 0;
-  /// Whether the caller has the root role.
+                                           KeyAccess access, KeyDone done) = 0;
+  /// Whether the caller has the root role of either API.
   virtual std::unique_ptr<Ticket> CheckRoot(const http::Request& request, http::ResponseWriter& writer,
                                             Done done) = 0;
 };
+
+/// Whether a caller without credentials may read every v2 key. While either API's authentication is on, such
+/// a caller may still not read v2's users and roles. Thread-safe.
+bool AnonymousCallersMayReadAllKeys(member::Member& member);
 
 std::unique_ptr<AccessControl> NewAccessControl(const HandlerOptions& options);
 

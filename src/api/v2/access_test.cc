@@ -68,8 +68,7 @@ TEST_F(V2Access, Enabling) {
   EXPECT_EQ(Stored("/2/enabled"), "none");
   EnableAuth();
   EXPECT_EQ(Stored("/2/enabled"), "true");
-  EXPECT_EQ(Stored("/2/roles/guest"),
-            R"({"role":"guest","permissions":{"kv":{"read":["/*"],"write":["/*"]}}})");
+  EXPECT_EQ(Stored("/2/roles/guest"), R"({"role":"guest","permissions":{"kv":{"read":[],"write":[]}}})");
   Play({{"GET", "/enable", "", 200, "{\"enabled\":true}\n"},
         {"PUT", "/enable", "", 401, Message("Insufficient credentials")}});
   const std::string root = "root:rootpw";
@@ -283,12 +282,19 @@ TEST_F(V2Access, CredentialsHaveToBeBasic) {
 }
 
 TEST_F(V2Access, GuestsMayDoWhatTheirRoleSays) {
+  EXPECT_TRUE(AnonymousCallersMayReadAllKeys(served_.member));
   EnableAuth();
+  EXPECT_EQ(Key("GET", "/k"), 401);
+  EXPECT_FALSE(AnonymousCallersMayReadAllKeys(served_.member));
+  const std::string root = "root:rootpw";
+  EXPECT_EQ(Ask("DELETE", "/v2/auth/roles/guest", "", root).status, 200);
+  const std::string everything = R"({"role":"guest","permissions":{"kv":{"read":["/*"],"write":["/*"]}}})";
+  EXPECT_EQ(Ask("PUT", "/v2/auth/roles/guest", everything, root).status, 201);
+  EXPECT_TRUE(AnonymousCallersMayReadAllKeys(served_.member));
   EXPECT_EQ(Key("PUT", "/k"), 201);
   EXPECT_EQ(Key("GET", "/k"), 200);
   EXPECT_EQ(Key("GET", "/?recursive=true"), 200);
   EXPECT_EQ(Key("GET", ""), 401);  // the empty key is not under "/*"
-  const std::string root = "root:rootpw";
   EXPECT_EQ(
       Ask("PUT", "/v2/auth/roles/guest", R"({"role":"guest","revoke":{"kv":{"write":["/*"]}}})", root).status,
       200);
@@ -306,6 +312,9 @@ TEST_F(V2Access, UsersMayDoWhatOneOfTheirRolesSays) {
          "{\"role\":\"one\",\"permissions\":{\"kv\":{\"read\":[\"/x\"],\"write\":null}}}\n"},
         {"PUT", "/users/u", R"({"user":"u","password":"pw","roles":["gone","dir","one"]})", 200,
          "{\"user\":\"u\",\"roles\":[\"gone\",\"dir\",\"one\"]}\n"}});
+  EXPECT_EQ(
+      Ask("PUT", "/v2/auth/roles/guest", R"({"role":"guest","permissions":{"kv":{"read":["/y"]}}})").status,
+      201);
   EnableAuth();
   EXPECT_EQ(Key("PUT", "/d/k", "u:pw"), 201);
   EXPECT_EQ(Key("GET", "/d/k", "u:pw"), 200);

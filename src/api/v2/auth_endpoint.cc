@@ -270,7 +270,7 @@ void AuthEndpoint::Enable(ExchangePtr exchange) {
       return ReplyError(confirmed, {kConflict, "auth: No root user available, please create one"});
     }
     if (table_.FindRole(kGuest) != nullptr) return SetEnabled(confirmed, true);
-    Apply(confirmed, {Kind::kCreate, RolePath(kGuest), JsonOf(BuiltInRole(kGuest)), ""},
+    Apply(confirmed, {Kind::kCreate, RolePath(kGuest), JsonOf(EmptyRole(kGuest)), ""},
           [this](const ExchangePtr& made, AuthStore::Outcome) { SetEnabled(made, true); });
   });
 }
@@ -397,7 +397,7 @@ void AuthEndpoint::ListRoles(const ExchangePtr& exchange) const {
   roles.insert_or_assign(std::string(kRoot), JsonOf(BuiltInRole(kRoot)));
   std::string body = "{\"roles\":[";
   for (const auto& [name, value] : roles) {
-    const std::optional<Role> role = ParseRole(value);
+    const std::optional<Role> role = name == kGuest ? ReadRole(member_.v2_store(), name) : ParseRole(value);
     if (!role) return exchange->ReplyMessage(kInternalError, "Internal Server Error");
     if (body.back() != '[') body.push_back(',');
     AppendJson(body, *role);
@@ -434,21 +434,27 @@ void AuthEndpoint::PutRole(const ExchangePtr& exchange, const std::string& name,
 
 void AuthEndpoint::CreateRole(ExchangePtr exchange, Role role) {
   Apply(std::move(exchange), {Kind::kCreate, RolePath(role.name), JsonOf(role), ""},
-        [role](const ExchangePtr& done, AuthStore::Outcome outcome) {
-          if (outcome == AuthStore::Outcome::kDone) return ReplyRecord(done, kCreated, role);
-          ReplyError(done, {kConflict, fmt::format("auth: Role {} already exists.", role.name)});
+        [this, role](const ExchangePtr& done, AuthStore::Outcome outcome) {
+          if (outcome != AuthStore::Outcome::kDone)
+            return ReplyError(done, {kConflict, fmt::format("auth: Role {} already exists.", role.name)});
+          if (role != BuiltInRole(kGuest)) return ReplyRecord(done, kCreated, role);
+          // A second write shows that these permissions are meant: see ReadRole.
+          Apply(
+              done, {Kind::kUpdate, RolePath(role.name), JsonOf(role), JsonOf(role)},
+              [role](const ExchangePtr& marked, AuthStore::Outcome) { ReplyRecord(marked, kCreated, role); });
         });
 }
 
 void AuthEndpoint::UpdateRole(ExchangePtr exchange, const Role& change, int tries) {
   const std::string path = RolePath(change.name);
   const std::string stored = ReadFile(member_.v2_store(), path).value_or("");
-  const std::optional<Role> old = ParseRole(stored);
-  if (!old) return ReplyError(exchange, NoSuchRole(change.name));
+  const std::optional<Role> old = ReadRole(member_.v2_store(), change.name);
+  if (!old || stored.empty()) return ReplyError(exchange, NoSuchRole(change.name));
   const AuthResult<Role> merged = old->Merge(change);
   if (const auto* refused = std::get_if<AuthError>(&merged)) return ReplyError(exchange, *refused);
   const Role& role = std::get<Role>(merged);
-  if (role == *old) {
+  // Scripts for etcd revoke the permissions that the guest has there.
+  if (role == *old && role.name != kGuest) {
     return ReplyError(exchange,
                       {kBadRequest, "auth: Role not updated. Use grant/revoke to update the role."});
   }

@@ -196,6 +196,11 @@ Role BuiltInRole(std::string_view name) {
           .permissions = {.read = std::vector<std::string>{"/*"}, .write = std::vector<std::string>{"/*"}}};
 }
 
+Role EmptyRole(std::string_view name) {
+  return {.name = std::string(name),
+          .permissions = {.read = std::vector<std::string>(), .write = std::vector<std::string>()}};
+}
+
 void AppendJson(std::string& out, const User& user) {
   out += "{\"user\":";
   AppendJsonString(out, user.name);

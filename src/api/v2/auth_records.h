@@ -65,8 +65,9 @@ struct Role {
   bool operator==(const Role&) const = default;
 };
 
-/// The role root, which is never stored; and guest, as it is made.
+/// With permission for all keys: the role root, which is never stored; and guest, as etcd creates it.
 Role BuiltInRole(std::string_view name);
+Role EmptyRole(std::string_view name);
 
 void AppendJson(std::string& out, const User& user);
 void AppendJson(std::string& out, const Role& role);

@@ -12,6 +12,16 @@ std::optional<std::string> ReadFile(const v2store::Store& store, std::string_vie
   return std::string((*event)->node.value.view());
 }
 
+std::optional<Role> ReadRole(const v2store::Store& store, std::string_view name) {
+  const v2store::Result result = store.Get(RolePath(name), /*recursive=*/false, /*sorted=*/false);
+  const auto* event = std::get_if<v2store::EventPtr>(&result);
+  if (event == nullptr || (*event)->node.dir) return std::nullopt;
+  const v2store::NodeImage& file = (*event)->node;
+  const std::optional<Role> role = ParseRole(file.value.view());
+  const bool is_unchanged = file.created_index == file.modified_index;
+  return name == kGuest && is_unchanged && role == BuiltInRole(kGuest) ? EmptyRole(kGuest) : role;
+}
+
 std::map<std::string, std::string> ListFiles(const v2store::Store& store, std::string_view path) {
   std::map<std::string, std::string> files;
   const v2store::Result result = store.Get(path, /*recursive=*/false, /*sorted=*/false);
@@ -56,12 +66,7 @@ std::shared_ptr<const Role> AuthTable::FindRole(std::string_view name) const {
   absl::MutexLock lock(&mutex_);
   ForgetOld();
   if (const auto found = roles_.find(name); found != roles_.end()) return found->second;
-  std::optional<Role> role;
-  if (name == kRoot) {
-    role = BuiltInRole(kRoot);
-  } else if (const std::optional<std::string> text = ReadFile(store_, RolePath(name))) {
-    role = ParseRole(*text);
-  }
+  std::optional<Role> role = name == kRoot ? BuiltInRole(kRoot) : ReadRole(store_, name);
   if (!role) return nullptr;
   return roles_[std::string(name)] = std::make_shared<const Role>(*std::move(role));
 }

@@ -21,8 +21,11 @@ struct HandlerOptions {
   metrics::Registry* metrics = nullptr;         ///< borrowed
   /// --serve-discovery: the scheme of the URLs that /new answers with; empty: no discovery service.
   std::string discovery_scheme = {};
-  /// The users of the v3 API. While they count, they alone say who may change the members.
+  /// The administrators of the v3 API may do everything. While v3's authentication is on, only they may
+  /// change the members.
   http::RootCheck check_v3_root = {};
+  /// The same without a confirmed read, for keys, which must stay readable without a quorum.
+  http::RootCheck check_v3_root_locally = {};
 };
 
 /// Answers everything under /v2 on the client listener (docs/internals/etcd/v2-keys.md): /v2/keys,

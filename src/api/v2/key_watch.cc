@@ -19,9 +19,10 @@ std::shared_ptr<EventDispatcher> WatchContext::DispatcherOf(http::Loop& loop) {
   return dispatcher;
 }
 
-KeyWatch::KeyWatch(WatchContext* context, http::ResponseWriter* writer)
+KeyWatch::KeyWatch(WatchContext* context, http::ResponseWriter* writer, AccessControl::Permit permit)
     : context_(*context),
       writer_(*writer),
+      permit_(std::move(permit)),
       dispatcher_(context->DispatcherOf(writer->loop())),
       turn_(dispatcher_->turn() - 1) {}
 
@@ -62,7 +63,7 @@ void KeyWatch::CatchUp() {
       if (past_->sent == past_->body->size()) past_->body = nullptr;
       continue;
     }
-    if (!stream_) return End();
+    if (!stream_ || !IsPermitted()) return End();
     auto begun = context_.store().Watch(past_->request, this);
     if (std::holds_alternative<v2store::Error>(begun)) return End();  // what comes next is forgotten already
     auto& start = std::get<v2store::Store::WatchStart>(begun);
@@ -83,7 +84,7 @@ void KeyWatch::OnLost() { dispatcher_->Dispatch(this, nullptr); }
 
 void KeyWatch::Deliver(const Bytes& body) {
   if (ended_) return;
-  if (body.is_null()) return End();
+  if (body.is_null() || !IsPermitted()) return End();
   if (!stream_) {
     writer_.Send(body);
     return End();

@@ -7,6 +7,7 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "absl/synchronization/mutex.h"
+#include "api/v2/access.h"
 #include "api/v2/event_dispatcher.h"
 #include "api/v2/key_reply.h"
 #include "net/http/handler.h"
@@ -17,15 +18,18 @@ namespace kvorum::api_v2 {
 /// What watches share. Thread-safe.
 class WatchContext {
  public:
-  WatchContext(v2store::Store* store, const KeyReplies* replies) : store_(*store), replies_(*replies) {}
+  WatchContext(v2store::Store* store, const KeyReplies* replies, const AccessControl* access)
+      : store_(*store), replies_(*replies), access_(*access) {}
 
   v2store::Store& store() { return store_; }
   const KeyReplies& replies() const { return replies_; }
+  const AccessControl& access() const { return access_; }
   std::shared_ptr<EventDispatcher> DispatcherOf(http::Loop& loop);
 
  private:
   v2store::Store& store_;
   const KeyReplies& replies_;
+  const AccessControl& access_;
   absl::Mutex mutex_;
   absl::flat_hash_map<http::Loop*, std::shared_ptr<EventDispatcher>> dispatchers_ ABSL_GUARDED_BY(mutex_);
 };
@@ -37,7 +41,8 @@ class WatchContext {
 /// after the first. A stream whose client does not read is broken off where etcd's falls silent.
 class KeyWatch final : public http::RequestSink, public v2store::WatchSink {
  public:
-  KeyWatch(WatchContext* context, http::ResponseWriter* writer);
+  /// The watch ends in place of the first event that `permit` does not cover.
+  KeyWatch(WatchContext* context, http::ResponseWriter* writer, AccessControl::Permit permit);
   ~KeyWatch() override;
 
   /// Answers with the head and what the history has, or with an error, whose HTTP status it gives; else 0.
@@ -70,10 +75,12 @@ class KeyWatch final : public http::RequestSink, public v2store::WatchSink {
   void TakePast(v2store::Store::WatchStart& start);
   /// Sends what the history has, as fast as the client takes it; then a stream waits for what comes after.
   void CatchUp();
+  bool IsPermitted() const { return !context_.access().enabled() || (permit_ && permit_()); }
   void End();
 
   WatchContext& context_;
   http::ResponseWriter& writer_;
+  const AccessControl::Permit permit_;
   const std::shared_ptr<EventDispatcher> dispatcher_;
   std::unique_ptr<v2store::Watcher> watcher_;
   std::unique_ptr<Past> past_;           // null where it waits for what comes next

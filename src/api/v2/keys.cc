@@ -56,12 +56,13 @@ struct KeyService {
         logger(*options.logger),
         replies(member),
         metrics(options.metrics, &member.v2_store()),
-        watches(&member.v2_store(), &replies),
+        watches(&member.v2_store(), &replies, access_control),
         batchers(&member) {}
 
-  std::unique_ptr<KeyWatch> Watch(const v2store::RequestView& request, http::ResponseWriter& writer) {
+  std::unique_ptr<KeyWatch> Watch(const v2store::RequestView& request, AccessControl::Permit permit,
+                                  http::ResponseWriter& writer) {
     metrics.Watch();
-    auto watch = std::make_unique<KeyWatch>(&watches, &writer);
+    auto watch = std::make_unique<KeyWatch>(&watches, &writer, std::move(permit));
     const int failure = watch->Begin({.path = std::string(request.path),
                                       .recursive = request.recursive,
                                       .stream = request.stream,
@@ -259,15 +260,16 @@ class KeyCall final : public http::RequestSink, public ProposalBatcher::Writer {
 
  private:
   void Begin(const KeyRequest& key) {
-    if (!service_.access.enabled()) return Execute(key);
-    const bool write = key.IsWrite();
-    const bool recursive = key.request.recursive;
-    const std::string_view asked = texts_.path().substr(kClientsRoot.size());
-    ticket_ =
-        service_.access.CheckKey(request_, writer_, asked, write, recursive, [this, key](Verdict verdict) {
-          if (verdict == Verdict::kAllowed) return Execute(key);
-          Refuse(verdict);
-        });
+    if (!service_.access.enabled()) return Execute(key, nullptr);
+    ticket_ = service_.access.CheckKey(request_, writer_,
+                                       {.key = std::string(texts_.path().substr(kClientsRoot.size())),
+                                        .write = key.IsWrite(),
+                                        .recursive = key.request.recursive},
+                                       [this, key](Verdict verdict, AccessControl::Permit permit) {
+                                         if (verdict == Verdict::kAllowed)
+                                           return Execute(key, std::move(permit));
+                                         Refuse(verdict);
+                                       });
   }
 
   void Refuse(Verdict verdict) {
@@ -277,9 +279,9 @@ class KeyCall final : public http::RequestSink, public ProposalBatcher::Writer {
                            {.code = ErrorCode::kUnauthorized, .cause = std::string(kDeniedText), .index = 0});
   }
 
-  void Execute(const KeyRequest& key) {
+  void Execute(const KeyRequest& key, AccessControl::Permit permit) {
     if (key.IsWatch()) {
-      rest_ = service_.Watch(key.request, writer_);
+      rest_ = service_.Watch(key.request, std::move(permit), writer_);
       return;
     }
     execution_.emplace(&service_, MetricOf(key), writer_.loop().clock().Now());
@@ -419,7 +421,7 @@ class KeysEndpoint final : public Endpoint {
       return IgnoreBody();
     }
     const auto& key = std::get<KeyRequest>(parsed);
-    if (key.IsWatch()) return service_.Watch(key.request, call.writer);
+    if (key.IsWatch()) return service_.Watch(key.request, nullptr, call.writer);
     if (key.IsQuorumRead()) return StartCall(call, method);
     std::unique_ptr<http::RequestSink> rest =
         Execution(&service_, MetricOf(key), call.writer.loop().clock().Now())

@@ -134,9 +134,14 @@ class TokenCall final : public http::RequestSink {
     const absl::StatusOr<int64_t> size = Size();
     if (!size.ok()) return Refuse(kBadRequest, std::string(size.status().message()));
     if (request_.authority.empty()) return Refuse(kBadRequest, "missing required Host header");
+    // The GET for an image or a link of another site has no Origin header.
+    if (const std::string_view* site = request_.Find("sec-fetch-site");
+        site != nullptr && site->ends_with("-site") && request_.Find("origin") == nullptr)
+      return Refuse(kForbidden, "a page of another site cannot create a token");
     if (!service_.access.enabled()) return Make(*size);
-    ticket_ = service_.access.CheckKey(request_, writer_, kRegistryKey, /*write=*/true, /*recursive=*/true,
-                                       [this, size = *size](Verdict verdict) {
+    ticket_ = service_.access.CheckKey(request_, writer_,
+                                       {.key = std::string(kRegistryKey), .write = true, .recursive = true},
+                                       [this, size = *size](Verdict verdict, const AccessControl::Permit&) {
                                          if (verdict == Verdict::kAllowed) return Make(size);
                                          if (verdict == Verdict::kBusy)
                                            return Refuse(kUnavailable, kBusyText);

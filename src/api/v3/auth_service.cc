@@ -18,6 +18,7 @@
 #include "proto/rpc.pb.h"
 #include "store/auth/bcrypt.h"
 #include "store/auth/errors.h"
+#include "store/auth/root_passwords.h"
 
 namespace kvorum::api_v3 {
 namespace {
@@ -118,14 +119,28 @@ void UserAdd(Call call) {
   HashAndPropose(std::move(call), RequestKind::kAuthUserAdd, std::move(request));
 }
 
-void UserChangePassword(Call call) {
-  etcdserverpb::AuthUserChangePasswordRequest request;
-  if (!Parse(call.request(), &request)) return call.FailWith(MalformedRequestError());
-  if (request.name().size() > kMaxNameBytes) return call.FailWith(NameTooLongError());
+void ChangePassword(Call call, etcdserverpb::AuthUserChangePasswordRequest request) {
   if (request.password().empty()) {
     return ProposeWithHash(std::move(call), RequestKind::kAuthUserChangePassword, std::move(request));
   }
   HashAndPropose(std::move(call), RequestKind::kAuthUserChangePassword, std::move(request));
+}
+
+void UserChangePassword(Call call) {
+  etcdserverpb::AuthUserChangePasswordRequest request;
+  if (!Parse(call.request(), &request)) return call.FailWith(MalformedRequestError());
+  if (request.name().size() > kMaxNameBytes) return call.FailWith(NameTooLongError());
+  const auth::Store& store = call.member().auth();
+  // A member's --root-password-file may have the password that is being replaced.
+  const bool remembers = request.name() == auth::kRoot && !auth::RememberedRootHashes(store).empty();
+  const std::optional<auth::Permission> permission =
+      remembers ? auth::PermissionToRememberRootHash(store) : std::nullopt;
+  if (!permission) return ChangePassword(std::move(call), std::move(request));
+  etcdserverpb::AuthRoleGrantPermissionRequest grant;
+  grant.set_name(std::string(auth::kRoot));
+  grant.mutable_perm()->set_key(permission->key);
+  Propose(std::move(call), RequestKind::kAuthRoleGrantPermission, grant.SerializeAsString(),
+          [request](Call granted, const apply::Result&) { ChangePassword(std::move(granted), request); });
 }
 
 // ---- Permissions.

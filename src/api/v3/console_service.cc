@@ -44,8 +44,6 @@ void Session(Call call) {
     Add(reach->keys, response.mutable_writable());
   }
   response.set_administrator(users.CheckAdmin(caller->user).ok());
-  const auto& v2_open = call.core().options().v2_open;
-  response.set_v2_open(response.administrator() && v2_open && v2_open());
   if (response.administrator() && member.history() != nullptr) {
     if (const std::optional<member::ArchiveStatus> archive = member.history()->archive()) {
       response.set_archive(call.core().options().archive);
@@ -154,10 +152,13 @@ void Usage(Call call) {
   if (!kvorumpb::UsageRequest::Order_IsValid(request.order()))
     return call.FailWith(absl::InvalidArgumentError("kvorum: unknown order"));
   if (request.depth() < 0) return call.FailWith(absl::InvalidArgumentError("kvorum: the depth is negative"));
-  const reads::UsageQuery query{.prefix = request.prefix(),
-                                .from = {.key = request.from(), .revision = request.from_revision()},
-                                .depth = request.depth(),
-                                .order = static_cast<Order>(request.order())};
+  const reads::UsageQuery query{
+      .prefix = request.prefix(),
+      .from = {.key = request.from(), .revision = request.from_revision()},
+      .depth = request.depth(),
+      .order = static_cast<Order>(request.order()),
+      // A compressed size can depend on other users' values.
+      .hides_compression = !call.core().gate().Admit(call.info(), Audience::kAdministrators).ok()};
   ReadTree(
       std::move(call), [query](const KeyTree& tree) { return tree.Measure(query); },
       [has_history = query.with_history()](const Call&, const reads::Usage& usage) {

@@ -4,6 +4,7 @@
 
 #include "api/v3/core.h"
 #include "api/v3/services.h"
+#include "net/http/browser.h"
 #include "store/auth/basic_credentials.h"
 
 namespace kvorum::api_v3 {
@@ -14,6 +15,7 @@ using http::RootVerdict;
 /// Shared with the callbacks that the check waits for.
 struct PendingCheck {
   Core& core;
+  std::shared_ptr<const http::Request> request;  // owns the texts of `info`
   grpc::CallInfo info;
   http::Loop& loop;
   absl::AnyInvocable<void(RootVerdict)> done;
@@ -53,13 +55,15 @@ void Decide(const std::shared_ptr<PendingCheck>& check) {
 http::RootCheck Services::NewRootCheck(Confirmation confirmation) {
   return [&core = *core_, confirmation](const http::Request& request, http::Loop& loop,
                                         absl::AnyInvocable<void(RootVerdict)> done) {
-    const auto check =
-        std::make_shared<PendingCheck>(PendingCheck{.core = core,
-                                                    .info = {.remote = request.remote,
-                                                             .metadata = request.headers,
-                                                             .request = request.shared_from_this()},
-                                                    .loop = loop,
-                                                    .done = std::move(done)});
+    const auto check = std::make_shared<PendingCheck>(
+        PendingCheck{.core = core,
+                     .request = request.shared_from_this(),
+                     .info = {.remote = request.remote,
+                              .metadata = request.headers,
+                              // A browser presents its user's certificate for any page.
+                              .request = http::IsCrossOrigin(request) ? nullptr : request.shared_from_this()},
+                     .loop = loop,
+                     .done = std::move(done)});
     if (!core.gate().Confirms(check->info, confirmation)) return Decide(check);
     core.member().reads().ConfirmOn(loop, core.Deadline(check->info, loop.clock().Now()),
                                     [check](const absl::Status& status) {

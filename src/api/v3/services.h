@@ -41,8 +41,6 @@ struct ServicesOptions {
       report_members = {};
   /// Returns the encoded kvorumpb.ShadowRecord. Any thread; null unless the member is a shadow.
   std::function<std::string()> shadow_record = {};
-  /// Whether the v2 API needs no login, although this one does. Any thread; may be null.
-  std::function<bool()> v2_open = {};
   /// Told when a defragmentation that a client asked for begins, and when it ended. Any thread; may be null.
   std::function<void(bool under_way)> on_defragmentation = {};
   const Clock* clock = &SystemClock();  ///< borrowed; that of the member and the loops

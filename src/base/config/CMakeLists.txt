@@ -7,6 +7,7 @@ kvorum_library(config COLD
     flag_table.cc
     go_text.cc
     join.cc
+    protection.cc
     quantities.cc
     shadow.cc
     suggestion.cc

@@ -11,6 +11,7 @@
 #include "base/config/flag_table.h"
 #include "base/config/go_text.h"
 #include "base/config/join.h"
+#include "base/config/protection.h"
 #include "base/config/shadow.h"
 #include "base/config/suggestion.h"
 #include "base/go_json_reader.h"
@@ -37,13 +38,22 @@ void Collect(absl::Status status, Loaded* out) {
   if (!status.ok()) out->errors.push_back(std::move(status));
 }
 
-void IgnoreVariable(const std::string& name, Loaded* out) {
+/// Whether `text` would turn the flag on.
+bool TurnsOn(const Flag& flag, std::string_view text) {
+  const absl::StatusOr<Value> value = ParseValue(flag, text);
+  return !text.empty() && !(value.ok() && *value == Value(false));
+}
+
+void IgnoreVariable(const std::string& name, std::string_view value, Loaded* out) {
   const std::string meant = SimilarVariable(name);
   const std::string mistake = fmt::format("unknown variable {}{}", ShownName(name),
                                           meant.empty() ? "" : ": did you mean " + meant + "?");
   // The value may be a password.
   out->notes.push_back(
       {LogLevel::kWarn, "unrecognized environment variable", {{"environment-variable", name}}, mistake});
+  if (const Flag* const flag = FlagNamed(meant);
+      flag != nullptr && TurnsOn(*flag, value) && MeansProtection(name, *flag))
+    out->notes.back().protections = {flag->name};
   // Other programs use the prefix too: Kubernetes sets ETCD_SERVICE_HOST beside a service named etcd.
   if (!meant.empty()) out->config.ignored_settings.push_back(mistake);
 }
@@ -76,7 +86,7 @@ void ReadEnvironment(const std::vector<std::string>& environment, Settings* sett
     }
     const auto found = flags.find(name);
     if (found == flags.end()) {
-      IgnoreVariable(name, out);
+      IgnoreVariable(name, ValueOf(variable), out);
       continue;
     }
     const std::string text(ValueOf(variable));
@@ -370,6 +380,27 @@ void AddRestoreFlags(const CommandLine& command_line, const std::vector<std::str
   for (auto& [flag, value] : given) settings->insert_or_assign(flag, std::move(value));
 }
 
+/// Notes the protections that flags and variables ask for in vain, because there is a file.
+void NoteIgnoredProtections(const CommandLine& command_line, const std::vector<std::string>& environment,
+                            Loaded* out) {
+  std::map<std::string_view, bool> is_on;
+  for (const std::string& variable : environment) {
+    const Flag* const flag = FlagNamed(NameOf(variable));
+    if (flag != nullptr && IsProtection(*flag) && flag->EnvironmentName() == NameOf(variable))
+      is_on[flag->name] = TurnsOn(*flag, ValueOf(variable));
+  }
+  for (const auto& [flag, text] : command_line.flags) {
+    if (IsProtection(*flag)) is_on[flag->name] = TurnsOn(*flag, text);
+  }
+  for (const auto& [name, on] : is_on) {
+    if (!on) continue;
+    out->notes.push_back({.level = LogLevel::kDebug,
+                          .message = "a setting counts only in the configuration file",
+                          .fields = {{"setting", std::string(name)}},
+                          .protections = {name}});
+  }
+}
+
 absl::Status Gather(const CommandLine& command_line, const Sources& sources, const std::string& file,
                     Settings* settings, Loaded* out) {
   if (!command_line.rest.empty()) {
@@ -383,6 +414,7 @@ absl::Status Gather(const CommandLine& command_line, const Sources& sources, con
          "variables will be ignored if provided",
          {{"path", file}}});
     AddRestoreFlags(command_line, sources.environment, settings, out);
+    NoteIgnoredProtections(command_line, sources.environment, out);
     KVORUM_RETURN_IF_ERROR(ReadDefaults({"enable-v2", "older-clients"}, sources.environment, settings));
     return ReadVersionLimit(sources.environment, settings);
   }
@@ -396,9 +428,8 @@ absl::Status Gather(const CommandLine& command_line, const Sources& sources, con
     settings->insert_or_assign(flag, std::move(value));
   }
   ReadEnvironment(sources.environment, settings, out);
-  return ReadDefaults(
-      {"data-dir", "listen-client-urls", "advertise-client-urls", "enable-v2", "older-clients"},
-      sources.environment, settings);
+  return ReadDefaults({"data-dir", "advertise-client-urls", "enable-v2", "older-clients"},
+                      sources.environment, settings);
 }
 
 /// Returns an error if the settings cannot be read at all. The other errors go to `out`.
@@ -428,6 +459,7 @@ absl::Status Build(const CommandLine& command_line, const Sources& sources, Load
   if (config.tracing && (config.tracing_sampling_rate < 0 || config.tracing_sampling_rate > 1'000'000))
     Collect(Invalid("--distributed-tracing-sampling-rate must be 0 to 1000000"), out);
   Collect(SettleV2(given("enable-v2"), &config), out);
+  config.v2_requested = config.enable_v2 && (given("enable-v2") || config.serve_discovery);
   config.voters_given = given("voters");
   if (config.quota_backend_bytes == 0) config.absent_settings.emplace_back("quota-backend-bytes");
   for (const char* name : {"auto-compaction-retention", "auto-maintenance"}) {
@@ -455,6 +487,8 @@ absl::Status Build(const CommandLine& command_line, const Sources& sources, Load
     out->notes.push_back({LogLevel::kWarn, "--initial-cluster has no effect with --join.", {}});
 
   for (absl::Status& error : FindErrors(config)) Collect(std::move(error), out);
+  for (absl::Status& error : FindIgnoredProtections(config, out->notes)) Collect(std::move(error), out);
+  for (absl::Status& error : FindIneffectiveProtections(config)) Collect(std::move(error), out);
   NoteEffects(&config, &out->notes);
   Collect(RefuseNotBuilt(settings), out);
   std::vector<Note> derived;

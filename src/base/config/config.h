@@ -118,6 +118,8 @@ struct Config {
   std::string auto_compaction_mode;
   std::string auto_compaction_retention;
   bool enable_v2;  ///< whether the v2 API is served, by --enable-v2 and --v2-deprecation
+  /// By --enable-v2 or --serve-discovery. Otherwise a cluster that began on etcd does not serve the v2 API.
+  bool v2_requested = false;
   std::string v2_deprecation;
 
   // Proxy mode.
@@ -221,6 +223,8 @@ struct Note {
   std::vector<std::pair<std::string_view, std::string>> fields;  ///< keys of static lifetime
   /// Set if the note is about a setting that is ignored by mistake: what to correct, without any value.
   std::string mistake{};
+  /// The flags of protection.h that the ignored setting asks for.
+  std::vector<std::string_view> protections{};
 };
 
 struct Loaded {

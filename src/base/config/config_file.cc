@@ -9,6 +9,7 @@
 #include "absl/strings/str_join.h"
 #include "base/check.h"
 #include "base/config/go_text.h"
+#include "base/config/protection.h"
 #include "base/config/suggestion.h"
 #include "base/config/yaml.h"
 #include "base/status.h"
@@ -181,6 +182,31 @@ bool IsMistakenUnit(const Flag& flag, const YamlValue& yaml, const Value& value)
          (flag.name == "archive-base-interval" && *duration < std::chrono::seconds(1));
 }
 
+/// Whether the value is something else than null, false or empty.
+bool TurnsOn(const YamlValue& value) {
+  if (const bool* truth = std::get_if<bool>(&value.data)) return *truth;
+  if (const auto* text = std::get_if<std::string>(&value.data)) return !text->empty() && *text != "false";
+  if (const auto* list = std::get_if<YamlValue::List>(&value.data)) return !list->empty();
+  return !std::holds_alternative<std::monostate>(value.data);
+}
+
+/// The protections that an unknown key asks for: by itself, or as a misspelled section.
+std::vector<std::string_view> ProtectionsOf(const std::string& section, const YamlEntry& entry) {
+  const std::string meant = SimilarKey(section, entry.key);
+  const Keys& known = KnownKeys();
+  std::vector<std::string_view> protections;
+  const auto add = [&](const std::string& key, const YamlEntry& written) {
+    const auto flag = known.flags.find(key);
+    if (flag != known.flags.end() && TurnsOn(written.value) && MeansProtection(written.key, *flag->second))
+      protections.push_back(flag->second->name);
+  };
+  add(meant, entry);
+  if (const auto* inner = std::get_if<YamlValue::Map>(&entry.value.data)) {
+    for (const YamlEntry& child : *inner) add(meant + "." + absl::AsciiStrToLower(child.key), child);
+  }
+  return protections;
+}
+
 class Reader {
  public:
   void ReadSection(const std::string& prefix, const YamlValue::Map& map) {
@@ -241,7 +267,10 @@ class Reader {
           file_.notes.size() < kMaxCorrections ? CorrectionOf(prefix, entry.key) : Correction();
       note.mistake = fmt::format("unknown key {} in line {}{}{}", ShownName(entry.key), entry.line,
                                  correction.advice.empty() ? "" : ": ", correction.advice);
-      if (!correction.meant.empty()) note.fields.emplace_back("meant", std::move(correction.meant));
+      if (!correction.meant.empty()) {
+        note.fields.emplace_back("meant", std::move(correction.meant));
+        note.protections = ProtectionsOf(prefix, entry);
+      }
     }
     file_.notes.push_back(std::move(note));
   }

@@ -118,21 +118,21 @@ TEST_F(ConfigLoad, TakesFlagsAndEnvironment) {
 
 TEST_F(ConfigLoad, FlagsAndVariablesOverrideTheDefaultsOfTheImage) {
   sources_.is_local = [](const std::string& host) { return host == "10.0.0.2"; };
-  sources_.environment = {"KVORUM_DEFAULT_DATA_DIR=/d", "KVORUM_DEFAULT_LISTEN_CLIENT_URLS=http://0.0.0.0:1",
+  sources_.environment = {"KVORUM_DEFAULT_DATA_DIR=/d",
                           "KVORUM_DEFAULT_ADVERTISE_CLIENT_URLS=http://127.0.0.1:1"};
   const auto settings = [this](const std::vector<std::string>& arguments) {
     const Config config = Good(arguments);
     return fmt::format("{} {} {}", config.data_dir, JoinUrls(config.listen_client_urls),
                        JoinUrls(config.advertise_client_urls));
   };
-  EXPECT_EQ(settings({}), "/d http://0.0.0.0:1 http://127.0.0.1:1");
+  EXPECT_EQ(settings({}), "/d http://localhost:2379 http://127.0.0.1:1");
   EXPECT_EQ(settings({"--data-dir=/e", "--advertise-client-urls=http://a:2"}),
-            "/e http://0.0.0.0:1 http://a:2");
+            "/e http://localhost:2379 http://a:2");
   EXPECT_EQ(
       settings({"--join=10.0.0.1,10.0.0.2", "--join-trust-network", "--listen-client-urls=http://0.0.0.0:2"}),
       "/d http://0.0.0.0:2 http://10.0.0.2:2");
   sources_.environment.emplace_back("ETCD_DATA_DIR=/f");
-  EXPECT_EQ(settings({}), "/f http://0.0.0.0:1 http://127.0.0.1:1");
+  EXPECT_EQ(settings({}), "/f http://localhost:2379 http://127.0.0.1:1");
 }
 
 TEST_F(ConfigLoad, TheV2DefaultOfAnAdoptedServiceCountsBesideAFile) {
@@ -413,6 +413,7 @@ TEST_F(ConfigLoad, EveryGateTakesEitherValueOrSaysWhyItChangesNothing) {
 
 TEST_F(ConfigLoad, AFileHasItsTlsInSections) {
   files_["c.yml"] =
+      "listen-client-urls: https://127.0.0.1:2379\n"
       "client-transport-security:\n  cert-file: c.pem\n  key-file: c.key\n  client-cert-auth: true\n"
       "  trusted-ca-file: ca.pem\n  allowed-hostname: [b, a]\n"
       "peer-transport-security:\n  cert-file: p.pem\n  key-file: p.key\n  allowed-cn: [m]\n"

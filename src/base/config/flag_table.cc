@@ -225,7 +225,8 @@ FlagSection ClusteringSection() {
           {"disable-abilities", Kind::kList, "", "disable-abilities", &Config::disable_abilities,
            "Capabilities that this member does not announce, so that the cluster stops using them."},
           {"enable-v2", Kind::kBool, "true", "enable-v2", &Config::enable_v2,
-           "Serve the v2 API. Its keys are replicated either way."},
+           "Serve the v2 API. Its keys are replicated either way. A cluster that began on etcd serves the "
+           "API only if this flag is given."},
           Choice("v2-deprecation", kV2NotYet, &Config::v2_deprecation,
                  "not-yet|write-only|write-only-skip-check|write-only-drop-data|gone",
                  "Stage of the v2 API's removal. From 'write-only' on, the API is turned off, as with "
@@ -304,10 +305,11 @@ FlagSection SecuritySection() {
   return {
       "Security",
       {
-          {"cors", Kind::kOrigins, "*", "cors", &Config::cors,
-           "Origins that browsers may send requests from ('*': all)."},
-          {"host-whitelist", Kind::kList, "*", "host-whitelist", &Config::host_whitelist,
-           "Host names that requests without TLS may use ('*': all)."},
+          {"cors", Kind::kOrigins, "", "cors", &Config::cors,
+           "Other origins whose web pages may send requests ('*': all)."},
+          {"host-whitelist", Kind::kList, "", "host-whitelist", &Config::host_whitelist,
+           "Host names that requests without TLS may use, besides IP addresses, localhost and the advertised "
+           "names ('*': all; empty: only browsers are checked)."},
           {"cert-file", Kind::kPath, "", "client-transport-security.cert-file", &Config::cert_file,
            "Server certificate for clients (PEM, with its chain). It is reloaded when it changes."},
           {"key-file", Kind::kPath, "", "client-transport-security.key-file", &Config::key_file,
@@ -373,8 +375,8 @@ FlagSection SecuritySection() {
            "Type of the tokens that users get: 'simple' or 'jwt,sign-method=…,priv-key=…,pub-key=…,ttl=…' "
            "(empty: no tokens)."},
           {"root-password-file", Kind::kPath, "", "root-password-file", &Config::root_password_file,
-           "Before serving clients, give the user root the password in this file, and turn authentication "
-           "on."},
+           "Before serving clients, give the user root the password in this file, unless root had that "
+           "password before, and turn authentication on."},
           {"bcrypt-cost", Kind::kUint, "10", "bcrypt-cost", &Config::bcrypt_cost,
            "Cost of hashing passwords with bcrypt, from 4 to 31."},
           {"auth-token-ttl", Kind::kUint, "300", "auth-token-ttl", &Config::auth_token_ttl_seconds,

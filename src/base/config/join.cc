@@ -18,12 +18,6 @@ constexpr std::string_view kDefaultPeerPort = "2380";
 
 absl::Status Invalid(const std::string& text) { return absl::InvalidArgumentError(text); }
 
-bool IsLoopback(const Url& url) {
-  const std::string host = url.Hostname();
-  return url.IsSocket() ||
-         (IsAddress(url) && (host == "localhost" || host == "::1" || host.starts_with("127.")));
-}
-
 /// The entries of `list` that are this machine, or else the local source addresses for reaching the entries.
 absl::StatusOr<std::vector<Url>> OwnPeerUrls(const Sources& sources, const Config& config, const Url& like,
                                              const JoinList& list) {
@@ -127,6 +121,12 @@ absl::Status CheckJoinSecurity(const Config& config) {
 }  // namespace
 
 bool IsAddress(const Url& url) { return CheckBindUrls({url}).ok(); }
+
+bool IsLoopback(const Url& url) {
+  const std::string host = url.Hostname();
+  return url.IsSocket() ||
+         (IsAddress(url) && (host == "localhost" || host == "::1" || host.starts_with("127.")));
+}
 
 bool IsWildcard(const Url& url) {
   return url.Hostname() == "0.0.0.0" || url.Hostname() == "::" || url.Hostname().empty();

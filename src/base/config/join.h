@@ -20,6 +20,8 @@ absl::StatusOr<JoinList> ParseJoin(const Config& config);
 
 bool IsAddress(const Url& url);
 bool IsWildcard(const Url& url);
+/// Whether only this machine can reach the URL.
+bool IsLoopback(const Url& url);
 /// A URL for `host` with the scheme and port of `like`.
 Url At(const Url& like, std::string host);
 

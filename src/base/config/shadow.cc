@@ -33,18 +33,8 @@ absl::Status SettleShadow(absl::FunctionRef<bool(std::string_view flag)> given, 
   config.cluster_version_limit.clear();
   warn_if(config.enable_v2, "enable-v2", "the v2 API would bypass etcd's authentication");
   config.enable_v2 = false;
-  warn_if(!config.root_password_file.empty(), "root-password-file", "a shadow has the cluster's users");
-  config.root_password_file.clear();
   warn_if(config.leader_priority != 0, "leader-priority", "a shadow never stays leader");
   config.leader_priority = 0;
-  if (!config.peer_cert_file.empty() && !RequiresClientCertificates(config)) {
-    notes.push_back(
-        {LogLevel::kWarn,
-         "this shadow holds all keys, and serves clients that have no certificate. If etcd requires "
-         "client certificates, give the shadow https client URLs, --client-cert-auth and "
-         "--trusted-ca-file",
-         {}});
-  }
   if (given("join") || config.force_new_cluster || config.proxy != "off")
     return absl::InvalidArgumentError(
         "--role shadow cannot be used with --join, --force-new-cluster or --proxy");
@@ -53,6 +43,14 @@ absl::Status SettleShadow(absl::FunctionRef<bool(std::string_view flag)> given, 
         "--role shadow needs --initial-cluster-state existing, and the other settings that `etcdctl member "
         "add "
         "--learner` has printed");
+  }
+  const bool is_open_on_purpose = given("client-cert-auth") && !config.client_cert_auth;
+  if (!config.peer_cert_file.empty() && !RequiresClientCertificates(config) && !is_open_on_purpose) {
+    return absl::InvalidArgumentError(
+        "this shadow would serve all keys to clients that have no certificate: give it only https client "
+        "URLs, and "
+        "--trusted-ca-file like etcd's. If etcd requires no client certificates either, set "
+        "--client-cert-auth to false");
   }
   return absl::OkStatus();
 }

@@ -59,8 +59,15 @@ std::vector<std::string> SplitList(std::string_view text) {
 absl::StatusOr<Value> ParseOrigins(std::string_view text) {
   if (text.empty()) return Value(std::vector<std::string>{});
   if (text == "*") return Value(std::vector<std::string>{"*"});
-  KVORUM_ASSIGN_OR_RETURN(const std::vector<Url> urls, ParseUrls(text));
-  return Value(Texts(urls));
+  std::vector<std::string> origins = SplitList(text);
+  for (std::string& origin : origins) {
+    // Browsers leave out a default port.
+    const absl::StatusOr<Url> url = ParseUrl(origin);
+    const absl::StatusOr<Url> with_port = ParseUrl(origin + (origin.starts_with("https:") ? ":443" : ":80"));
+    if (!url.ok() && !with_port.ok()) return url.status();
+    origin = (url.ok() ? url : with_port)->Text();
+  }
+  return Value(std::move(origins));
 }
 
 absl::StatusOr<Value> ParseGates(std::string_view text) {

@@ -11,6 +11,7 @@
 #include <filesystem>
 #include <iostream>
 
+#include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
@@ -129,6 +130,13 @@ class Adoption {
       return absl::FailedPreconditionError(
           fmt::format("{}. Change that line, or run this command as root while the service is running",
                       std::string(doubt.message())));
+    }
+    const config::Config& config = etcd_.settings.config;
+    if (IgnoresEnableV2() &&
+        (!config.config_file.empty() || absl::StrContains(etcd_.files.command, "ETCD_ENABLE_V2"))) {
+      return absl::FailedPreconditionError(fmt::format(
+          "etcd {} ignores enable-v2, but Kvorum would serve the v2 API: remove that setting from {}",
+          etcd_.version, config.config_file.empty() ? etcd_.files.command_path : config.config_file));
     }
     const std::string& path = etcd_.files.command_path;
     if (path == etcd_.files.unit_path || std::filesystem::path(path).filename() < kDropInName)
@@ -327,12 +335,18 @@ class Adoption {
     return paths;
   }
 
+  bool IgnoresEnableV2() const {
+    constexpr int kFirstMinorWithoutV2 = 6;
+    return etcd_.release.minor >= kFirstMinorWithoutV2 && etcd_.settings.config.v2_requested;
+  }
+
   std::string DropIn() const {
     std::string text = fmt::format(
         "# Runs Kvorum instead of etcd {}. `kvorum adopt --back` removes this "
         "file.\n[Service]\nExecStart=\nExecStart={}\n",
         etcd_.version, CommandWith(etcd_.files, root_.empty() ? own_path_ : "/usr/bin/kvorum"));
     text += "# The v2 API is off by default, as in etcd.\nEnvironment=KVORUM_DEFAULT_ENABLE_V2=false\n";
+    if (IgnoresEnableV2()) text += "# This etcd ignores the variable.\nUnsetEnvironment=ETCD_ENABLE_V2\n";
     if (etcd_.has_older_clients)
       text += "# For clients of older etcd releases.\nEnvironment=KVORUM_DEFAULT_OLDER_CLIENTS=true\n";
     if (etcd_.release < kOwnRelease) {

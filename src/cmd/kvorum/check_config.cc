@@ -181,7 +181,6 @@ class FileChecks {
     const server::ProcessTls tls = server::CheckProcessTls(config_, is_proxy, &findings_, errors);
     for (const absl::Status& error : errors) findings_.Check(error);
     server::WarnOfPlainUrls(config_, tls, findings_);
-    server::WarnOfUnguardedPeerPort(config_, findings_);
     const auto now = std::chrono::floor<std::chrono::seconds>(SystemClock().WallNow().time_since_epoch());
     for (const auto& [kind, validity] : server::CertificatesInUse(tls)) {
       const int64_t seconds_left = (validity.end.time_since_epoch() - now).count();
@@ -263,9 +262,11 @@ int CheckConfig(const config::Loaded& loaded) {
   for (const config::Note& note : loaded.notes)
     note.mistake.empty() ? WriteNote(note, findings) : findings.Error(note.mistake);
   for (const absl::Status& error : loaded.errors) {
-    // A fatal note has said the same, with details.
-    if (std::ranges::count(loaded.notes, std::string(error.message()), &config::Note::message) == 0)
-      findings.Check(error);
+    // A fatal note or a mistake has said the same.
+    const auto says_the_same = [text = std::string(error.message())](const config::Note& note) {
+      return note.message == text || (!note.mistake.empty() && text.ends_with(note.mistake));
+    };
+    if (std::ranges::none_of(loaded.notes, says_the_same)) findings.Check(error);
   }
   if (loaded.is_read) FileChecks(loaded.config, &findings).Run(loaded.errors.empty());
   const std::string subject = file.empty() ? "the flags and the environment" : WithoutControls(file);

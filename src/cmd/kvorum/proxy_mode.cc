@@ -18,6 +18,7 @@
 #include "net/http/server.h"
 #include "server/initial_cluster.h"
 #include "server/member_tls.h"
+#include "server/settings.h"
 
 namespace kvorum::cmd {
 namespace {
@@ -154,8 +155,7 @@ class Proxy {
     options.dial_timeout = Milliseconds(config_.proxy_dial_timeout_ms);
     options.write_timeout = Milliseconds(config_.proxy_write_timeout_ms);
     options.read_timeout = Milliseconds(config_.proxy_read_timeout_ms);
-    options.cors = config_.cors;
-    options.host_whitelist = config_.host_whitelist;
+    options.access = server::AccessOptions(config_);
     options.max_grpc_bytes = config_.max_request_bytes + kMessageOverhead;
     // JSON has bytes in base64 and names in full.
     options.max_body_bytes = std::max(kMaxFormBytes, 2 * options.max_grpc_bytes);

@@ -8,7 +8,8 @@ add_custom_command(
   COMMENT "Embedding the installation script and the alerts")
 
 kvorum_library(cmd_setup COLD
-  SRCS certificates.cc folder.cc install_script.cc instructions.cc machine.cc member_config.cc request.cc setup.cc
+  SRCS certificates.cc environment_file.cc folder.cc install_script.cc instructions.cc machine.cc member_config.cc request.cc
+       revocation.cc setup.cc
   USES base config http archive cmd_cli
   LIBS OpenSSL::Crypto absl::time
   TESTS setup_test.cc

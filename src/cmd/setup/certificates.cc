@@ -2,12 +2,14 @@
 
 #include <openssl/x509v3.h>
 
+#include "absl/strings/escaping.h"
 #include "absl/time/time.h"
 #include "base/clock.h"
 #include "base/manual.h"
 #include "base/status.h"
 #include "cmd/cli/ca.h"
 #include "fmt/format.h"
+#include "net/http/tls/certificate.h"
 #include "net/http/tls/expiry.h"
 
 namespace kvorum::setup {
@@ -28,7 +30,21 @@ bool IsRenewable(const http::PemPair& pair, const Ca& ca) {
          X509_verify(certificate.get(), http::KeyFromPem(ca.signer.key).get()) == 1;
 }
 
+absl::Status Record(const Folder& folder, const std::string& stem, const std::string& pem) {
+  const http::X509Ptr certificate = http::CertificateFromPem(pem);
+  if (certificate == nullptr) return absl::OkStatus();
+  const std::string serial =
+      absl::BytesToHexString(http::SerialOf(X509_get0_serialNumber(certificate.get())));
+  return folder.WriteIfMissing(fmt::format("{}/{}/{}.pem", kIssuedFolder, stem, serial), pem,
+                               Folder::Access::kPublic);
+}
+
 }  // namespace
+
+absl::Status RecordPresentCertificate(const Folder& folder, const std::string& stem) {
+  KVORUM_ASSIGN_OR_RETURN(const std::optional<std::string> certificate, folder.Find(stem + ".pem"));
+  return Record(folder, stem, certificate.value_or(""));
+}
 
 absl::Status CreateCaIfMissing(const Folder& folder) {
   KVORUM_ASSIGN_OR_RETURN(const std::optional<std::string> certificate, folder.Find(kCaFile));
@@ -81,6 +97,8 @@ absl::StatusOr<http::PemPair> Issue(const Folder& folder, const Ca& ca, const st
   KVORUM_ASSIGN_OR_RETURN(http::PemPair pair, cli::IssueLeaf(ca.signer, common_name, hosts,
                                                              static_cast<int>(kCertificateLifetime.count()),
                                                              keeps_key ? old.key : ""));
+  KVORUM_RETURN_IF_ERROR(Record(folder, stem, old.certificate));
+  KVORUM_RETURN_IF_ERROR(Record(folder, stem, pair.certificate));
   if (!keeps_key) KVORUM_RETURN_IF_ERROR(folder.Write(stem + ".key", pair.key, Folder::Access::kPrivate));
   KVORUM_RETURN_IF_ERROR(folder.Write(stem + ".pem", pair.certificate, Folder::Access::kPublic));
   return pair;

@@ -30,6 +30,10 @@ absl::StatusOr<Ca> LoadCa(const Folder& folder);
 absl::StatusOr<http::PemPair> Issue(const Folder& folder, const Ca& ca, const std::string& stem,
                                     const std::string& common_name, const std::vector<std::string>& hosts);
 
+/// Copies STEM.pem, if that exists, into the folder of issued certificates. Issue records each certificate,
+/// but earlier releases did not.
+absl::Status RecordPresentCertificate(const Folder& folder, const std::string& stem);
+
 std::chrono::sys_seconds Now();
 /// "2027-01-31", in UTC.
 std::string DateOf(std::chrono::sys_seconds time);

@@ -21,11 +21,16 @@ inline constexpr std::string_view kIdFile = "setup.id";
 inline constexpr std::string_view kConfigFile = "kvorum.yaml";
 inline constexpr std::string_view kCredentialsFile = "archive.env";
 inline constexpr std::string_view kPrometheusFile = "prometheus/prometheus.yml";
+inline constexpr std::string_view kCrlFile = "crl.pem";
+/// Further names for the machines' certificates, one on each line.
+inline constexpr std::string_view kExtraNamesFile = "extra-names";
+/// Has every certificate that was issued, as STEM/SERIAL.pem.
+inline constexpr std::string_view kIssuedFolder = "issued";
 inline constexpr std::string_view kRootStem = "root";
 inline constexpr std::string_view kMachinesFolder = "machines";
 inline constexpr std::string_view kClientsFolder = "clients";
 /// The members get these files if the administrator has put them into the folder.
-inline constexpr std::string_view kOptionalFiles[] = {kCredentialsFile, "archive.keys", "crl.pem"};
+inline constexpr std::string_view kOptionalFiles[] = {kCredentialsFile, "archive.keys", kCrlFile};
 
 /// The folder of --out. Names are relative to the folder.
 class Folder {

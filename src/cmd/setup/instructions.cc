@@ -26,6 +26,9 @@ std::string Summary(const Request& request, const Outcome& outcome) {
     text = fmt::format("Updated {}, and renewed all certificates.\n", folder);
     for (const std::string& machine : outcome.added) text += fmt::format("Added the machine {}.\n", machine);
   }
+  for (const std::string& name : request.revoked)
+    text +=
+        fmt::format("Revoked all earlier certificates of {}, on each machine that gets its files.\n", name);
   text += fmt::format("The new certificates are valid until {}.\n",
                       DateOf(std::min(outcome.expiry, outcome.ca_expiry)));
   if (outcome.ca_expiry < outcome.expiry)
@@ -60,6 +63,8 @@ std::string ClientStep(const Request& request, const std::string& client) {
 std::string Instructions(const Request& request, const Outcome& outcome) {
   std::string text = Summary(request, outcome);
   if (!outcome.machines.empty()) text += InstallStep(request, outcome);
+  if (outcome.has_new_crl_setting)
+    text += "\nThen restart the members one at a time, so that they read the new setting crl-file.\n";
   if (!outcome.is_context_in_use)
     text += fmt::format("\nPoint kvorumctl at the cluster:\n  kvorumctl context use {}\n", request.name);
   for (const std::string& machine : request.removed)

@@ -18,10 +18,11 @@ namespace kvorum::setup {
 namespace {
 
 constexpr size_t kLargeClusterVoters = 5;
+constexpr std::string_view kCrlPath = "/etc/kvorum/crl.pem";
 
 constexpr std::string_view kConfigTemplate =
     R"(# The settings of all members; see `man kvorum.yaml`. `kvorumutl setup` created this file.
-# Edit the copy in the folder of `setup`, which changes only the lines `join` and `archive`.
+# Edit the copy in the folder of `setup`, which changes only `join`, `archive` and a missing `crl-file`.
 data-dir: /var/lib/kvorum
 
 # The join secret authenticates and encrypts the traffic between members.
@@ -35,6 +36,7 @@ client-transport-security:
   key-file: /etc/kvorum/server.key
   client-cert-auth: true
   trusted-ca-file: /etc/kvorum/ca.pem
+  crl-file: /etc/kvorum/crl.pem
 root-password-file: /etc/kvorum/root.password
 enable-v2: false
 
@@ -83,6 +85,12 @@ std::string SettingOf(const config::YamlValue::Map& settings, const std::string&
   return text == nullptr ? "" : *text;
 }
 
+/// Null if there is no such section.
+const config::YamlValue::Map* ClientSecurityIn(const config::YamlValue::Map& settings) {
+  const auto entry = std::ranges::find(settings, "client-transport-security", &config::YamlEntry::key);
+  return entry == settings.end() ? nullptr : std::get_if<config::YamlValue::Map>(&entry->value.data);
+}
+
 }  // namespace
 
 MemberConfig MemberConfig::Create(const std::vector<std::string>& machines) {
@@ -116,6 +124,27 @@ absl::Status MemberConfig::SetArchive(const std::string& archive) {
   KVORUM_RETURN_IF_ERROR(Set("archive", archive));
   archive_ = archive;
   return absl::OkStatus();
+}
+
+absl::StatusOr<bool> MemberConfig::AddCrlFile() {
+  KVORUM_ASSIGN_OR_RETURN(const config::YamlValue::Map before, SettingsIn(text_));
+  const config::YamlValue::Map* const section = ClientSecurityIn(before);
+  const std::string present = section == nullptr ? "" : SettingOf(*section, "crl-file");
+  if (present == kCrlPath) return false;
+  std::vector<std::string> lines = absl::StrSplit(text_, '\n');
+  if (present.empty() && section != nullptr && !section->empty() && section->front().line >= 1 &&
+      static_cast<size_t>(section->front().line) <= lines.size()) {
+    std::string& first = lines[static_cast<size_t>(section->front().line) - 1];
+    first.insert(0, fmt::format("{}crl-file: {}\n", first.substr(0, first.find_first_not_of(' ')), kCrlPath));
+  }
+  std::string text = absl::StrJoin(lines, "\n");
+  const absl::StatusOr<config::YamlValue::Map> after = SettingsIn(text);
+  const config::YamlValue::Map* const changed = after.ok() ? ClientSecurityIn(*after) : nullptr;
+  if (changed == nullptr || SettingOf(*changed, "crl-file") != kCrlPath)
+    return absl::InvalidArgumentError(fmt::format(
+        "to revoke certificates, set `crl-file: {}` under `client-transport-security`", kCrlPath));
+  text_ = std::move(text);
+  return true;
 }
 
 absl::Status MemberConfig::Set(const std::string& key, const std::string& value) {

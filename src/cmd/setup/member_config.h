@@ -19,6 +19,8 @@ class MemberConfig {
   /// REQUIRES: `machines` is not empty
   absl::Status SetMachines(const std::vector<std::string>& machines);
   absl::Status SetArchive(const std::string& archive);
+  /// Makes the members read the delivered CRL. Returns whether the setting was missing.
+  absl::StatusOr<bool> AddCrlFile();
 
   const std::string& text() const { return text_; }
   const std::vector<std::string>& machines() const { return machines_; }

@@ -74,7 +74,13 @@ std::vector<CommandFlag> Flags() {
   return {{"out", "", "Folder for the cluster's files. Its name is also the name of the context"},
           {"archive", "", "Continuous backup: a directory that all machines mount, or s3://BUCKET/PREFIX"},
           {.name = "client", .help = "Issue a client certificate for this user", .is_list = true},
-          {.name = "remove", .help = "Remove this machine from the folder", .is_list = true}};
+          {.name = "remove", .help = "Remove this machine from the folder", .is_list = true},
+          {.name = "revoke",
+           .help = "Revoke all certificates of this client, of this machine, or of root",
+           .is_list = true},
+          {.name = "extra-name",
+           .help = "Add this host name or address, such as a load balancer's, to all machines' certificates",
+           .is_list = true}};
 }
 
 absl::StatusOr<Request> ParseRequest(const Arguments& arguments) {
@@ -91,6 +97,12 @@ absl::StatusOr<Request> ParseRequest(const Arguments& arguments) {
   if (arguments.IsGiven("client")) {
     KVORUM_ASSIGN_OR_RETURN(request.clients, ParseClients(arguments.Text("client")));
   }
+  request.revoked = SplitList(arguments.Text("revoke"));
+  if (arguments.IsGiven("revoke") && request.revoked.empty())
+    return absl::InvalidArgumentError("--revoke needs the name of a client or a machine");
+  KVORUM_ASSIGN_OR_RETURN(request.extra_names, ParseMachines({arguments.Text("extra-name")}));
+  if (arguments.IsGiven("extra-name") && request.extra_names.empty())
+    return absl::InvalidArgumentError("--extra-name needs a host name or an address");
   if (arguments.IsGiven("archive")) {
     KVORUM_ASSIGN_OR_RETURN(const std::string directory, ArchiveDirectory(arguments.Text("archive")));
     request.archive = directory.empty() ? arguments.Text("archive") : directory;

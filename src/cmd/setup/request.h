@@ -18,7 +18,14 @@ struct Request {
   std::vector<std::string> machines{};
   std::vector<std::string> removed{};
   std::vector<std::string> clients{};
+  std::vector<std::string> revoked{};      ///< see FindStem
+  std::vector<std::string> extra_names{};  ///< in the form of machines
   std::optional<std::string> archive{};
+
+  bool has_only_clients() const {
+    return !clients.empty() && machines.empty() && removed.empty() && revoked.empty() &&
+           extra_names.empty() && !archive;
+  }
 };
 
 std::vector<CommandFlag> Flags();

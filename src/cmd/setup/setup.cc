@@ -3,15 +3,18 @@
 #include <algorithm>
 
 #include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
 #include "base/manual.h"
 #include "base/status.h"
 #include "cmd/cli/ca.h"
 #include "cmd/setup/certificates.h"
 #include "cmd/setup/embedded.h"
+#include "cmd/setup/environment_file.h"
 #include "cmd/setup/folder.h"
 #include "cmd/setup/install_script.h"
 #include "cmd/setup/machine.h"
 #include "cmd/setup/member_config.h"
+#include "cmd/setup/revocation.h"
 #include "fmt/format.h"
 
 namespace kvorum::setup {
@@ -183,6 +186,13 @@ absl::StatusOr<Installation> CommonInstallation(const Folder& folder, const Memb
     KVORUM_ASSIGN_OR_RETURN(const std::optional<std::string> present, folder.Find(name));
     if (!present) continue;
     KVORUM_ASSIGN_OR_RETURN(std::string text, ReadText(folder, name));
+    if (name == kCredentialsFile) {
+      absl::StatusOr<std::string> variables = ToEnvironmentFile(text);
+      if (!variables.ok())
+        return absl::FailedPreconditionError(
+            fmt::format("{}: {}", folder.PathOf(name), std::string(variables.status().message())));
+      text = *std::move(variables);
+    }
     common.other_files.emplace_back(name, std::move(text));
   }
   // A member has the password anyway. Unlike a certificate for root, the password is easy to change.
@@ -197,10 +207,31 @@ absl::StatusOr<Installation> CommonInstallation(const Folder& folder, const Memb
   return common;
 }
 
-absl::Status WriteMachine(const Folder& folder, const Ca& ca, const std::string& machine,
-                          Installation installation) {
+/// Adds `added` to the folder's extra names. Returns all names that a machine has besides its own.
+absl::StatusOr<std::vector<std::string>> UpdateCommonHosts(const Folder& folder,
+                                                           const std::vector<std::string>& added) {
   // The loopback names serve a browser behind an SSH tunnel.
   std::vector<std::string> hosts = {"localhost", "127.0.0.1", "::1"};
+  KVORUM_ASSIGN_OR_RETURN(const std::optional<std::string> text, folder.Find(kExtraNamesFile));
+  std::vector<std::string> names =
+      absl::StrSplit(text.value_or(""), absl::ByAnyChar(" \t\r\n"), absl::SkipEmpty());
+  for (const std::string& name : added) {
+    if (std::ranges::count(names, name) == 0) names.push_back(name);
+  }
+  for (const std::string& name : names) {
+    const absl::StatusOr<std::string> host = ParseMachine(name);
+    if (!host.ok())
+      return absl::FailedPreconditionError(
+          fmt::format("{}: {}", folder.PathOf(kExtraNamesFile), std::string(host.status().message())));
+    if (std::ranges::count(hosts, *host) == 0) hosts.push_back(*host);
+  }
+  if (!added.empty())
+    KVORUM_RETURN_IF_ERROR(folder.Write(kExtraNamesFile, absl::StrJoin(names, "\n") + "\n", kPublic));
+  return hosts;
+}
+
+absl::Status WriteMachine(const Folder& folder, const Ca& ca, const std::string& machine,
+                          std::vector<std::string> hosts, Installation installation) {
   std::erase(hosts, machine);
   hosts.insert(hosts.begin(), machine);
   KVORUM_ASSIGN_OR_RETURN(const http::PemPair pair,
@@ -240,12 +271,31 @@ absl::Status WritePrometheus(const Folder& folder, const std::string& name,
   return folder.WriteIfMissing(kPrometheusFile, fmt::format(kPrometheusTemplate, name), kPublic);
 }
 
+absl::Status RevokeNames(const Folder& folder, const Ca& ca, const std::vector<std::string>& names,
+                         MemberConfig& config, Outcome& outcome) {
+  std::vector<std::string> stems;
+  for (const std::string& name : names) {
+    KVORUM_ASSIGN_OR_RETURN(stems.emplace_back(), FindStem(folder, name));
+  }
+  KVORUM_ASSIGN_OR_RETURN(outcome.has_new_crl_setting, config.AddCrlFile());
+  KVORUM_ASSIGN_OR_RETURN(const std::optional<std::string> crl, folder.Find(kCrlFile));
+  if (!crl && !outcome.has_new_crl_setting)
+    return absl::FailedPreconditionError(
+        fmt::format("{} is missing, and a new one would undo earlier revocations. Copy the file from "
+                    "/etc/kvorum on a member",
+                    folder.PathOf(kCrlFile)));
+  return Revoke(folder, ca, stems);
+}
+
 /// Writes everything that follows from the CA, the secrets and `config`.
 absl::Status WriteFiles(const Folder& folder, const Request& request, const MemberConfig& config,
                         const Ca& ca, Outcome& outcome) {
   KVORUM_ASSIGN_OR_RETURN(const Installation common, CommonInstallation(folder, config, ca));
+  KVORUM_ASSIGN_OR_RETURN(const std::vector<std::string> hosts,
+                          UpdateCommonHosts(folder, request.extra_names));
   // Before the configuration changes, so that an interrupted removal can be repeated.
   for (const std::string& machine : request.removed) {
+    KVORUM_RETURN_IF_ERROR(RecordPresentCertificate(folder, MachineStem(machine)));
     for (const char* const extension : {".sh", ".pem", ".key"})
       KVORUM_RETURN_IF_ERROR(folder.Remove(MachineStem(machine) + extension));
   }
@@ -253,7 +303,7 @@ absl::Status WriteFiles(const Folder& folder, const Request& request, const Memb
   KVORUM_ASSIGN_OR_RETURN(const std::vector<std::string> earlier, folder.List(kMachinesFolder));
   for (const std::string& machine : config.machines()) {
     if (std::ranges::count(earlier, machine + ".sh") == 0) outcome.added.push_back(machine);
-    KVORUM_RETURN_IF_ERROR(WriteMachine(folder, ca, machine, common));
+    KVORUM_RETURN_IF_ERROR(WriteMachine(folder, ca, machine, hosts, common));
   }
   KVORUM_RETURN_IF_ERROR(Issue(folder, ca, std::string(kRootStem), "root", {}).status());
   KVORUM_ASSIGN_OR_RETURN(const std::vector<std::string> clients, AllClients(folder, request.clients));
@@ -279,14 +329,16 @@ absl::StatusOr<Outcome> SetUp(const Request& request, Env& env, const cli::Conte
 
   KVORUM_RETURN_IF_ERROR(folder.Lock());
   KVORUM_ASSIGN_OR_RETURN(is_in_use, IsInUse(folder));
-  KVORUM_ASSIGN_OR_RETURN(const MemberConfig config, PlanConfig(folder, request, is_in_use));
+  KVORUM_ASSIGN_OR_RETURN(MemberConfig config, PlanConfig(folder, request, is_in_use));
   if (!is_in_use) KVORUM_RETURN_IF_ERROR(CreateCaIfMissing(folder));
   KVORUM_ASSIGN_OR_RETURN(const Ca ca, LoadCa(folder));
   if (!is_in_use) KVORUM_RETURN_IF_ERROR(CreateSecrets(folder));
+  // With an empty CRL from the start, the first revocation needs no restart.
+  if (!is_in_use) KVORUM_RETURN_IF_ERROR(Revoke(folder, ca, {}));
   Outcome outcome{.is_context_in_use = contexts.Current().value_or("") == request.name,
                   .expiry = Now() + kCertificateLifetime,
                   .ca_expiry = ca.expiry};
-  if (!request.clients.empty() && request.machines.empty() && request.removed.empty() && !request.archive) {
+  if (request.has_only_clients()) {
     KVORUM_RETURN_IF_ERROR(IssueForClients(folder, ca, request.clients));
     return outcome;
   }
@@ -294,6 +346,8 @@ absl::StatusOr<Outcome> SetUp(const Request& request, Env& env, const cli::Conte
   KVORUM_ASSIGN_OR_RETURN(const std::optional<std::string> root,
                           folder.Find(fmt::format("{}.pem", kRootStem)));
   outcome.is_new = !job && !root;
+  if (!request.revoked.empty())
+    KVORUM_RETURN_IF_ERROR(RevokeNames(folder, ca, request.revoked, config, outcome));
   KVORUM_RETURN_IF_ERROR(WriteFiles(folder, request, config, ca, outcome));
   context["endpoints"] = ClientEndpoints(config.machines());
   KVORUM_RETURN_IF_ERROR(contexts.Write(request.name, context));

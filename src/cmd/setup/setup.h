@@ -18,7 +18,8 @@ struct Outcome {
   std::vector<std::string> added{};     ///< the machines that had no script
   bool has_clients = false;
   bool has_archive = false;
-  bool needs_credentials = false;  ///< a template for a bucket's credentials was written
+  bool needs_credentials = false;    ///< a template for a bucket's credentials was written
+  bool has_new_crl_setting = false;  ///< the members need a restart before a revocation applies
   bool is_context_in_use = false;
   std::chrono::sys_seconds expiry{};  ///< of the new certificates
   std::chrono::sys_seconds ca_expiry{};

@@ -92,7 +92,7 @@ class RelayedCall final : public http::RequestSink {
         responses_(options.max_message_bytes) {}
 
   void Begin(Channel& channel, const http::Request& request) {
-    http::Headers metadata;
+    http::Headers metadata = options_.added_metadata;
     MonotonicTime deadline = MonotonicTime::max();
     absl::StatusOr<Translation> translation =
         options_.translation ? options_.translation(request.path) : Translation();

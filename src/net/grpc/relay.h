@@ -27,6 +27,7 @@ struct RelayOptions {
   /// Decides about each call, before anything is passed on: an error refuses the call. If null, all calls are
   /// passed on unchanged. Thread-safe.
   std::function<absl::StatusOr<Translation>(std::string_view method)> translation{};
+  http::Headers added_metadata{};  ///< for every call
 };
 
 /// Passes calls of any method through, byte by byte, as they come: metadata, deadline, messages both ways,

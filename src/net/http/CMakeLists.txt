@@ -1,6 +1,6 @@
 kvorum_library(http
   SRCS
-    connection.cc connection_limit.cc handler.cc path.cc redirect.cc request_memory.cc server.cc url.cc
+    browser.cc connection.cc connection_limit.cc handler.cc path.cc redirect.cc request_memory.cc server.cc url.cc
     client/client.cc client/connection.cc client/exchange.cc client/http2_client.cc
     client/http2_client_connection.cc client/http2_connections.cc client/http2_output.cc client/shared_dials.cc
     http1/beast_impl.cc http1/head.cc http1/session.cc

@@ -282,15 +282,12 @@ class MemberProblems {
           "Stop the client that leaks connections, which the server log names, or raise the member's memory "
           "limit and file descriptor limit.");
     }
-    if (vitals.is_v2_open) {
-      Add(Code::kV2Open, Severity::kWarning,
-          fmt::format(
-              "authentication is on, but the v2 API of {} is open: anybody can read and write its keys",
-              name_),
-          fmt::format(
-              "Restart the member with {}, or enable the v2 API's own authentication and restrict the "
-              "guest role.",
-              SettingFor(member_.profile(), "enable-v2", "false")));
+    if (vitals.keeps_dictionaries) {
+      Add(Code::kDictionariesKept, Severity::kWarning,
+          fmt::format("{} needs shared compression dictionaries to fit its data into half of the quota, so a "
+                      "user who measures sizes can test guesses of other users' values",
+                      name_),
+          "Raise the quota: kvorumctl settings set quota SIZE");
     }
     for (const auto& [kind, certificate] : vitals.certificates) {
       if (std::optional<Problem> problem = FindCertificateProblem(kind, certificate, name_))

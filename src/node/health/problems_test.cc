@@ -183,7 +183,7 @@ std::vector<Row> RowsOfMember() {
        },
        {"critical archive-stopped 0"}},
       {"VVV", [](auto&, auto& m2) { m2.profile.is_shadow = true; }, {"critical shadow-promoted 2"}},
-      {"VVV", [](auto&, auto& m2) { m2.vitals->is_v2_open = true; }, {"warning v2-open 2"}},
+      {"VVV", [](auto&, auto& m2) { m2.vitals->keeps_dictionaries = true; }, {"warning dictionaries-kept 2"}},
       {"VVV",
        [](auto& all, auto& m2) {
          m2.vitals->serves_older_clients = true;
@@ -228,13 +228,13 @@ TEST(Problems, EachAppearsWhenItIsProvokedAndSurvivesTheWire) {
 TEST(Problems, WithOneCauseShareAGroupInTheView) {
   ClusterHealth health = HealthyCluster("VVV");
   health.alarms = {{.member = health.members[0].id, .name = "NOSPACE"}};
-  health.members[0].report->vitals->is_v2_open = true;
+  health.members[0].report->vitals->keeps_dictionaries = true;
   health.members[1].report->database_bytes_in_use = kQuotaBytes;
   const kvorumpb::MembersResponse view = EncodeView(health);
   std::vector<std::string> listed;
   for (const kvorumpb::Problem& problem : view.problems())
     listed.push_back(fmt::format("{} {}", problem.code(), problem.group()));
-  EXPECT_THAT(listed, ElementsAre("nospace-alarm 1", "v2-open 2", "database-full 1"));
+  EXPECT_THAT(listed, ElementsAre("nospace-alarm 1", "dictionaries-kept 2", "database-full 1"));
 }
 
 TEST(Problems, NameTheRoleAndTellEqualNamesApart) {
@@ -252,8 +252,9 @@ TEST(Problems, NameTheRoleAndTellEqualNamesApart) {
 TEST(Problems, ComeInTheOrderOfTheMembersNames) {
   ClusterHealth health = HealthyCluster("VVV");
   health.members[0].name = "m10";
-  for (MemberHealth& member : health.members) member.report->vitals->is_v2_open = true;
-  EXPECT_THAT(Listed(health), ElementsAre("warning v2-open 2", "warning v2-open 3", "warning v2-open 1"));
+  for (MemberHealth& member : health.members) member.report->vitals->keeps_dictionaries = true;
+  EXPECT_THAT(Listed(health), ElementsAre("warning dictionaries-kept 2", "warning dictionaries-kept 3",
+                                          "warning dictionaries-kept 1"));
 }
 
 TEST(Problems, AFullDatabaseNeedsCommandsUnlessTheLeaderFreesSpace) {

@@ -73,7 +73,7 @@ void Encode(const Vitals& vitals, kvorumpb::Vitals& encoded) {
   encoded.set_awaits_repair(vitals.awaits_repair);
   encoded.set_keeps_mismatched_files(vitals.keeps_mismatched_files);
   encoded.set_keeps_imported_database(vitals.keeps_imported_database);
-  encoded.set_is_v2_open(vitals.is_v2_open);
+  encoded.set_keeps_dictionaries(vitals.keeps_dictionaries);
   encoded.set_serves_older_clients(vitals.serves_older_clients);
   encoded.set_older_client_calls(vitals.older_client_calls);
   encoded.set_older_clients_idle(vitals.older_clients_idle);
@@ -106,7 +106,7 @@ Vitals Decode(const kvorumpb::Vitals& encoded) {
                 .awaits_repair = encoded.awaits_repair(),
                 .keeps_mismatched_files = encoded.keeps_mismatched_files(),
                 .keeps_imported_database = encoded.keeps_imported_database(),
-                .is_v2_open = encoded.is_v2_open(),
+                .keeps_dictionaries = encoded.keeps_dictionaries(),
                 .serves_older_clients = encoded.serves_older_clients(),
                 .older_client_calls = encoded.older_client_calls(),
                 .older_clients_idle = encoded.older_clients_idle(),

@@ -15,7 +15,7 @@ constexpr std::string_view kMaxFiles = "process_max_fds";
 constexpr std::string_view kAwaitsRepair = "kvorum_server_awaits_repair";
 constexpr std::string_view kKeepsFiles = "kvorum_server_keeps_mismatched_files";
 constexpr std::string_view kImportedBytes = "kvorum_server_imported_database_bytes";
-constexpr std::string_view kV2Open = "kvorum_v2_open";
+constexpr std::string_view kKeepsDictionaries = "kvorum_database_keeps_dictionaries";
 constexpr std::string_view kOlderClientCalls = "kvorum_older_clients_calls_total";
 constexpr std::string_view kOlderClientsIdle = "kvorum_older_clients_idle_seconds";
 constexpr std::string_view kCompresses = "kvorum_database_compresses";
@@ -30,10 +30,10 @@ constexpr std::string_view kRefusedConnections = "kvorum_connections_refused_tot
 constexpr std::string_view kPrefixQuotaRules = "kvorum_prefix_quota_rules";
 constexpr std::string_view kFullestPrefix = "kvorum_prefix_quota_max_used_percent";
 constexpr std::string_view kAll[] = {
-    kLifetime,         kRefusedConnections, kSyncs,         kCommits,          kRefused,
-    kOpenFiles,        kMaxFiles,           kAwaitsRepair,  kV2Open,           kCompresses,
-    kArchiveFailing,   kArchiveLag,         kExpiry,        kKeepsFiles,       kImportedBytes,
-    kArchiveCutShort,  kPrefixQuotaRules,   kFullestPrefix, kOlderClientCalls, kOlderClientsIdle,
+    kLifetime,         kRefusedConnections, kSyncs,         kCommits,           kRefused,
+    kOpenFiles,        kMaxFiles,           kAwaitsRepair,  kKeepsDictionaries, kCompresses,
+    kArchiveFailing,   kArchiveLag,         kExpiry,        kKeepsFiles,        kImportedBytes,
+    kArchiveCutShort,  kPrefixQuotaRules,   kFullestPrefix, kOlderClientCalls,  kOlderClientsIdle,
     kAwaitsBaseBackup, kRejectedFiles};
 
 // With fewer observations, a single slow one would decide.
@@ -62,7 +62,7 @@ Vitals ReadVitals(const Samples& now, const Samples* before, WallTime time) {
                 .awaits_repair = now.Sum(kAwaitsRepair) > 0,
                 .keeps_mismatched_files = now.Sum(kKeepsFiles) > 0,
                 .keeps_imported_database = now.Sum(kImportedBytes) > 0,
-                .is_v2_open = now.Sum(kV2Open) > 0,
+                .keeps_dictionaries = now.Sum(kKeepsDictionaries) > 0,
                 .serves_older_clients = now.Has(kOlderClientsIdle),
                 .older_client_calls = now.Sum(kOlderClientCalls),
                 .older_clients_idle = now.Sum(kOlderClientsIdle),

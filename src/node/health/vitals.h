@@ -35,7 +35,7 @@ struct Vitals {
   bool awaits_repair = false;
   bool keeps_mismatched_files = false;
   bool keeps_imported_database = false;
-  bool is_v2_open = false;
+  bool keeps_dictionaries = false;    ///< see member::DictionaryGuard
   bool serves_older_clients = false;  ///< --older-clients
   double older_client_calls = 0;      ///< since the member started
   double older_clients_idle = 0;      ///< seconds since the last of these calls, or else since the start

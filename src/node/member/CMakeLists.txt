@@ -3,6 +3,7 @@ kvorum_library(member
     apply_loop.cc
     compactor.cc
     compression_switch.cc
+    dictionary_guard.cc
     digests.cc
     downgrades.cc
     errors.cc
@@ -28,6 +29,7 @@ kvorum_library(member
     unapplied_changes.cc
     v2_expirer.cc
     v2_gate.cc
+    v2_space.cc
     value_compressor.cc
     writes.cc
   USES base compression raft replication wal snap backend mvcc v2store lease auth cluster health recovery apply quotas reads

@@ -112,6 +112,7 @@ bool ApplyLoop::ApplyNow(const std::vector<raft::Entry>& entries) {
         return false;
       }
       if (entry.attachment != nullptr) parts_.compression->OnCompressedEntry();
+      parts_.dictionaries->FollowUsers();
       parts_.shared->applied_term.store(entry.term.value(), std::memory_order_relaxed);
       parts_.shared->applied.store(entry.index.value(), std::memory_order_release);
     }

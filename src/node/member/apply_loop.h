@@ -7,6 +7,7 @@
 #include "consensus/replication/raft_loop.h"
 #include "node/member/compactor.h"
 #include "node/member/compression_switch.h"
+#include "node/member/dictionary_guard.h"
 #include "node/member/pending_requests.h"
 #include "node/member/snapshot_installer.h"
 #include "node/member/v2_gate.h"
@@ -26,6 +27,7 @@ class ApplyLoop final : public replication::StateMachine {
     SnapshotInstaller* installer = nullptr;
     Compactor* compactor = nullptr;
     CompressionSwitch* compression = nullptr;
+    DictionaryGuard* dictionaries = nullptr;
     SharedState* shared = nullptr;
     Metrics* metrics = nullptr;
     raft::Index snapshot_index;         ///< where the log begins

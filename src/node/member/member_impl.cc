@@ -169,6 +169,7 @@ absl::Status MemberImpl::OpenLoop(StartState start) {
                                                              .installer = installer_.get(),
                                                              .compactor = compactor_.get(),
                                                              .compression = &compression_,
+                                                             .dictionaries = &dictionaries_,
                                                              .shared = shared_.get(),
                                                              .metrics = &metrics_,
                                                              .snapshot_index = start.log->FirstIndex() - 1,
@@ -257,6 +258,7 @@ void MemberImpl::Start(absl::AnyInvocable<void()> ready) {
 
 void MemberImpl::Run(absl::AnyInvocable<void()> ready) {
   if (stopped_.load()) return;
+  dictionaries_.FollowUsers();
   if (!is_shadow()) lease_keeper_->Start();
   v2_expirer_.Start();
   publisher_.Start([this, ready = std::move(ready)]() mutable {
@@ -313,6 +315,7 @@ void MemberImpl::StopParts(absl::AnyInvocable<void()> done) {
     apply_loop_->Stop([this, done = std::move(done)]() mutable {
       lease_keeper_->Stop();
       v2_expirer_.Stop();
+      dictionaries_.Stop();
       changes_.Stop();
       publisher_.Stop();
       state_.lessor().Demote();

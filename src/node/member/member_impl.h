@@ -108,6 +108,7 @@ class MemberImpl final : public Member {
   CompressionSwitch compression_{&ports_, options_.allows_compression};
   StateObserver observer_;
   apply::State state_;
+  DictionaryGuard dictionaries_{&state_, &ports_, metrics_.registry()};
   health::NoticeBoard notices_;
   health::HealthPoller health_;
   V2Gate v2_gate_{&state_.cluster(), &health_};

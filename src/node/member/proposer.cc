@@ -9,6 +9,7 @@
 #include "base/status.h"
 #include "base/wire.h"
 #include "node/member/errors.h"
+#include "node/member/v2_space.h"
 #include "store/apply/auth_requests.h"
 #include "store/apply/entry_view.h"
 #include "store/apply/errors.h"
@@ -81,6 +82,7 @@ absl::Status Proposer::CheckLimits(const Proposal& proposal) const {
     return apply::CorruptError();
   if (proposal.is_v2) {
     KVORUM_RETURN_IF_ERROR(check_v2_());
+    KVORUM_RETURN_IF_ERROR(CheckV2Space(state_, options_.memory, proposal.entry.view()));
     return CheckBacklog(kMaxApplyLag);
   }
   if (proposal.entry.size() > options_.max_request_bytes) return RequestTooLargeError();

@@ -8,23 +8,33 @@
 #include "store/apply/entry_view.h"
 
 namespace kvorum::member {
+namespace {
+
+const std::shared_ptr<const compression::FrameCompressor>& FramesWithoutDictionary() {
+  static const auto* const frames =
+      new std::shared_ptr(std::make_shared<const compression::FrameCompressor>(nullptr));
+  return *frames;
+}
+
+}  // namespace
 
 compression::SharedValues ValueCompressor::Compress(std::string_view entry) {
   if (entry.size() < compression::kLeastBytes || entry.size() > compression::kMaxEntryBytes ||
       !backend_.compression().is_enabled())
     return nullptr;
+  const bool uses_dictionaries = backend_.compression().uses_dictionaries();
   Frames frames;
   compression::CompressedValues values;
   for (const std::string_view field : apply::ValueFields(entry)) {
     if (field.size() < compression::kLeastBytes || field.front() != compression::kTagInEntry ||
         compression::LooksRandom(field))
       continue;
-    if (frames == nullptr) frames = CurrentFrames();
+    if (frames == nullptr) frames = uses_dictionaries ? CurrentFrames() : FramesWithoutDictionary();
     std::string stored(field);
     stored.front() = compression::kTagInRecord;
     // Saving less than a third is not worth decompressing on each read.
     Bytes frame = frames->Compress(stored, field.size() - field.size() / 3);
-    Sample(stored, frame.size());
+    if (uses_dictionaries) Sample(stored, frame.size());
     if (frame.is_null()) continue;
     values.push_back({.from_end = static_cast<size_t>(entry.data() + entry.size() - field.data()),
                       .field_bytes = field.size(),

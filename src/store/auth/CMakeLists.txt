@@ -6,6 +6,7 @@ kvorum_library(auth
     passwords.cc
     range_set.cc
     records.cc
+    root_passwords.cc
     simple_tokens.cc
     store.cc
   USES base backend

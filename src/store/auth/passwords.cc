@@ -234,6 +234,10 @@ Passwords::~Passwords() = default;
 std::unique_ptr<Passwords::Ticket> Passwords::Check(std::string_view user, const std::string& hash,
                                                     const std::string& password, Executor& asker,
                                                     Passwords::Done done) {
+  if (password.empty()) {
+    done(Verdict::kDenied);
+    return nullptr;
+  }
   return state_->Check(user, hash, password, asker, std::move(done));
 }
 

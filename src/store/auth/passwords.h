@@ -37,7 +37,7 @@ class Passwords {
   using Done = absl::AnyInvocable<void(Verdict)>;
 
   /// Checks `password` against the `hash` of `user`. `asker` is the calling executor. Returns null if `done`
-  /// has already run.
+  /// has already run. An empty password is always wrong.
   std::unique_ptr<Ticket> Check(std::string_view user, const std::string& hash, const std::string& password,
                                 Executor& asker, Done done);
 

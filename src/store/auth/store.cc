@@ -55,6 +55,8 @@ Rights Merge(const std::vector<std::shared_ptr<const Role>>& roles) {
   std::ranges::sort(permissions, {}, &Permission::key);
   Rights rights;
   for (const Permission* permission : permissions) {
+    // etcd before 3.4.25 and 3.5.8 stored such permissions. In every release of etcd, they cover no key.
+    if (permission->key.empty()) continue;
     if (permission->reads()) rights.read.Add(permission->key, permission->range_end);
     if (permission->writes()) rights.write.Add(permission->key, permission->range_end);
   }
@@ -406,6 +408,12 @@ std::shared_ptr<const Rights> Store::RightsOf(std::string_view user) const {
   absl::MutexLock lock(&mutex_);
   if (revision() == as_of) rights_.emplace(user, rights);
   return rights;
+}
+
+bool Store::HasRestrictedUser() const {
+  absl::ReaderMutexLock lock(&mutex_);
+  return enabled() &&
+         std::ranges::any_of(users_, [](const auto& user) { return !Has(user.second.roles, kRoot); });
 }
 
 std::optional<User> Store::FindUser(std::string_view name) const {

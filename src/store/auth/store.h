@@ -133,6 +133,9 @@ class Store {
   /// Whether `user` may change users and settings.
   absl::Status CheckAdmin(std::string_view user) const;
 
+  /// Whether authentication is on, and some user lacks the role root.
+  bool HasRestrictedUser() const;
+
   std::optional<User> FindUser(std::string_view name) const;
   /// Returns null for an unknown role. Shared with the store, which replaces roles instead of modifying them.
   std::shared_ptr<const Role> FindRole(std::string_view name) const;

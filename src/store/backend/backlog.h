@@ -57,6 +57,8 @@ class Backlog final : private ViewOwner {
   // Thread-safe.
 
   bool compresses() const { return compresses_.load(std::memory_order_relaxed); }
+  bool uses_dictionaries() const { return uses_dictionaries_.load(std::memory_order_relaxed); }
+  void SetUsesDictionaries(bool uses) { uses_dictionaries_.store(uses, std::memory_order_relaxed); }
   void SetCompression(bool is_on) { compresses_.store(is_on, std::memory_order_relaxed); }
   uint64_t bytes() const { return buffered_bytes_.load(std::memory_order_relaxed); }
   std::shared_ptr<LmdbEnv> env() const ABSL_LOCKS_EXCLUDED(mutex_);
@@ -116,6 +118,7 @@ class Backlog final : private ViewOwner {
 
   // Read by other threads without a lock.
   std::atomic<bool> compresses_{options_.compression == true};
+  std::atomic<bool> uses_dictionaries_{true};
   std::atomic<Gate> gate_{kIdle};
   std::atomic<bool> rotation_wanted_{false};
   std::atomic<uint64_t> log_end_{std::numeric_limits<uint64_t>::max()};

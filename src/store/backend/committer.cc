@@ -126,6 +126,7 @@ absl::Status Committer::Write(LmdbEnv& env, const Backlog::Buffers& batch) {
   };
   const bool compresses = backlog_.compresses();
   env.compression().Turn(compresses);
+  env.compression().SetUsesDictionaries(backlog_.uses_dictionaries());
   Yielder yielder;
   for (const auto& buffer : batch) {
     KVORUM_RETURN_IF_ERROR(buffer->ForEachChange([&](const BufferedChange& change) {

@@ -1,5 +1,7 @@
 #include "store/backend/compressor.h"
 
+#include <utility>
+
 #include "base/crc32c.h"
 
 namespace kvorum::backend {
@@ -22,18 +24,25 @@ std::string_view Compressor::Compress(std::string_view record, const compression
   if (record.size() < kLeastBytes) return record;
   const std::string_view field = ValueField(record);
   if (field.size() < record.size() / 2) return record;
-  if (offered != nullptr) {
+  if (offered != nullptr && (uses_dictionaries_ || offered->dictionary == nullptr)) {
     if (const auto stored = Combine(record, field, offered->frame.view(), offered->dictionary))
       return *stored;
   }
   if (compression::LooksRandom(field)) return record;
-  if (frames_ == nullptr || known_dictionaries_ != dictionaries_.size())
+  if (!uses_dictionaries_) {
+    Use(nullptr);
+  } else if (frames_ == nullptr || known_dictionaries_ != dictionaries_.size()) {
     Use(dictionaries_.newest().dictionary);
+  }
   const Bytes frame = frames_->Compress(field, MaxFrameBytes(record, field));
   const std::string_view stored =
       frame.is_null() ? record : Combine(record, field, frame.view(), frames_->dictionary()).value_or(record);
-  if (!is_pinned_) Sample(field, frame.size());
+  if (!is_pinned_ && uses_dictionaries_) Sample(field, frame.size());
   return stored;
+}
+
+void Compressor::SetUsesDictionaries(bool uses) {
+  if (std::exchange(uses_dictionaries_, uses) != uses) frames_.reset();
 }
 
 void Compressor::Pin(const compression::SharedDictionary& dictionary) {

@@ -40,6 +40,8 @@ class Compressor {
   /// Compresses with `dictionary`, without sampling, until Unpin.
   void Pin(const compression::SharedDictionary& dictionary);
   void Unpin() { is_pinned_ = false; }
+  /// See RecordCompression::uses_dictionaries.
+  void SetUsesDictionaries(bool uses);
 
  private:
   void Use(const compression::SharedDictionary& dictionary);
@@ -53,6 +55,7 @@ class Compressor {
   std::unique_ptr<const compression::FrameCompressor> frames_;  // created on first use
   size_t known_dictionaries_ = 0;                               // when `frames_` was chosen
   bool is_pinned_ = false;
+  bool uses_dictionaries_ = true;
   std::string stored_;
 };
 

@@ -22,6 +22,8 @@ class FileCompression {
   absl::Status Load(const Table& keys);
   /// Whether records are compressed from now on. For the thread that writes.
   void Turn(bool is_on) { is_on_ = is_on; }
+  /// See RecordCompression::uses_dictionaries. For the thread that writes.
+  void SetUsesDictionaries(bool uses) { compressor_.SetUsesDictionaries(uses); }
   /// For a new file, before its first record.
   void Follow(DictionaryPlan plan);
   /// Writes the epoch and the parities that the file lacks. Call this before each commit.

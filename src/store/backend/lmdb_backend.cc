@@ -36,6 +36,8 @@ class LmdbCompression final : public RecordCompression {
         {.setting = is_on, .was_compressed = options_.compression == true || has_compressed_records()}));
     gauge_.Set(is_enabled() ? 1 : 0);
   }
+  bool uses_dictionaries() const override { return backlog_.uses_dictionaries(); }
+  void SetUsesDictionaries(bool uses) override { backlog_.SetUsesDictionaries(uses); }
   bool has_compressed_records() const override { return backlog_.env()->compression().is_used(); }
   NewestDictionary newest_dictionary() const override {
     return backlog_.env()->compression().dictionaries().newest();
@@ -50,7 +52,7 @@ class LmdbCompression final : public RecordCompression {
     constexpr uint64_t kEntriesPerCheck = 256;
     if (index % kEntriesPerCheck != 0 || options_.durable_at_close ||
         !backlog_.env()->compression().dictionaries().has_overflowed() || !is_enabled() ||
-        SystemClock().Now() < next_dictionary_renewal_)
+        !uses_dictionaries() || SystemClock().Now() < next_dictionary_renewal_)
       return;
     next_dictionary_renewal_ = SystemClock().Now() + std::chrono::hours(1);
     KVORUM_LOG(*options_.logger, kInfo, "the database has no room for another compression dictionary");

@@ -25,6 +25,9 @@ class RecordCompression {
   virtual bool is_enabled() const { return false; }
   /// Applies to the records that are written from now on. Without a value: as when the database was opened.
   virtual void SetEnabled(std::optional<bool> /*is_on*/) {}
+  /// Without dictionaries, each new value is compressed by itself, and its size reveals no other value.
+  virtual bool uses_dictionaries() const { return true; }
+  virtual void SetUsesDictionaries(bool /*uses*/) {}
   /// Whether records that were written earlier may be compressed.
   virtual bool has_compressed_records() const { return false; }
   virtual NewestDictionary newest_dictionary() const { return {}; }

@@ -184,7 +184,7 @@ absl::Status Rewriter::CheckQuota(LmdbEnv& copy) const {
 }
 
 absl::StatusOr<DictionaryPlan> Rewriter::PlanDictionaries(ReadView* content) {
-  DictionaryPlanner planner(backlog_.compresses());
+  DictionaryPlanner planner(backlog_.compresses() && backlog_.uses_dictionaries());
   for (bool has_more = true; has_more;) {
     // A long-lived view would keep the database from reusing its free pages.
     KVORUM_ASSIGN_OR_RETURN(has_more, planner.Step(content != nullptr ? *content : *backlog_.NewReadView()));
@@ -202,6 +202,7 @@ absl::Status Rewriter::RunDefragment() {
   KVORUM_ASSIGN_OR_RETURN(const auto copy,
                           OnlineCopy::Start(backlog_.env(), directory, options_.map_size_bytes));
   copy->target()->compression().Turn(backlog_.compresses());
+  copy->target()->compression().SetUsesDictionaries(backlog_.uses_dictionaries());
   copy->target()->compression().Follow(std::move(plan));
   {
     const absl::MutexLock lock(&mutex_);
@@ -277,6 +278,7 @@ absl::StatusOr<std::shared_ptr<LmdbEnv>> Rewriter::Copy(ReadView& content, Appli
       [&builder](std::string_view key, std::string_view record, const compression::CompressedValue* offered) {
         return builder->Put(Bucket::kKey, key, record, offered);
       });
+  builder->SetUsesDictionaries(backlog_.uses_dictionaries());
   builder->Follow(std::move(plan));
   const auto may_continue = [this] {
     absl::MutexLock lock(&mutex_);

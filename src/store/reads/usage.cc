@@ -24,24 +24,25 @@ size_t EndOfChild(const UsageQuery& query, std::string_view key) {
   return slash;
 }
 
-void AddTo(Size& size, const mvcc::RevisionSize& record) {
+void AddTo(Size& size, const UsageQuery& query, const mvcc::RevisionSize& record) {
   size.keys += record.is_live ? 1 : 0;
   (record.is_live ? size.bytes : size.history_bytes) += record.plain_bytes;
-  (record.is_live ? size.stored_bytes : size.stored_history_bytes) += RoomFor(record.stored_bytes);
+  (record.is_live ? size.stored_bytes : size.stored_history_bytes) +=
+      RoomFor(query.hides_compression ? record.plain_bytes : record.stored_bytes);
 }
 
 }  // namespace
 
 void Usage::Add(const UsageQuery& query, const mvcc::RevisionSize& record) {
   KVORUM_CHECK(query.depth >= 0 && record.key.starts_with(query.prefix));
-  AddTo(all, record);
+  AddTo(all, query, record);
   const size_t slash = EndOfChild(query, record.key);
   const bool is_key = slash == std::string_view::npos;
   if (is_key && query.depth == 0) return;
   const std::string_view name = is_key ? record.key : record.key.substr(0, slash + 1);
   if (children.empty() || children.back().name != name)
     children.push_back({.name = std::string(name), .is_key = is_key});
-  AddTo(children.back(), record);
+  AddTo(children.back(), query, record);
 }
 
 void Usage::KeepLargest(UsageQuery::Order order) {

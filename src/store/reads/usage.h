@@ -16,6 +16,7 @@ struct UsageQuery {
   mvcc::SizeCursor from{};
   int64_t depth = 0;  ///< 0: only the prefixes one level down, and no history
   Order order = Order::kBytes;
+  bool hides_compression = false;  ///< stored bytes are counted as if no value were compressed
 
   bool with_history() const { return depth > 0; }
 };

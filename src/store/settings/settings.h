@@ -25,6 +25,8 @@ inline constexpr std::string_view kPeerEncryption = "peer-encryption";
 inline constexpr std::string_view kArchive = "archive";
 /// Whether members compress values, in the WAL too. See CompressionOf.
 inline constexpr std::string_view kCompression = "compression";
+/// Whether the cluster began on etcd. Has no descriptor: see server/cluster_origin.h.
+inline constexpr std::string_view kBeganOnEtcd = "began-on-etcd";
 
 inline constexpr int64_t kUnlimited = -1;
 inline constexpr int64_t kAsManyAsFit = UINT32_MAX;

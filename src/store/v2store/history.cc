@@ -8,6 +8,14 @@
 namespace kvorum::v2store {
 namespace {
 
+/// Large values shorten the history, which is in memory and in every snapshot.
+constexpr size_t kMaxHistoryBytes = 32 << 20;
+
+size_t BytesOf(const Event& event) {
+  return event.node.path.size() + event.node.value.size() +
+         (event.prev_node ? event.prev_node->value.size() : 0);
+}
+
 bool Sees(std::string_view path, bool recursive, const Event& event) {
   if (event.refresh) return false;
   const std::string& key = event.node.path;
@@ -28,8 +36,12 @@ Body EncodeBody(const Event& event) {
 
 void History::Add(Entry entry) {
   last_index_ = entry.event->index();
+  bytes_ += BytesOf(*entry.event);
   entries_.push_back(std::move(entry));
-  if (entries_.size() > kHistoryCapacity) entries_.pop_front();
+  while (entries_.size() > kHistoryCapacity || (bytes_ > kMaxHistoryBytes && entries_.size() > 1)) {
+    bytes_ -= BytesOf(*entries_.front().event);
+    entries_.pop_front();
+  }
   start_index_ = entries_.front().event->index();
 }
 
@@ -56,6 +68,8 @@ void History::Restore(std::vector<EventPtr> events, uint64_t start_index, uint64
   entries_.clear();
   const size_t first = events.size() > kHistoryCapacity ? events.size() - kHistoryCapacity : 0;
   for (size_t i = first; i < events.size(); ++i) entries_.push_back({std::move(events[i]), {}});
+  bytes_ = 0;
+  for (const Entry& entry : entries_) bytes_ += BytesOf(*entry.event);
   start_index_ = first > 0 ? entries_.front().event->index() : start_index;
   last_index_ = last_index;
 }

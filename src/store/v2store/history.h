@@ -46,6 +46,7 @@ class History {
   std::deque<Entry>::const_iterator From(uint64_t index) const;
 
   std::deque<Entry> entries_;
+  size_t bytes_ = 0;  // of the paths and values in `entries_`
   uint64_t start_index_ = 0;
   uint64_t last_index_ = 0;
 };

@@ -95,6 +95,7 @@ std::shared_ptr<Event> Store::Impl::NewEvent(Action action, std::string_view pat
 Store::Impl::Change Store::Impl::Commit(std::shared_ptr<Event> event, NodeRef removed) {
   index.store(event->store_index, std::memory_order_release);
   ttls.store(tree.expiring().size(), std::memory_order_release);
+  bytes.store(tree.bytes(), std::memory_order_relaxed);
   if (event->node.path.starts_with("/2")) auth_changes.fetch_add(1, std::memory_order_release);
   return {std::move(event), std::move(removed)};
 }

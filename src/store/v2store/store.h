@@ -103,6 +103,10 @@ class Store {
   uint64_t auth_changes() const { return auth_changes_.load(std::memory_order_acquire); }
   /// Whether clients ever wrote: there is something under "/1" or "/2".
   bool HasUserKeys() const;
+  /// An estimate of the memory that all nodes take, and of their size in a snapshot. Lock-free.
+  uint64_t bytes() const;
+  /// Whether applying `request` now would leave bytes() at or below `limit_bytes`, or would not raise it.
+  bool Fits(const RequestView& request, uint64_t limit_bytes) const;
   Stats stats() const;  ///< `watchers` as of now
 
   // Watches (docs/internals/etcd/v2-keys.md, "Watches"). A watcher sees

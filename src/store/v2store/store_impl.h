@@ -72,6 +72,8 @@ struct Store::Impl {
   std::atomic<uint64_t>& ttls;
   std::atomic<uint64_t>& auth_changes;
 
+  std::atomic<uint64_t> bytes{Tree().bytes()};  // a copy of tree.bytes(), changed under the lock
+
   mutable absl::Mutex mutex;
   Tree tree ABSL_GUARDED_BY(mutex);
   mutable Counters counters;

@@ -1,3 +1,5 @@
+#include <algorithm>
+
 #include "base/check.h"
 #include "store/v2store/path.h"
 #include "store/v2store/store.h"
@@ -101,6 +103,30 @@ bool Store::HasUserKeys() const {
   impl_->tree.root()->ForEachChild(
       [&has](const Node& node) { has |= node.name() != "0" && !(node.dir() && node.empty()); });
   return has;
+}
+
+uint64_t Store::bytes() const { return impl_->bytes.load(std::memory_order_relaxed); }
+
+bool Store::Fits(const RequestView& request, uint64_t limit_bytes) const {
+  const bool is_post = request.method == "POST";
+  if ((request.method != "PUT" && !is_post) || request.refresh.value_or(false)) return true;
+  // A POST adds a name of 20 digits.
+  const uint64_t node_bytes = Tree::BytesOf(request.path.size() + (is_post ? 21 : 0), request.value.size());
+  const auto depth = static_cast<uint64_t>(std::ranges::count(request.path, '/'));
+  const uint64_t parent_bytes = Tree::BytesOf(request.path.size(), 0);
+  if (bytes() + node_bytes + depth * parent_bytes <= limit_bytes) return true;
+
+  const CleanPath clean(request.path);
+  absl::ReaderMutexLock lock(&impl_->mutex);
+  const Tree::Found found = impl_->tree.Find(clean);
+  uint64_t growth = node_bytes;
+  if (found.node == nullptr) {
+    const std::string_view missing = clean.view().substr(found.cause.size());
+    growth += (static_cast<uint64_t>(std::ranges::count(missing, '/')) + (is_post ? 1 : 0)) * parent_bytes;
+  } else if (!is_post) {
+    growth -= std::min(growth, Tree::BytesOf(request.path.size(), found.node->value().size()));
+  }
+  return growth == 0 || bytes() + growth <= limit_bytes;
 }
 
 Stats Store::stats() const {

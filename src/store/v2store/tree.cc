@@ -8,14 +8,31 @@ namespace {
 
 std::string_view LastName(std::string_view path) { return path.substr(path.rfind('/') + 1); }
 
+/// Of `top` and all nodes below. `parent_bytes` is the length of the parent's path, or 0 for the root.
+uint64_t BytesOfSubtree(size_t parent_bytes, const Node& top) {
+  uint64_t bytes = 0;
+  size_t path_bytes = parent_bytes;
+  const auto step = [](const Node& node) { return node.name().empty() ? 0 : 1 + node.name().size(); };
+  Node::Walk(
+      top,
+      [&](const Node& node) {
+        path_bytes += step(node);
+        bytes += Tree::BytesOf(path_bytes, node.value().size());
+        return true;
+      },
+      [&](const Node& node) { path_bytes -= step(node); });
+  return bytes;
+}
+
 }  // namespace
 
 Tree::Tree() : root_(Node::New({.dir = true})) {
   Node* root = Node::Edit(root_);
   for (const char* name : {"0", "1"}) root->Put(Node::New({.name = name, .dir = true}));
+  bytes_ = BytesOfSubtree(0, *root_);
 }
 
-Tree::Tree(NodeRef root) : root_(std::move(root)) {
+Tree::Tree(NodeRef root) : root_(std::move(root)), bytes_(BytesOfSubtree(0, *root_)) {
   KVORUM_CHECK(root_->dir());
   ForEachExpiring("/", *root_, [this](std::string_view path, WallTime at) {
     if (!IsReadOnly(path)) expiring_.insert({at, std::string(path)});
@@ -42,6 +59,7 @@ Node* Tree::EditParent(std::string_view path, uint64_t index) {
       directory->Put(Node::New(
           {.name = std::string(names.name()), .dir = true, .created_index = index, .modified_index = index}));
       next = directory->EditChild(names.name());
+      bytes_ += BytesOf(names.prefix().size(), 0);
     }
     directory = next;
   }
@@ -52,8 +70,10 @@ void Tree::Put(std::string_view path, Node::Fields fields) {
   Node* parent = EditParent(path, fields.modified_index);
   fields.name = LastName(path);
   const std::optional<WallTime> expires = fields.expires;
+  bytes_ += BytesOf(path.size(), fields.value.size());
   const NodeRef old = parent->Put(Node::New(std::move(fields)));
   if (old) {
+    bytes_ -= BytesOf(path.size(), old->value().size());
     KVORUM_CHECK(!old->dir());
     if (old->expires()) expiring_.erase({*old->expires(), std::string(path)});
   }
@@ -62,6 +82,7 @@ void Tree::Put(std::string_view path, Node::Fields fields) {
 
 NodeRef Tree::Remove(std::string_view path) {
   NodeRef removed = EditParent(path, 0)->Take(LastName(path));
+  bytes_ -= BytesOfSubtree(path.rfind('/'), *removed);
   if (!expiring_.empty()) Forget(path, *removed);
   return removed;
 }

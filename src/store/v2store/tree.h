@@ -24,6 +24,15 @@ class Tree {
 
   const NodeRef& root() const { return root_; }
 
+  /// See Store::bytes.
+  uint64_t bytes() const { return bytes_; }
+  /// What one node adds to bytes(). A snapshot has the whole path of each node.
+  static uint64_t BytesOf(size_t path_bytes, size_t value_bytes) {
+    constexpr size_t kNodeBytes = 192;
+    constexpr size_t kGranule = 64;  // a value that changes slightly rarely counts as growth
+    return kNodeBytes + path_bytes + (value_bytes + kGranule - 1) / kGranule * kGranule;
+  }
+
   struct Found {
     const Node* node = nullptr;  ///< null: `code` and `cause` say why
     ErrorCode code = ErrorCode::kKeyNotFound;
@@ -56,6 +65,7 @@ class Tree {
 
   NodeRef root_;
   std::set<Expiring> expiring_;
+  uint64_t bytes_ = 0;
 };
 
 /// What `node`, at `path`, and all below say about their expiry: `expires(path, time)` for each that does.

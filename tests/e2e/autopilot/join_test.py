@@ -93,9 +93,9 @@ def test_a_member_that_has_never_run_opens_no_door():
 def test_a_proxy_that_ends_tls_still_gets_through():
     with Fleet(1) as fleet:
         (member,) = with_secret(fleet).members
-        member.flags.append("--initial-advertise-peer-urls=https://127.0.0.1:1")
+        member.flags += ["--initial-advertise-peer-urls=https://127.0.0.1:1", "--disable-abilities=peer-encryption"]
         fleet.boot()
-        assert plain_status(member) == 200 and "anyone who can reach the peer port" in member.log()
+        assert plain_status(member) == 200
 
 
 def test_a_certificate_is_no_secret():
@@ -142,7 +142,7 @@ def test_certificates_take_the_place_of_the_secret():
         certificate, key = authority.make("peer", "IP:127.0.0.1")
         for member in fleet.members:
             member.flags += [f"--peer-cert-file={certificate}", f"--peer-key-file={key}", f"--peer-trusted-ca-file={authority.file}",
-                             f"--listen-peer-urls={member.peer_url},{member.peer_url.replace('http', 'https')}"]
+                             f"--listen-peer-urls={member.peer_url},{member.peer_url.replace('http', 'https')}", "--disable-abilities=peer-encryption"]
         restart_in_turn(fleet)
         fleet.join = fleet.join.replace("http", "https")
         for member in fleet.members:

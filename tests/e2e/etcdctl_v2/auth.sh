@@ -45,6 +45,9 @@ run etcdctl user passwd nobody
 run etcdctl set /a/b 1
 run etcdctl set /w 1
 run etcdctl set /z 1
+# Otherwise etcd would create the role guest with all permissions, and Kvorum with none.
+run etcdctl role add guest
+run etcdctl role grant guest --path '/*' --readwrite
 run etcdctl auth enable
 run etcdctl -u root:secret auth enable
 run etcdctl get /z

@@ -40,6 +40,7 @@ MOVED_ELSEWHERE = {
     "tests/e2e/observability/status_test.py": "kvorum_cluster_paused",
     "tests/e2e/observability/tracing_test.py": "kvorum_tracing_dropped_spans_total kvorum_tracing_sent_spans_total",
     "tests/e2e/overload/memory_test.py": "kvorum_client_memory_limit_bytes kvorum_memory_budget_bytes",
+    "tests/e2e/security/leaks_test.py": "kvorum_database_keeps_dictionaries",
     "tests/e2e/security/older_clients_test.py": "kvorum_older_clients_calls_total kvorum_older_clients_idle_seconds",
     "tests/e2e/storage/corruption_test.py": "kvorum_server_awaits_repair",
     "tests/e2e/storage/history_test.py": "kvorum_history_conflicts",
@@ -137,7 +138,7 @@ def ordinary_requests(new_cluster, scraper):
         _, hard = resource.prlimit(member.process.pid, limit)
         resource.prlimit(member.process.pid, limit, (1 << 62 if hard == resource.RLIM_INFINITY else hard - 1, hard))
     secure(member)
-    scraper.wait([member], "kvorum_v2_open")
+    scraper.scrape(member)
     call(member, "auth/disable", token=call(member, "auth/authenticate", {"name": "root", "password": "root"})["token"])
     with unread(member, "POST", "/v3/watch", {"create_request": {"key": text64("k"), "progress_notify": True}}), \
             unread(member, "POST", "/v3/watch", {"create_request": {"key": text64("quiet"), "progress_notify": True}}), \

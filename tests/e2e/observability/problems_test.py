@@ -68,7 +68,7 @@ def test_a_member_that_restarts_without_quorum_says_what_is_missing():
         said = tool.run("status", status=1)
         assert "lost quorum" in said and all(missing in said for missing in ids), said
         # The member may or may not know that authentication was committed.
-        wait_until(lambda: exported_by(first) - {"v2-open"} == {"quorum-lost", "member-unreachable", "member-starting"}, "the metrics agree")
+        wait_until(lambda: exported_by(first) == {"quorum-lost", "member-unreachable", "member-starting"}, "the metrics agree")
         assert [request(first.client_port, "GET", path)[0] for path in ("/livez", "/readyz", "/health")] == [200, 503, 503]
         assert request(first.client_port, "POST", "/v3/kv/range", '{"key": "aw==", "serializable": true}')[0] == 503
         fleet.boot(second, wait=False)

@@ -24,6 +24,7 @@ from calls import secure
 from certificates import Authority
 from hash_checks_test import falsify, start_as_kvorum, started_with_a_key
 from join_test import with_secret
+from leaks_test import fill_with_similar_values
 from packaged import packaged
 from storage_helpers import await_repair, small_disk
 from tool import KVORUMCTL
@@ -559,12 +560,16 @@ def a_forgotten_archive(site, is_wanted):
     site.restart(member, flag) if is_wanted else site.do("settings", "reset", "archive")
 
 
-@row("v2-open")
-def authentication_without_v2(site):
-    (member,) = site.start("k", "--enable-v2", "--bcrypt-cost=4")
+@row("dictionaries-kept", also="database-full")
+def similar_values_and_a_restricted_user(site):
+    (member,) = site.start("k", QUOTA, "--bcrypt-cost=4", "--unsafe-no-fsync")
+    fill_with_similar_values(member)
     site.secure()
+    if site.is_packaged:
+        site.do("user", "add", "restricted", "--no-password")
+        site.restart(member)  # the measurement ran before the values were written
     yield
-    site.restart(member, "--enable-v2=false")
+    site.do("settings", "set", "quota", "64MiB")
 
 
 @row("older-clients")

@@ -8,7 +8,7 @@ import signal
 import subprocess
 
 import pytest
-from calls import basic, call, grpc, login, metric, refusal, request, secure
+from calls import basic, call, grpc, login, refusal, request, secure
 from methods import ANYBODY, ENDLESS, METHODS, QUEUE, ROOT, SECRET
 
 import cluster
@@ -21,7 +21,7 @@ DENIED = re.compile("permission denied|user name is empty|Insufficient credentia
 VERBS = ("GET", "HEAD", "POST", "PUT", "DELETE", "PATCH")
 READ = {"GET": ANYBODY, "HEAD": ANYBODY}
 ANY_VERB = dict.fromkeys(VERBS, ANYBODY)  # responds to every method
-V2_USERS = READ | dict.fromkeys(("POST", "PUT", "DELETE"), ANYBODY)  # the v2 API's own users apply, and there are none
+V2_USERS = dict.fromkeys(("GET", "HEAD", "POST", "PUT", "DELETE"), ROOT)  # v2 has no users of its own here
 MEMBERS = READ | dict.fromkeys(("POST", "PUT", "DELETE"), ROOT)
 HEALTH = {route: (route, READ) for route in (
     "/health", "/livez", "/livez/serializable_read", "/readyz", "/readyz/data_corruption", "/readyz/serializable_read",
@@ -40,13 +40,13 @@ PAGES = {
         "/v2/keys": ("/v2/keys", V2_USERS),
         "/v2/keys/*": ("/v2/keys/a", V2_USERS),
         "/v2/auth": ("/v2/auth", {}),
-        "/v2/auth/*": ("/v2/auth/roles/a", V2_USERS),
+        "/v2/auth/*": ("/v2/auth/roles/a", dict.fromkeys(("GET", "PUT", "DELETE"), ROOT)),
         "/v2/members": ("/v2/members", MEMBERS),
         "/v2/members/*": ("/v2/%6dembers/7", MEMBERS),
         "/v2/machines": ("/v2/machines", READ),
         "/v2/stats": ("/v2/stats", {}),
         "/v2/stats/*": ("/v2/stats/self", READ),
-        "/new": ("/new", V2_USERS),
+        "/new": ("/new", dict.fromkeys(("GET", "POST", "PUT"), ROOT)),
     },
     # Peer certificates control access to the peer port. Users matter only for promotions.
     "peer": {
@@ -177,28 +177,32 @@ def doctor(member, *arguments):
                           text=True, check=False, timeout=cluster.PATIENCE)
 
 
-def test_what_is_left_open_is_named(new_cluster):
+def test_an_empty_password_never_logs_in(new_cluster):
     members = new_cluster(["kvorum"], flags=CHEAP)
     member = members.start().members[0]
     call(member, "auth/user/add", {"name": "careless"})
-    call(member, "auth/user/add", {"name": "by-certificate", "options": {"no_password": True}})
-    assert metric(member, "kvorum_v2_open") == 0
+    call(member, "auth/user/grant", {"user": "careless", "role": "root"})
     secure(member)
-    wait_until(lambda: "but the v2 API is unprotected" in member.log(), "the log warns")
-    assert call(member, "console/session", {}, login(member, "root"))["v2_open"]
-    said = doctor(member, "--user", "root:root")
-    assert said.returncode == 1 and "the v2 API of m1" in said.stdout, said
-    assert "anybody can log in with an empty password as: careless\n" in said.stdout, said
+    assert "authentication failed" in refusal(member, "auth/authenticate", {"name": "careless", "password": ""})
+    assert request(member.client_port, "GET", "/v2/keys", None, basic("careless", ""))[0] == 401
+    assert "empty password" not in doctor(member, "--user", "root:root").stdout
     assert "accounts were not checked" in doctor(member, "--user", "ann:ann").stdout
 
-    request(member.client_port, "PUT", "/v2/auth/users/root", {"user": "root", "password": "two"})
-    request(member.client_port, "PUT", "/v2/auth/enable")
-    assert metric(member, "kvorum_v2_open") == 1
-    restricted = {"role": "guest", "revoke": {"kv": {"write": ["/*"]}}}
-    assert request(member.client_port, "PUT", "/v2/auth/roles/guest", restricted, basic("root", "two"))[0] == 200
-    call(member, "auth/user/changepw", {"name": "careless", "password": "better"}, login(member, "root"))
-    said = doctor(member, "--user", "root:root")
-    assert "v2 API" not in said.stdout and "empty password" not in said.stdout, said
+
+def test_a_permission_with_an_empty_key_covers_nothing(new_cluster):
+    """Debian's etcd 3.4 still stores such a permission."""
+    members = new_cluster(["etcd"], flags=CHEAP)
+    member = members.start().members[0]
+    secure(member)
+    call(member, "auth/role/grant", {"name": "ann", "perm": {"permType": "READWRITE", "key": "", "range_end": "AA=="}}, login(member, "root"))
+    assert "permission denied" in refusal(member, "kv/range", {"key": SECRET}, login(member, "ann"))
+    member.terminate()
+    member.kind, member.program = "kvorum", cluster.KVORUM
+    member.start()
+    wait_until(lambda: member.log().count("ready to serve client requests") == 2, "Kvorum serves")
+    assert len(call(member, "auth/role/get", {"role": "ann"}, login(member, "root"))["perm"]) == 2
+    for path in ("kv/range", "kv/put"):
+        assert "permission denied" in refusal(member, path, {"key": SECRET}, login(member, "ann"))
 
 
 @pytest.mark.asan

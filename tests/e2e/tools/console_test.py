@@ -584,7 +584,7 @@ def test_the_page_is_small_and_strict() -> None:
 
 
 def test_a_certificate_is_a_login_but_not_for_other_sites() -> None:
-    with secure.SecureCluster(["kvorum"]) as members:
+    with secure.SecureCluster(["kvorum"], flags=["--cors=*"]) as members:
         members.start()
         client = members.any_client()
         for name in ("root", "client"):

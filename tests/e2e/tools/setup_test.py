@@ -108,7 +108,7 @@ def test_later_runs_renew_add_and_remove_and_keep_everything_else(admin):
     def changes(*words):
         before = admin.files()
         admin.setup(*words)
-        return {name for name, _ in before.items() ^ admin.files().items()}
+        return {name for name, _ in before.items() ^ admin.files().items() if not name.startswith("issued/")}
 
     renewed = {"root.pem", "clients/web.pem", "machines/a.pem", "machines/a.sh", "machines/b.pem", "machines/b.sh"}
     assert changes() == changes("a", "b") == changes("b") == renewed
@@ -139,7 +139,7 @@ def test_a_damaged_folder_is_completed_or_refused(admin):
     (admin.site / "root.key").write_bytes(before["machines/a.key"])
     admin.setup()
     after = admin.files()
-    assert after.keys() == before.keys() and all(after[name] == before[name] for name in SECRETS)
+    assert {name for name in after.keys() ^ before.keys() if not name.startswith("issued/")} == set() and all(after[name] == before[name] for name in SECRETS)
     for name in ("root", "machines/a"):
         ssl.create_default_context().load_cert_chain(admin.site / f"{name}.pem", admin.site / f"{name}.key")
 
@@ -154,6 +154,70 @@ def test_an_own_ca_is_used_until_it_expires(admin):
     assert key.splitlines()[1] not in (admin.site / "machines/a.sh").read_text()
     admin.make_ca(age_days=21)
     assert "expired on" in admin.refused()
+
+
+def test_every_certificate_of_a_name_is_revoked(admin):
+    def serial(stem):
+        return admin.run("openssl", "x509", "-in", f"site/{stem}.pem", "-noout", "-serial").strip().removeprefix("serial=")
+
+    def revoked():
+        admin.run("openssl", "crl", "-in", "site/crl.pem", "-CAfile", "site/ca.pem", "-noout")
+        return set(re.findall(r"Serial Number: (\w+)", admin.run("openssl", "crl", "-in", "site/crl.pem", "-noout", "-text")))
+
+    issued = {stem: set() for stem in ("clients/web", "clients/b", "machines/b", "root")}
+    for words in (["--client", "web,b", "a", "b"], []):
+        admin.setup(*words)
+        for stem, serials in issued.items():
+            serials.add(serial(stem))
+    assert revoked() == set() and admin.settings()["client-transport-security"]["crl-file"] == "/etc/kvorum/crl.pem"
+    assert "write clients/b or machines/b" in admin.refused("--revoke", "b")
+    assert "has no certificate" in admin.refused("--revoke", "web,nobody")
+    assert "restart" not in admin.setup("--revoke", "web,root", "--remove", "b")
+    assert revoked() == issued["clients/web"] | issued["root"] and not list(admin.site.glob("clients/web.*"))
+    admin.setup("--revoke", "machines/b")
+    assert revoked() == issued["clients/web"] | issued["root"] | issued["machines/b"]
+    assert admin.files()["crl.pem"] in admin.files()["machines/a.sh"]
+    key = admin.files()["machines/a.key"]
+    admin.setup("--revoke", "a")
+    assert admin.files()["machines/a.key"] != key and serial("machines/a") not in revoked()
+    (admin.site / "crl.pem").unlink()
+    assert "would undo earlier revocations" in admin.refused("--revoke", "a")
+
+
+def test_a_folder_without_records_gets_the_setting_for_the_crl(admin):
+    admin.setup("--client", "web", "a")
+    shutil.rmtree(admin.site / "issued")
+    (admin.site / "crl.pem").unlink()
+    config = admin.site / "kvorum.yaml"
+    config.write_text(config.read_text().replace("  crl-file: /etc/kvorum/crl.pem\n", ""))
+    shutil.copy(admin.site / "clients/web.pem", admin.site / "given.pem")
+    admin.setup()
+    assert "restart the members" in admin.setup("--revoke", "web")
+    assert admin.settings()["client-transport-security"]["crl-file"] == "/etc/kvorum/crl.pem"
+    admin.verify("given", "-crl_check", "-CRLfile", "site/crl.pem", fails=True)
+    admin.verify("root", "-crl_check", "-CRLfile", "site/crl.pem")
+
+
+def test_extra_names_stay_in_the_machines_certificates(admin):
+    admin.setup("--extra-name", "LB.example.com,10.0.0.9", "a")
+    admin.setup("b")
+    for machine in "ab":
+        admin.verify(f"machines/{machine}", "-verify_hostname", "lb.example.com", "-verify_ip", "10.0.0.9")
+    (admin.site / "extra-names").unlink()
+    admin.setup()
+    admin.verify("machines/a", "-verify_hostname", "lb.example.com", fails=True)
+
+
+def test_the_machines_get_only_variables_that_systemd_reads(admin):
+    admin.setup("a")
+    credentials = admin.site / "archive.env"
+    credentials.write_text("# keys\n export AWS_ACCESS_KEY_ID=id\r\nexport\tAWS_SECRET_ACCESS_KEY=\"a/b\"\nAWS_REGION=mars\n")
+    admin.setup()
+    assert b'# keys\nAWS_ACCESS_KEY_ID=id\nAWS_SECRET_ACCESS_KEY="a/b"\nAWS_REGION=mars\n' in admin.files()["machines/a.sh"]
+    for line in ("set AWS_KEY=hunter2", "export A=b AWS_KEY=hunter2", "export AWS_KEY=$(cat hunter2)", "[hunter2]"):
+        credentials.write_text(f"\n{line}\n")
+        message = admin.refused()
+        assert "site/archive.env: line 2" in message and "hunter2" not in message
 
 
 def test_the_context_of_another_cluster_is_kept(admin):

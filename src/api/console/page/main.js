@@ -88,7 +88,7 @@ function renderSummary() {
 }
 
 /** The problem that the other views show too: the first critical one, or else the open v2 API. */
-const urgentProblem = () => state.problems.find(({ severity, code }) => severity === 'critical' || code === 'v2-open');
+const urgentProblem = () => state.problems.find(({ severity }) => severity === 'critical');
 
 function renderBanner() {
   const problem = state.reachable && route().name !== 'cluster' && urgentProblem();

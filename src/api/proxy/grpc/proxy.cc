@@ -192,7 +192,8 @@ void ProxyImpl::AddServices() {
                                [this](std::string_view method) {
                                  if (InvalidatesCache(method)) cache_.InvalidateAll();
                                },
-                           .translation = std::bind_front(&TranslationOf, &prefix_)});
+                           .translation = std::bind_front(&TranslationOf, &prefix_),
+                           .added_metadata = ForwardedMetadata({})});
   dispatcher_.emplace(&*services_, relay_.get());
   client_.emplace(&upstream_loop_, http::ClientOptions{.dial_timeout = 1s, .tls = options_.cluster.tls});
   pages_ = NewPages({.upstream = upstream_, .self = self_.get(), .client = &*client_, .member_urls = [this] {

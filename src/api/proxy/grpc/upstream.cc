@@ -1,5 +1,6 @@
 #include "api/proxy/grpc/upstream.h"
 #include "base/prefix.h"
+#include "net/grpc/on_behalf.h"
 
 namespace kvorum::proxy_grpc {
 
@@ -24,7 +25,7 @@ std::pair<std::string, std::string> KeyPrefix::Range(std::string_view key, std::
 absl::Status NoLeaderError() { return absl::UnavailableError("etcdserver: no leader"); }
 
 http::Headers ForwardedMetadata(const http::HeaderViews& metadata) {
-  http::Headers forwarded;
+  http::Headers forwarded = {{std::string(grpc::kOnBehalfMetadata), "*/*"}};
   for (const auto& [name, value] : metadata) {
     if (name == "token" || name == "authorization" || name == "hasleader") {
       forwarded.emplace_back(name, value);

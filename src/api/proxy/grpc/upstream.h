@@ -58,7 +58,8 @@ struct Upstream {
 
 /// The error that streams which require a leader end with: Unavailable, "etcdserver: no leader".
 absl::Status NoLeaderError();
-/// The metadata that goes on with a call: the client's token ("token", "authorization"), "hasleader".
+/// The metadata that goes on with a call: the client's token ("token", "authorization"), "hasleader", and
+/// grpc::kOnBehalfMetadata.
 http::Headers ForwardedMetadata(const http::HeaderViews& metadata);
 
 }  // namespace kvorum::proxy_grpc

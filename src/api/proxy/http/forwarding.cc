@@ -6,6 +6,7 @@
 #include "api/admin/exchange.h"
 #include "api/proxy/http/headers.h"
 #include "fmt/format.h"
+#include "net/grpc/on_behalf.h"
 #include "net/http/not_serving.h"
 
 namespace kvorum::proxy_http {
@@ -169,6 +170,11 @@ class Forwarding final : public http::ResponseSink, public std::enable_shared_fr
                                   .body = body_,
                                   .host = std::string(request_->authority)};
     onward.headers.emplace_back(http::kNotServingHeader, "1");
+    if (shared_.may_have_certificate) {
+      onward.headers.emplace_back(grpc::kOnBehalfMetadata, "*/*");
+      // The JSON gateway passes only headers with this prefix on as metadata.
+      onward.headers.emplace_back(fmt::format("grpc-metadata-{}", grpc::kOnBehalfMetadata), "*/*");
+    }
     onward.url += request_->path;
     if (!request_->query.empty()) onward.url.append("?").append(request_->query);
     exchange_ = client_.Open(std::move(onward), exchange_options_, shared_from_this());

@@ -18,6 +18,7 @@ struct ForwardingShared {
   ProxyMetrics* metrics = nullptr;
   Logger* logger = &NullLogger();
   http::ExchangeOptions exchange;
+  bool may_have_certificate = false;  ///< towards the members
   size_t max_body_bytes = 0;          ///< of one request; more: 413
   size_t max_kept_bytes = 0;          ///< of all requests' bodies; more: 503
   size_t max_exchanges = 0;           ///< with members, at a time; more: 503

@@ -8,6 +8,7 @@
 #include "api/methods/methods.h"
 #include "base/check.h"
 #include "net/grpc/metadata.h"
+#include "net/grpc/on_behalf.h"
 #include "net/grpc/relay.h"
 
 namespace kvorum::proxy_http {
@@ -87,7 +88,9 @@ GrpcForwarder::GrpcForwarder(const Options& options) : loops_(*options.loops) {
     return *channels_[i];
   };
   gate_ = std::make_unique<Gate>(
-      grpc::NewRelay({.channel = channel_of, .max_request_bytes = options.max_request_bytes}),
+      grpc::NewRelay({.channel = channel_of,
+                      .max_request_bytes = options.max_request_bytes,
+                      .added_metadata = {{std::string(grpc::kOnBehalfMetadata), "*/*"}}}),
       options.readonly);
 }
 

@@ -88,26 +88,19 @@ class OuterHandler final : public http::Handler {
  public:
   OuterHandler(const ReverseProxyOptions& options, http::Handler* inner)
       : readonly_(options.readonly),
-        logger_(*options.logger),
-        rules_(options.cors, options.host_whitelist),
+        rules_(options.access, options.logger),
         metrics_(options.metrics),
         inner_(*inner) {}
 
   std::unique_ptr<http::RequestSink> Start(const http::Request& request,
                                            http::ResponseWriter& writer) override {
-    if (!request.secure && !rules_.HostAllowed(request.authority)) {
-      const std::string_view host = api_admin::HostOf(request.authority);
-      KVORUM_LOG(logger_, kWarn, "rejecting HTTP request to prevent DNS rebinding attacks", {"host", host});
-      writer.ReplyError(421, api_admin::UnrecognizedHostText(host));
+    if (!rules_.Admit(request, writer) || AnswerPath(request, writer))
       return std::make_unique<api_admin::Exchange>();
-    }
-    if (AnswerPath(request, writer)) return std::make_unique<api_admin::Exchange>();
     if (readonly_ && request.method != "GET") {
       writer.SendOnlyHead(501, {});
       return std::make_unique<api_admin::Exchange>();
     }
-    const std::optional<std::string_view> origin = rules_.AllowedOrigin(request.Find("origin"));
-    if (origin) api_admin::AddCorsHeaders(*origin, writer);
+    rules_.AddCorsHeaders(request, writer);
     if (request.method == "OPTIONS") return preflight_.Start(request, writer);
     return inner_.Start(request, writer);
   }
@@ -145,7 +138,6 @@ class OuterHandler final : public http::Handler {
   }
 
   const bool readonly_;
-  Logger& logger_;
   const api_admin::AccessRules rules_;
   api_admin::MetricsPage metrics_;
   Preflight preflight_;
@@ -214,6 +206,7 @@ class ReverseProxyImpl final : public ReverseProxy {
     shared_.exchange = {.write_timeout = options.write_timeout,
                         .response_timeout = options.read_timeout,
                         .read_timeout = options.read_timeout};
+    shared_.may_have_certificate = options.client_tls != nullptr;
     shared_.max_body_bytes = options.max_body_bytes;
     shared_.max_kept_bytes = options.max_kept_bytes;
     shared_.max_exchanges = options.max_exchanges;

@@ -8,6 +8,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "api/admin/access.h"
 #include "base/env.h"
 #include "base/log.h"
 #include "base/metrics.h"
@@ -28,12 +29,11 @@ struct ReverseProxyOptions {
   std::chrono::nanoseconds dial_timeout = std::chrono::seconds(1);   ///< 0: no limit
   std::chrono::nanoseconds write_timeout = std::chrono::seconds(5);  ///< 0: no limit
   std::chrono::nanoseconds read_timeout{0};                          ///< 0: no limit
-  std::vector<std::string> cors = {"*"};                             ///< --cors
-  std::vector<std::string> host_whitelist = {"*"};                   ///< --host-whitelist
-  size_t max_body_bytes = 4 << 20;                                   ///< of a request; more: 413
-  size_t max_kept_bytes = 256 << 20;                                 ///< of all requests' bodies; more: 503
-  size_t max_grpc_bytes = 2 << 20;  ///< of a gRPC request; more: ResourceExhausted
-  size_t max_exchanges = 32 << 10;  ///< with members at a time; more: 503
+  api_admin::AccessRules::Options access;
+  size_t max_body_bytes = 4 << 20;    ///< of a request; more: 413
+  size_t max_kept_bytes = 256 << 20;  ///< of all requests' bodies; more: 503
+  size_t max_grpc_bytes = 2 << 20;    ///< of a gRPC request; more: ResourceExhausted
+  size_t max_exchanges = 32 << 10;    ///< with members at a time; more: 503
   std::shared_ptr<const http::TlsContext>
       client_tls;  ///< towards members' client URLs of https; null: the system's authorities
   std::shared_ptr<const http::TlsContext> peer_tls;  ///< the same, towards their peer URLs

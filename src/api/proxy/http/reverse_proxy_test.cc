@@ -198,6 +198,7 @@ class ReverseProxyTest : public ::testing::Test {
 };
 
 TEST_F(ReverseProxyTest, PassesRequestsAndAnswersOn) {
+  options_.access.cors = {"*"};
   StartWith(1);
   const http::ClientResponse answer =
       Call({.method = "PUT",

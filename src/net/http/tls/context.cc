@@ -145,6 +145,13 @@ int Verify(X509_STORE_CTX* store, void*) {
   auto* verification = static_cast<Verification*>(SSL_get_ex_data(ssl, VerificationIndex()));
   Refusal refusal = verification->options->skip_verify ? Refusal() : VerifyPeer(store, *verification);
   X509_STORE_CTX_set_error(store, refusal.error);
+  if (refusal.error == X509_V_OK && !verification->options->crl_file.empty()) {
+    for (const STACK_OF(X509) * chain :
+         {X509_STORE_CTX_get0_untrusted(store), X509_STORE_CTX_get0_chain(store)}) {
+      for (int i = 0; i < sk_X509_num(chain); ++i)
+        verification->serials.push_back(SerialOf(X509_get0_serialNumber(sk_X509_value(chain, i))));
+    }
+  }
   if (refusal.error == X509_V_OK) return LimitTicketLifetime(ssl, X509_STORE_CTX_get0_chain(store)) ? 1 : 0;
   verification->refused = std::move(refusal.why);
   verification->peer = PeerOf(X509_STORE_CTX_get0_cert(store));
@@ -281,6 +288,15 @@ SslContext::Loaded SslContext::Current() const {
                {"error", std::string(loaded.status().message())});
   }
   return current_;
+}
+
+std::shared_ptr<const RevokedSerials> SslContext::RecentlyRevoked(MonotonicTime now) const {
+  {
+    absl::MutexLock lock(&mutex_);
+    if (now < next_crl_check_) return current_.revoked;
+    next_crl_check_ = now + std::chrono::seconds(1);
+  }
+  return Current().revoked;
 }
 
 absl::StatusOr<SslContext::Loaded> SslContext::Load() const {

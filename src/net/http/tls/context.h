@@ -25,8 +25,9 @@ struct Verification {
   std::string host;                               ///< the certificate must cover this host; empty on servers
   const TlsOptions* options = nullptr;            ///< further requirements
   std::shared_ptr<const RevokedSerials> revoked;  ///< shared with the SslContext
-  std::string refused;                            ///< Go's error message; empty unless rejected
-  TlsPeer peer;                                   ///< the names in a rejected certificate
+  std::vector<std::string> serials;  ///< of the peer's chain; only with a CRL file, and no resumption
+  std::string refused;               ///< Go's error message; empty unless rejected
+  TlsPeer peer;                      ///< the names in a rejected certificate
 };
 
 /// The OpenSSL implementation of TlsContext, which the streams use.
@@ -47,6 +48,9 @@ class SslContext final : public TlsContext {
     return options_.is_required == nullptr || !options_.is_required->load();
   }
   Side side() const { return side_; }
+  bool has_crl() const { return !options_.crl_file.empty(); }
+  /// The revoked serial numbers, as of at most a second before `now`.
+  std::shared_ptr<const RevokedSerials> RecentlyRevoked(MonotonicTime now) const;
   Expiry expiry() const { return Current().expiry; }
   bool has_rejected_files() const { return Current().is_outdated; }
 
@@ -86,6 +90,7 @@ class SslContext final : public TlsContext {
 
   mutable absl::Mutex mutex_;
   mutable Loaded current_ ABSL_GUARDED_BY(mutex_);
+  mutable MonotonicTime next_crl_check_ ABSL_GUARDED_BY(mutex_);
   mutable Stamp stamp_ ABSL_GUARDED_BY(mutex_);  // at the last attempt to load
 };
 

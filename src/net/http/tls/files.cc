@@ -199,6 +199,11 @@ absl::StatusOr<std::vector<X509Ptr>> ReadCas(const std::string& path, Logger& lo
 
 absl::StatusOr<std::vector<CrlPtr>> ReadRevocationLists(const std::string& path) {
   KVORUM_ASSIGN_OR_RETURN(const std::string content, ReadWhole(path));
+  return ParseRevocationLists(content, path);
+}
+
+absl::StatusOr<std::vector<CrlPtr>> ParseRevocationLists(const std::string& content,
+                                                         const std::string& path) {
   std::vector<PemBlock> blocks = ReadPem(content);
   const bool pem = !blocks.empty();
   if (pem && HasUnreadParts(content, blocks.size()))

@@ -32,5 +32,7 @@ absl::StatusOr<std::vector<X509Ptr>> ReadCas(const std::string& path, Logger& lo
 /// Accepts PEM or DER. Returns at least one list. A file that can be read only in part is an error, because
 /// the other part may revoke certificates.
 absl::StatusOr<std::vector<CrlPtr>> ReadRevocationLists(const std::string& path);
+/// The same for a file that was read already.
+absl::StatusOr<std::vector<CrlPtr>> ParseRevocationLists(const std::string& content, const std::string& path);
 
 }  // namespace kvorum::http

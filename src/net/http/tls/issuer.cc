@@ -66,7 +66,53 @@ bool AddExtensions(X509* certificate, X509* issuer, const CertificateTemplate& w
   return true;
 }
 
+bool AddRevocation(X509_CRL* list, const ASN1_INTEGER* serial, const ASN1_TIME* date) {
+  X509_REVOKED* present = nullptr;
+  if (X509_CRL_get0_by_serial(list, &present, serial) != 0) return true;
+  std::unique_ptr<X509_REVOKED, FreeWith<X509_REVOKED_free>> entry(X509_REVOKED_new());
+  // OpenSSL copies the serial number and the date, and takes over the entry.
+  return entry != nullptr &&
+         X509_REVOKED_set_serialNumber(entry.get(), const_cast<ASN1_INTEGER*>(serial)) == 1 &&
+         X509_REVOKED_set_revocationDate(entry.get(), const_cast<ASN1_TIME*>(date)) == 1 &&
+         X509_CRL_add0_revoked(list, entry.release()) == 1;
+}
+
+bool AddRevocationsOf(X509_CRL* list, X509_CRL* earlier) {
+  const STACK_OF(X509_REVOKED)* const entries = X509_CRL_get_REVOKED(earlier);
+  for (int i = 0; i < sk_X509_REVOKED_num(entries); ++i) {
+    const X509_REVOKED* const entry = sk_X509_REVOKED_value(entries, i);
+    if (!AddRevocation(list, X509_REVOKED_get0_serialNumber(entry), X509_REVOKED_get0_revocationDate(entry)))
+      return false;
+  }
+  return true;
+}
+
 }  // namespace
+
+absl::StatusOr<std::string> IssueRevocationLists(const PemPair& ca, const std::vector<CrlPtr>& earlier,
+                                                 const std::vector<X509Ptr>& revoked) {
+  const X509Ptr issuer = CertificateFromPem(ca.certificate);
+  const KeyPtr key = KeyFromPem(ca.key);
+  const CrlPtr list(X509_CRL_new());
+  const std::unique_ptr<ASN1_TIME, FreeWith<ASN1_TIME_free>> now(X509_gmtime_adj(nullptr, 0));
+  const BioPointer pem(BIO_new(BIO_s_mem()));
+  bool is_ok = issuer != nullptr && key != nullptr && list != nullptr && now != nullptr && pem != nullptr &&
+               X509_CRL_set_version(list.get(), X509_CRL_VERSION_2) == 1 &&
+               X509_CRL_set_issuer_name(list.get(), X509_get_subject_name(issuer.get())) == 1 &&
+               X509_CRL_set1_lastUpdate(list.get(), now.get()) == 1 &&
+               X509_CRL_set1_nextUpdate(list.get(), X509_get0_notAfter(issuer.get())) == 1;
+  for (const CrlPtr& other : earlier) {
+    is_ok = is_ok && (X509_CRL_cmp(list.get(), other.get()) == 0
+                          ? AddRevocationsOf(list.get(), other.get())
+                          : PEM_write_bio_X509_CRL(pem.get(), other.get()) == 1);
+  }
+  for (const X509Ptr& certificate : revoked)
+    is_ok = is_ok && AddRevocation(list.get(), X509_get0_serialNumber(certificate.get()), now.get());
+  if (!is_ok || X509_CRL_sign(list.get(), key.get(), EVP_sha256()) <= 0 ||
+      PEM_write_bio_X509_CRL(pem.get(), list.get()) != 1)
+    return absl::InternalError("cannot create the revocation list");
+  return ContentOf(pem.get());
+}
 
 X509Ptr CertificateFromPem(const std::string& pem) {
   return X509Ptr(PEM_read_bio_X509(PemReader(pem).get(), nullptr, nullptr, nullptr));

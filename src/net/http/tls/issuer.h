@@ -35,6 +35,11 @@ struct CertificateTemplate {
 /// InvalidArgument if `ca` is unreadable, or if the CA's key does not match; otherwise Internal.
 absl::StatusOr<PemPair> IssueCertificate(const CertificateTemplate& wanted, const PemPair* ca = nullptr);
 
+/// Returns `earlier`, a sequence of CRLs that may be empty, in PEM and with `revoked` added. The CRLs under
+/// the name of `ca` become one, which `ca` signs, and which is valid as long as `ca`. Errors: Internal.
+absl::StatusOr<std::string> IssueRevocationLists(const PemPair& ca, const std::vector<CrlPtr>& earlier,
+                                                 const std::vector<X509Ptr>& revoked);
+
 /// The first certificate or unencrypted private key of a PEM text, or null.
 X509Ptr CertificateFromPem(const std::string& pem);
 KeyPtr KeyFromPem(const std::string& pem);

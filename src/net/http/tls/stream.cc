@@ -32,6 +32,7 @@ constexpr size_t kOutputLimit = 2 * kOutputBytes;
 constexpr auto kLastOutputWait = std::chrono::seconds(5);
 /// After an alert the input is read and dropped this long, lest a reset overtake it.
 constexpr auto kLinger = std::chrono::seconds(1);
+constexpr auto kRevocationCheckInterval = std::chrono::seconds(2);
 
 /// The streams of one thread pass this output buffer around, so that an idle stream holds none.
 std::string& SpareOutput() {
@@ -132,6 +133,9 @@ class TlsCore final : public ByteStream::User, public std::enable_shared_from_th
   /// Does what can be done for the operations under way, and tells their users.
   void Advance();
   Step Handshake();
+  /// Breaks the stream once a changed CRL revokes a certificate of the other side.
+  void WatchRevocations();
+  bool IsNewlyRevoked(const RevokedSerials& revoked) const;
   void AdvanceRead();
   void AdvanceReadable();
   /// What an operation of OpenSSL's says that did not succeed. True: it waits for input or room.
@@ -316,7 +320,34 @@ TlsCore::Step TlsCore::Handshake() {
     return Step::kBlocked;
   }
   established_ = true;
+  if (context_->has_crl()) WatchRevocations();
   return Step::kDone;
+}
+
+void TlsCore::WatchRevocations() {
+  loop_.PostAfter(kRevocationCheckInterval, [weak = weak_from_this()] {
+    const std::shared_ptr<TlsCore> self = weak.lock();
+    if (self == nullptr || self->closed_ || !self->error_.empty()) return;
+    auto revoked = self->context_->RecentlyRevoked(self->loop_.clock().Now());
+    if (revoked != self->verification_.revoked && self->IsNewlyRevoked(*revoked)) {
+      KVORUM_LOG(*self->verification_.options->logger, kInfo,
+                 "closing a connection because the CRL has changed", {"remote-addr", self->remote()},
+                 {"common-name", self->peer().common_name});
+      self->Break("transport: certificate revoked");
+      return self->Advance();
+    }
+    self->verification_.revoked = std::move(revoked);
+    self->WatchRevocations();
+  });
+}
+
+bool TlsCore::IsNewlyRevoked(const RevokedSerials& revoked) const {
+  const auto is_new = [&](const std::string& serial) {
+    return revoked.contains(serial) && !verification_.revoked->contains(serial);
+  };
+  // A resumed session does not know its chain, so its client has to present that again.
+  return SSL_session_reused(ssl_) == 1 ? std::ranges::any_of(revoked, is_new)
+                                       : std::ranges::any_of(verification_.serials, is_new);
 }
 
 bool TlsCore::Explain(int result) {

@@ -1,0 +1,168 @@
+#include "base/config/protection.h"
+
+#include <algorithm>
+#include <string>
+#include <variant>
+
+#include "absl/strings/ascii.h"
+#include "base/config/join.h"
+#include "fmt/format.h"
+
+namespace kvorum::config {
+namespace {
+
+/// The flags that make one port check certificates.
+struct PortFlags {
+  std::string_view auth;
+  std::string_view ca;
+  std::string_view crl;
+  std::string_view allowed_names;
+  std::string_view allowed_hosts;
+  std::string_view urls;
+};
+constexpr PortFlags kClientPort = {"client-cert-auth",
+                                   "trusted-ca-file",
+                                   "client-crl-file",
+                                   "client-cert-allowed-cn",
+                                   "client-cert-allowed-hostname",
+                                   "listen-client-urls"};
+constexpr PortFlags kPeerPort = {"peer-client-cert-auth", "peer-trusted-ca-file",       "peer-crl-file",
+                                 "peer-cert-allowed-cn",  "peer-cert-allowed-hostname", "listen-peer-urls"};
+constexpr std::string_view kSecretFlags[] = {"root-password-file", "join-secret-file", "archive-key-file"};
+
+/// REQUIRES: the flag is a protection
+bool IsSet(const Config& config, std::string_view name) {
+  const Target& target = FindFlag(name)->target;
+  if (const auto* const truth = std::get_if<bool Config::*>(&target)) return config.**truth;
+  if (const auto* const text = std::get_if<std::string Config::*>(&target)) return !(config.**text).empty();
+  return !(config.*std::get<std::vector<std::string> Config::*>(target)).empty();
+}
+
+/// Empty if none is set.
+std::string_view FirstSet(const Config& config, std::initializer_list<std::string_view> names) {
+  const auto* const found =
+      std::ranges::find_if(names, [&](std::string_view name) { return IsSet(config, name); });
+  return found == names.end() ? std::string_view() : *found;
+}
+
+bool HasTls(const std::vector<Url>& urls) { return std::ranges::any_of(urls, &Url::IsSecure); }
+
+absl::Status NeedsHttps(std::string_view flag, const PortFlags& port) {
+  return absl::InvalidArgumentError(fmt::format(
+      "--{} has no effect without TLS, so anybody could connect: use https in --{}, or remove the setting",
+      flag, port.urls));
+}
+
+/// REQUIRES: the port has TLS
+absl::Status CheckCa(const Config& config, const PortFlags& port) {
+  const std::string_view flag =
+      FirstSet(config, {port.auth, port.crl, port.allowed_names, port.allowed_hosts});
+  if (flag.empty() || IsSet(config, port.ca)) return absl::OkStatus();
+  if (!IsSet(config, port.auth)) {
+    return absl::InvalidArgumentError(
+        fmt::format("--{} has no effect, because no certificate is required: set --{}", flag, port.ca));
+  }
+  // A public CA issues a certificate only to the owner of the name.
+  if (!FirstSet(config, {port.allowed_names, port.allowed_hosts}).empty()) return absl::OkStatus();
+  return absl::InvalidArgumentError(
+      fmt::format("--{} would admit any certificate of a public CA: set --{}", port.auth, port.ca));
+}
+
+absl::Status CheckClientPort(const Config& config, bool is_proxy) {
+  const PortFlags& port = kClientPort;
+  const bool is_local = std::ranges::all_of(config.listen_client_urls, IsLoopback);
+  if (HasTls(config.listen_client_urls) || HasTls(config.listen_client_http_urls) ||
+      (is_local && HasTls(config.listen_metrics_urls)))
+    return CheckCa(config, port);
+  std::string_view flag = FirstSet(config, {port.auth, port.allowed_names, port.allowed_hosts});
+  // A proxy also verifies the members with these files.
+  if (flag.empty() && !is_proxy) flag = FirstSet(config, {port.ca, port.crl});
+  return flag.empty() ? absl::OkStatus() : NeedsHttps(flag, port);
+}
+
+absl::Status CheckPeerPort(const Config& config) {
+  const PortFlags& port = kPeerPort;
+  if (HasTls(config.listen_peer_urls)) return CheckCa(config, port);
+  const std::string_view flag =
+      FirstSet(config, {port.auth, port.ca, port.crl, port.allowed_names, port.allowed_hosts});
+  // A single member often keeps the default peer URL, which no other machine can reach.
+  return flag.empty() || std::ranges::all_of(config.listen_peer_urls, IsLoopback) ? absl::OkStatus()
+                                                                                  : NeedsHttps(flag, port);
+}
+
+absl::Status CheckJoinSecret(const Config& config) {
+  const bool requires_certificate =
+      !config.peer_trusted_ca_file.empty() && std::ranges::all_of(config.listen_peer_urls, &Url::IsSecure);
+  const bool is_open_on_purpose = std::ranges::count(config.disable_abilities, "peer-encryption") != 0;
+  if (config.join_secret_file.empty() || EncryptsBySecret(config) || requires_certificate ||
+      is_open_on_purpose)
+    return absl::OkStatus();
+  return absl::InvalidArgumentError(
+      "--join-secret-file does not protect a peer port that has TLS settings, so anybody could act as a "
+      "member: "
+      "remove --peer-auto-tls, the peer certificates and https, or use only https with "
+      "--peer-trusted-ca-file. "
+      "While you move a running cluster to certificates, set --disable-abilities to peer-encryption");
+}
+
+absl::Status CheckRootPassword(const Config& config) {
+  if (config.root_password_file.empty() || (config.proxy == "off" && !config.is_shadow()))
+    return absl::OkStatus();
+  return absl::InvalidArgumentError(fmt::format(
+      "--root-password-file has no effect on a {}: turn authentication on in the cluster, and remove "
+      "the setting here",
+      config.is_shadow() ? "shadow" : "proxy"));
+}
+
+}  // namespace
+
+bool IsProtection(const Flag& flag) {
+  const auto is_of = [&flag](const PortFlags& port) {
+    return flag.name == port.auth || flag.name == port.ca || flag.name == port.crl ||
+           flag.name == port.allowed_names || flag.name == port.allowed_hosts;
+  };
+  return is_of(kClientPort) || is_of(kPeerPort) || std::ranges::count(kSecretFlags, flag.name) != 0;
+}
+
+bool MeansProtection(std::string_view written, const Flag& similar) {
+  // Many configurations still have the ca-file and peer-ca-file of etcd 3.3, which resemble crl-file.
+  const bool is_old_ca_file = similar.name.ends_with("crl-file") &&
+                              absl::AsciiStrToLower(std::string(written)).find("crl") == std::string::npos;
+  return IsProtection(similar) && !is_old_ca_file;
+}
+
+std::vector<absl::Status> FindIgnoredProtections(const Config& config, const std::vector<Note>& notes) {
+  // A trusted CA makes the port require certificates too.
+  const auto is_in_effect = [&config](std::string_view flag) {
+    return IsSet(config, flag) || (flag == kClientPort.auth && IsSet(config, kClientPort.ca)) ||
+           (flag == kPeerPort.auth && IsSet(config, kPeerPort.ca));
+  };
+  std::vector<absl::Status> errors;
+  for (const Note& note : notes) {
+    const auto flag = std::ranges::find_if_not(note.protections, is_in_effect);
+    if (flag == note.protections.end()) continue;
+    errors.push_back(absl::InvalidArgumentError(
+        note.mistake.empty()
+            ? fmt::format("{} has no effect as a flag or variable beside a configuration file: set {} in {}",
+                          *flag, FindFlag(*flag)->file_key, config.config_file)
+            : fmt::format("a security setting would be ignored: {}", note.mistake)));
+  }
+  return errors;
+}
+
+std::vector<absl::Status> FindIneffectiveProtections(const Config& config) {
+  const bool is_proxy = config.proxy != "off";
+  std::vector<absl::Status> errors = {CheckClientPort(config, is_proxy), CheckJoinSecret(config),
+                                      CheckRootPassword(config)};
+  if (!is_proxy) errors.push_back(CheckPeerPort(config));
+  std::erase(errors, absl::OkStatus());
+  return errors;
+}
+
+bool EncryptsBySecret(const Config& config) {
+  return !config.join_secret_file.empty() && config.peer_cert_file.empty() && !config.peer_auto_tls &&
+         config.peer_trusted_ca_file.empty() && !HasTls(config.listen_peer_urls) &&
+         !HasTls(config.initial_advertise_peer_urls);
+}
+
+}  // namespace kvorum::config

@@ -1,0 +1,58 @@
+#include "net/http/browser.h"
+
+#include "net/http/text.h"
+
+namespace kvorum::http {
+namespace {
+
+class IgnoredBody final : public RequestSink {
+ public:
+  void OnData(std::string_view /*data*/) override {}
+  void OnEnd() override {}
+  void OnAbort() override {}
+};
+
+class BrowserFilter final : public Handler {
+ public:
+  explicit BrowserFilter(Handler* inner) : inner_(*inner) {}
+
+  std::unique_ptr<RequestSink> Start(const Request& request, ResponseWriter& writer) override {
+    if (!IsFromBrowser(request)) return inner_.Start(request, writer);
+    writer.ReplyError(403, "This port does not serve web browsers.");
+    return std::make_unique<IgnoredBody>();
+  }
+
+ private:
+  Handler& inner_;
+};
+
+}  // namespace
+
+bool IsFromBrowser(const Request& request) {
+  const std::string_view* const agent = request.Find("user-agent");
+  if (agent != nullptr && agent->starts_with("Mozilla/")) return true;
+  // WebSocket libraries send an Origin too, and a page cannot change the user agent of a WebSocket.
+  if (request.Find("origin") != nullptr) return request.Find("sec-websocket-key") == nullptr;
+  // Some browsers let a page change the user agent of a GET, but still send the languages. So does Node's
+  // fetch, together with Sec-Fetch-Mode, which a browser sends only to https and localhost.
+  return request.Find("accept-language") != nullptr && request.Find("sec-fetch-mode") == nullptr;
+}
+
+bool IsCrossOrigin(const Request& request) {
+  const std::string_view* const origin = request.Find("origin");
+  if (origin == nullptr) return false;
+  // The scheme is not compared, because a reverse proxy may have removed TLS.
+  const size_t separator = origin->find("://");
+  return separator == std::string_view::npos ||
+         !EqualsIgnoreCase(origin->substr(separator + 3), request.authority);
+}
+
+std::string_view WithoutDefaultPort(std::string_view origin) {
+  const std::string_view port = origin.starts_with("https:") ? ":443" : ":80";
+  if (origin.ends_with(port)) origin.remove_suffix(port.size());
+  return origin;
+}
+
+std::unique_ptr<Handler> NewBrowserFilter(Handler* inner) { return std::make_unique<BrowserFilter>(inner); }
+
+}  // namespace kvorum::http

@@ -1,0 +1,22 @@
+#pragma once
+
+#include <memory>
+#include <string_view>
+
+#include "net/http/handler.h"
+
+namespace kvorum::http {
+
+/// Whether a web page may have caused the request. A page cannot remove all signs of its browser.
+bool IsFromBrowser(const Request& request);
+
+/// Whether the request has an Origin header that names another host or port than the request itself.
+bool IsCrossOrigin(const Request& request);
+
+/// An origin as a browser writes it: "https://host:443" becomes "https://host".
+std::string_view WithoutDefaultPort(std::string_view origin);
+
+/// Responds with 403 to browsers, and passes all other requests to `inner`, which is borrowed.
+std::unique_ptr<Handler> NewBrowserFilter(Handler* inner);
+
+}  // namespace kvorum::http

@@ -1,0 +1,137 @@
+"""Backups and sizes reveal no credentials, and no other user's values."""
+
+import json
+import random
+import subprocess
+import zlib
+from pathlib import Path
+
+import pytest
+from calls import call, login, metric, refusal, secure
+from tool import Tool, run
+
+import cluster
+from cluster import text64, wait_until
+
+PASSWORDS = {"root": "first-long-password", "ann": "second-long-password", "changed": "third-long-password"}
+
+
+def archived_entries(folder):
+    bodies = b""
+    for path in Path(folder).glob("*/log/*"):
+        data = path.read_bytes()
+        start = data.index(b"\n") + 1
+        body = data[start + 8 + int.from_bytes(data[start:start + 4], "little") + 12:]
+        try:
+            bodies += zlib.decompress(body, -15)
+        except zlib.error:
+            bodies += subprocess.run(["zstd", "-dc"], input=body, capture_output=True, check=False).stdout or body
+    return bodies
+
+
+@pytest.mark.parametrize("kind", ["etcd", "kvorum"], ids="credentials_given_to_{}".format)
+def test_the_archive_has_no_token_and_no_plain_password(new_cluster, tmp_path, kind):
+    """At cluster version 3.4, the Raft log has plain passwords. etcd writes no hash beside them."""
+    members = new_cluster(["etcd"])
+    archive = f"{tmp_path}/archive"
+    member = members.new_member("kvorum", flags=[f"--archive={archive}", "--bcrypt-cost=4"])
+    members.start().move_leader(member)
+    wait_until(lambda: metric(member, "kvorum_archive_position"), "the archive has begun")
+    at = members.members[0] if kind == "etcd" else member
+
+    def wait_until_archived():
+        applied = float(call(member, "maintenance/status", {}, tokens[-1] if tokens else None)["raftAppliedIndex"])
+        wait_until(lambda: metric(member, "kvorum_archive_position") >= applied, "the archive has caught up")
+
+    def restart():
+        """The member must recognize the archive's last entry as its own."""
+        wait_until_archived()
+        member.terminate()
+        member.start(members.initial_cluster())
+        wait_until(lambda: member.log().count("ready to serve client requests") == member.log().count('"Running: "'), "the member serves")
+
+    tokens = []
+    for name in ("root", "ann"):
+        call(at, "auth/user/add", {"name": name, "password": PASSWORDS[name]})
+    call(at, "auth/user/changepw", {"name": "root", "password": PASSWORDS["changed"]})
+    member.client().get("k")
+    restart()
+    call(at, "auth/user/grant", {"user": "root", "role": "root"})
+    call(at, "auth/enable")
+    tokens.append(login(at, "root", PASSWORDS["changed"]))
+    restart()
+    tokens.append(login(member, "root", PASSWORDS["changed"]))
+    call(member, "kv/put", {"key": text64("the-last-key")}, tokens[-1])
+    wait_until_archived()
+    member.terminate()
+
+    entries = archived_entries(archive)
+    assert b"the-last-key" in entries and len([path for path in Path(archive).iterdir() if path.is_dir()]) == 1
+    assert [secret for secret in (*PASSWORDS.values(), *(token[:12] for token in tokens)) if secret.encode() in entries] == []
+    assert len([path for path in Path(archive).glob("*/base/*")]) == 1, "no restart has begun a timeline"
+    run(cluster.KVORUM + "utl", "verify", archive)
+    restored = new_cluster(["kvorum"])
+    (new,) = restored.members
+    run(cluster.KVORUM + "utl", "restore", archive, "--data-dir", new.directory, "--name", new.name, "--initial-cluster", restored.initial_cluster(),
+        "--initial-advertise-peer-urls", new.peer_url)
+    new.start()
+    wait_until(lambda: "ready to serve client requests" in new.log(), "the restored member serves")
+    assert login(new, "root", PASSWORDS["changed"]) and login(new, "ann", PASSWORDS["ann"])
+    assert "authentication failed" in refusal(new, "auth/authenticate", {"name": "root", "password": PASSWORDS["root"]})
+
+
+def settings(number, password):
+    options = {f"option_{i}": i * number % 7 for i in range(120)}
+    return json.dumps({"service": f"shop-{number}", "database": f"postgres://shop:{password}@db.internal/shop", "options": options})
+
+
+def stored_bytes(member, prefix, token):
+    return int(call(member, "console/usage", {"prefix": text64(prefix)}, token)["stored_bytes"])
+
+
+def test_no_size_confirms_a_guess_of_another_users_value(new_cluster):
+    (member,) = new_cluster(["kvorum"], flags=["--bcrypt-cost=4", "--unsafe-no-fsync"]).start().members
+    chosen = random.Random(1)
+    guesses = ["".join(chosen.choices("abcdefghijklmnopqrstuvwxyz0123456789", k=24)) for _ in range(6)]
+    client = member.client()
+    for number in range(2000):
+        client.put(f"settings/{number}", settings(number, guesses[0]))
+
+    def advantage(token):
+        """By how many bytes the right guess is smaller than the smallest wrong one: in the WAL, and in the database."""
+        in_wal = []
+        for number, guess in enumerate(guesses):
+            before = metric(member, "etcd_disk_wal_write_bytes_total")
+            call(member, "kv/put", {"key": text64(f"ann/{number}/k"), "value": text64(settings(1, guess))}, token)
+            in_wal.append(metric(member, "etcd_disk_wal_write_bytes_total") - before)
+        wait_until(lambda: stored_bytes(member, "ann/5/", token) < 1000, "the database has compressed the values")
+        stored = [stored_bytes(member, f"ann/{number}/", token) for number in range(len(guesses))]
+        return min(in_wal[1:]) - in_wal[0], min(stored[1:]) - stored[0]
+
+    wait_until(lambda: min(advantage(None)) > 8, "the guess shows while dictionaries are in use")
+    secure(member)
+    root = login(member, "root")
+    assert max(advantage(root)) <= 8
+    call(member, "maintenance/defragment", {}, root)
+    assert max(advantage(root)) <= 8
+    assert stored_bytes(member, "ann/0/", login(member, "ann")) > len(settings(1, guesses[0])) > stored_bytes(member, "ann/0/", root)
+    assert metric(member, "kvorum_database_keeps_dictionaries") == 0
+
+
+def fill_with_similar_values(member):
+    """Writes 6 MB that only a dictionary can compress."""
+    chosen = random.Random(1)
+    common = "".join(chosen.choices([chr(code) for code in range(40, 90)], k=4000))
+    client = member.client()
+    for number in range(1500):
+        client.put(f"similar/{number}", f"{number} {common} {'-' * 400}")
+
+
+def test_dictionaries_stay_until_the_quota_has_room_without_them(new_cluster):
+    members = new_cluster(["kvorum"], flags=["--bcrypt-cost=4", "--unsafe-no-fsync", "--quota-backend-bytes=8000000"]).start()
+    (member,) = members.members
+    fill_with_similar_values(member)
+    secure(member)
+    wait_until(lambda: metric(member, "kvorum_database_keeps_dictionaries") == 1, "the member keeps its dictionaries")
+    Tool(members.members, members.folder).run(*cluster.LONG_TIMEOUTS, "--user=root:root", "settings", "set", "quota", "64MiB")
+    wait_until(lambda: metric(member, "kvorum_database_keeps_dictionaries") == 0, "the member gives its dictionaries up")

@@ -1,0 +1,95 @@
+"""What was revoked stays revoked: passwords, certificates, and their open connections."""
+
+import contextlib
+import json
+import shutil
+from pathlib import Path
+
+import pytest
+from calls import call, login, refusal
+from secure import LOCAL, SecureClient, SecureCluster
+
+import cluster
+from cluster import LOST, text64, wait_until
+
+
+def passwords_that_work(member, *passwords):
+    def works(password):
+        with contextlib.suppress(cluster.Refused):
+            return login(member, "root", password)
+        assert "authentication failed" in refusal(member, "auth/authenticate", {"name": "root", "password": password})
+        return False
+
+    return [password for password in passwords if works(password)]
+
+
+def test_an_outdated_password_file_brings_no_password_back(new_cluster):
+    members = new_cluster(["kvorum"] * 3, flags=["--bcrypt-cost=4", *cluster.STABLE_LEADER])
+    first, second, _ = members.members
+
+    def start(member, password):
+        Path(member.directory + ".password").write_text(password, encoding="ascii")
+        member.start(members.initial_cluster(), extra=[f"--root-password-file={member.directory}.password"])
+
+    def wait_for(member, starts):
+        wait_until(lambda: member.log().count("ready to serve client requests") > starts, f"{member.name} serves")
+
+    def restart(member, password):
+        member.terminate()
+        starts = member.log().count("ready to serve client requests")
+        start(member, password)
+        wait_for(member, starts)
+        return passwords_that_work(member, "a", "b", "c", "d")
+
+    for member in members.members:
+        start(member, "a")
+    for member in members.members:
+        wait_for(member, 0)
+    for old, new in ("ab", "bc"):
+        call(first, "auth/user/changepw", {"name": "root", "password": new}, login(first, "root", old))
+    assert restart(first, "a") == restart(first, "b") == restart(first, "c") == ["c"]
+    assert "has an earlier password of root" in first.log()
+    assert restart(first, "d") == ["d"], "a new password in the file applies"
+    second.terminate()
+    shutil.rmtree(second.directory)
+    second.flags.append("--initial-cluster-state=existing")
+    assert restart(second, "c") == ["d"], "a member without data learns the earlier passwords from the cluster"
+    assert len(call(first, "auth/role/get", {"role": "root"}, login(first, "root", "d"))["perm"]) == 1
+
+
+def open_watch(members, certificate):
+    connection = SecureClient(members.members[0].client_port, members.context_of(certificate)).connect(cluster.PATIENCE)
+    connection.request("POST", "/v3/watch", json.dumps({"create_request": {"key": text64("k")}}))
+    response = connection.getresponse()
+    assert b'"created":true' in response.readline()
+    return response
+
+
+def test_a_crl_closes_the_connections_that_it_revokes():
+    with SecureCluster(["kvorum"], flags=["--client-crl-file={folder}/ca.crl"]) as members:
+        members.authority.make("stolen")
+        (member,) = members.start().members
+        stolen, innocent = open_watch(members, "stolen"), open_watch(members, "client")
+        members.authority.revoke("stolen")
+        with pytest.raises(LOST) as ended:
+            stolen.read()
+        assert not isinstance(ended.value, TimeoutError)
+        member.client().put("k", "v")
+        assert b'"events"' in innocent.readline()
+
+
+def test_a_crl_cuts_a_connected_peer_off():
+    with SecureCluster([], flags=["--peer-crl-file={folder}/ca.crl"]) as members:
+        certificate, key = members.authority.make("stolen", LOCAL)
+        for flags in ([], [], [f"--peer-cert-file={certificate}", f"--peer-key-file={key}"]):
+            members.new_member("kvorum", flags=flags)
+        first, _, stolen = members.start().members
+        members.authority.revoke("stolen")
+
+        def misses_a_write():
+            with contextlib.suppress(cluster.Refused, *LOST):
+                first.client().put("k", "v")
+                return not stolen.serves()
+            return False
+
+        wait_until(misses_a_write, "the revoked member is cut off, and the others work")

@@ -1,0 +1,115 @@
+"""A page of another site can neither read nor write, whether by its own origin or under a host name that resolves to the member."""
+
+import contextlib
+import http.client
+import http.server
+import json
+import threading
+
+import pytest
+from browser import browser
+from calls import request
+
+import cluster
+from cluster import text64
+from proxy import Proxy
+
+BROWSER = {"User-Agent": "Mozilla/5.0"}
+ALL_KEYS = json.dumps({"key": "AA==", "range_end": "AA=="})
+
+# Tries each request at the base URL, and returns all that the page could read.
+REQUESTS = """
+  const [base, body, done] = arguments;
+  const read = (path, options) => fetch(base + path, options).then((response) => response.text(), () => '');
+  const socket = (path) => new Promise((resolve) => {
+    const connection = new WebSocket(base.replace('http', 'ws') + path);
+    connection.onopen = () => connection.send(body);
+    connection.onmessage = (event) => resolve(event.data);
+    connection.onclose = () => resolve('');
+  });
+  (async () => {
+    const seen = [await read('/v2/keys/secret'), await read('/v3/kv/range', {method: 'POST', body}), await socket('/v3/kv/range')];
+    for (const mode of ['cors', 'no-cors']) {
+      await read('/v3/kv/deleterange', {method: 'POST', body, mode});
+      await read('/v2/keys/added', {method: 'POST', body: new URLSearchParams({value: 'x'}), mode});
+    }
+    await read('/v2/keys/secret', {method: 'DELETE'});
+    await socket('/v3/kv/deleterange');
+    done(seen);
+  })();"""
+
+
+class EmptyPage(http.server.BaseHTTPRequestHandler):
+    def do_GET(self):
+        self.send_response(200)
+        self.send_header("Content-Type", "text/html")
+        self.end_headers()
+
+
+@contextlib.contextmanager
+def other_site():
+    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), EmptyPage) as server:
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        try:
+            yield server.server_port
+        finally:
+            server.shutdown()
+
+
+def status(port, path="/version", method="GET", **headers):
+    with contextlib.closing(http.client.HTTPConnection("127.0.0.1", port, timeout=cluster.PATIENCE)) as connection:
+        connection.request(method, path, headers={name.replace("_", "-"): value for name, value in headers.items()})
+        return connection.getresponse().status
+
+
+@pytest.mark.part("clients")
+def test_chromium_serves_only_the_pages_that_were_allowed(new_cluster):
+    with other_site() as site:
+        members = new_cluster(["kvorum"], flags=[f"--cors=http://friend.test:{site}"]).start()
+        (member,) = members.members
+        own = f"http://{member.endpoint}"
+        with browser(member, "--host-resolver-rules=MAP *.test 127.0.0.1", "--no-proxy-server") as page:
+            def attempt(origin, base):
+                """How many of the three reads showed the secret, and whether a key has changed."""
+                member.client().put("secret", "hunter2")
+                request(member.client_port, "PUT", "/v2/keys/secret?value=hunter2")
+                before = request(member.client_port, "GET", "/v2/keys/?recursive=true")
+                page.driver.get(origin + "/version")
+                seen = page.driver.execute_async_script(REQUESTS, base, ALL_KEYS)
+                has_changed = member.client().get("secret") is None or request(member.client_port, "GET", "/v2/keys/?recursive=true") != before
+                return sum("hunter2" in text or text64("hunter2") in text for text in seen), has_changed
+
+            rebound = f"http://news.test:{member.client_port}"
+            assert attempt(f"http://news.test:{site}", own) == (0, False)
+            assert attempt(f"http://127.0.0.1:{site}", own) == (0, False)
+            assert attempt(rebound, rebound) == (0, False)
+            assert attempt(own, own) == (3, True)
+            assert attempt(f"http://friend.test:{site}", own) == (3, True)
+            page.driver.get(f"http://news.test:{member.listen_port}/members")
+            assert "does not serve web browsers" in page.text()
+
+
+def test_only_browsers_need_a_known_host_name(new_cluster):
+    metrics_port = cluster.free_port()
+    members = new_cluster(["kvorum"], flags=[f"--listen-metrics-urls=http://127.0.0.1:{metrics_port}"]).start()
+    (member,) = members.members
+    with Proxy("kvorum", members) as proxy:
+        for port in (member.client_port, proxy.client_port, metrics_port):
+            for headers in (BROWSER, {"Origin": "http://news.test"}, {"Accept-Language": "en"}):
+                assert status(port, "/health", Host="news.test", **headers) == 421, headers
+            for host in ("localhost:1", "10.0.0.1", "[::1]:1"):
+                assert status(port, "/health", Host=host, Origin=f"http://{host}", **BROWSER) == 200, host
+            assert status(port, "/health", Host="news.test") == 200
+            assert status(port, "/health", Host="news.test", Accept_Language="*", Sec_Fetch_Mode="cors") == 200, "Node's fetch"
+            for origin in ("null", "https://news.test", "http://127.0.0.1:1"):
+                assert status(port, "/health", Origin=origin) == 403, origin
+    assert (status(member.listen_port), status(member.listen_port, **BROWSER)) == (200, 403)
+
+
+def test_the_settings_add_origins_and_names(new_cluster):
+    flags = ["--cors=https://a.test,https://b.test:443", "--host-whitelist=console.test", "--serve-discovery"]
+    port = new_cluster(["kvorum"], flags=flags).start().members[0].client_port
+    origins = ("https://a.test", "https://b.test", "http://a.test", "https://a.test:444")
+    assert [status(port, Origin=origin) for origin in origins] == [200, 200, 403, 403]
+    assert [status(port, Host=host, **BROWSER) for host in ("console.test", "localhost", "news.test")] == [200, 200, 421]
+    assert [status(port, "/new", Sec_Fetch_Site=site) for site in ("cross-site", "none")] == [403, 200]
