@@ -2,6 +2,7 @@
 
 import json
 import random
+import statistics
 import subprocess
 import zlib
 from pathlib import Path
@@ -47,8 +48,9 @@ def test_the_archive_has_no_token_and_no_plain_password(new_cluster, tmp_path, k
         """The member must recognize the archive's last entry as its own."""
         wait_until_archived()
         member.terminate()
+        starts = member.log().count("ready to serve client requests")
         member.start(members.initial_cluster())
-        wait_until(lambda: member.log().count("ready to serve client requests") == member.log().count('"Running: "'), "the member serves")
+        wait_until(lambda: member.log().count("ready to serve client requests") > starts, "the member serves")
 
     tokens = []
     for name in ("root", "ann"):
@@ -97,13 +99,15 @@ def test_no_size_confirms_a_guess_of_another_users_value(new_cluster):
     for number in range(2000):
         client.put(f"settings/{number}", settings(number, guesses[0]))
 
+    def written_bytes(number, token):
+        before = metric(member, "etcd_disk_wal_write_bytes_total")
+        call(member, "kv/put", {"key": text64(f"ann/{number}/k"), "value": text64(settings(1, guesses[number]))}, token)
+        return metric(member, "etcd_disk_wal_write_bytes_total") - before
+
     def advantage(token):
         """By how many bytes the right guess is smaller than the smallest wrong one: in the WAL, and in the database."""
-        in_wal = []
-        for number, guess in enumerate(guesses):
-            before = metric(member, "etcd_disk_wal_write_bytes_total")
-            call(member, "kv/put", {"key": text64(f"ann/{number}/k"), "value": text64(settings(1, guess))}, token)
-            in_wal.append(metric(member, "etcd_disk_wal_write_bytes_total") - before)
+        # The WAL also has records of the commit index, which fall into one write or the next.
+        in_wal = [statistics.median(written_bytes(number, token) for _ in range(11)) for number in range(len(guesses))]
         wait_until(lambda: stored_bytes(member, "ann/5/", token) < 1000, "the database has compressed the values")
         stored = [stored_bytes(member, f"ann/{number}/", token) for number in range(len(guesses))]
         return min(in_wal[1:]) - in_wal[0], min(stored[1:]) - stored[0]

@@ -12,6 +12,7 @@ from cluster import KVORUM, PATIENCE
 
 CLIENT_TLS = "--listen-client-urls=https://{client} --cert-file=server.pem --key-file=server.key"
 PEER_TLS = "--listen-peer-urls=https://{peer} --initial-advertise-peer-urls=https://{peer} --peer-cert-file=server.pem --peer-key-file=server.key"
+STATIC = "--initial-cluster=default=https://{peer}"
 CLIENT_CA = "--client-cert-auth --trusted-ca-file=ca.pem"
 PEER_CA = "--peer-client-cert-auth --peer-trusted-ca-file=ca.pem"
 JOIN = "--join=https://{peer} --join-secret-file=secret --listen-peer-urls=https://{peer} --initial-advertise-peer-urls=https://{peer}"
@@ -40,7 +41,7 @@ REFUSED = [
     (f"{SHADOW} {CLIENT_TLS} {CLIENT_CA} --root-password-file=secret", None, "has no effect on a shadow"),
 ]
 ACCEPTED = {
-    "kubeadm": (f"{CLIENT_TLS} {CLIENT_CA} {PEER_TLS} {PEER_CA} --listen-metrics-urls=http://127.0.0.1:{{other}}", None),
+    "kubeadm": (f"{STATIC} {CLIENT_TLS} {CLIENT_CA} {PEER_TLS} {PEER_CA} --listen-metrics-urls=http://127.0.0.1:{{other}}", None),
     "kubespray": ("ETCD_LISTEN_CLIENT_URLS=https://{client} ETCD_CERT_FILE=server.pem ETCD_KEY_FILE=server.key ETCD_TRUSTED_CA_FILE=ca.pem "
                   "ETCD_CLIENT_CERT_AUTH=true ETCD_LISTEN_PEER_URLS=https://{peer} ETCD_PEER_CERT_FILE=server.pem ETCD_PEER_KEY_FILE=server.key "
                   "ETCD_PEER_TRUSTED_CA_FILE=ca.pem ETCD_PEER_CLIENT_CERT_AUTH=True ETCD_PROXY=off ETCD_METRICS=basic", None),
@@ -51,7 +52,7 @@ ACCEPTED = {
     "a_local_peer_url": (f"{CLIENT_TLS} {CLIENT_CA} {PEER_CA} --peer-cert-file=server.pem --peer-key-file=server.key", None),
     "a_public_ca_with_names": (f"{CLIENT_TLS} --client-cert-auth --client-cert-allowed-hostname=web.test", None),
     "repeated_settings": (f"{CLIENT_CA} ETCD_PEER_CLIENT_CERT_AUTH=false", FILE_WITH_CA + "client-cert-auth: true\npeer-client-cert-auth: false"),
-    "the_ca_file_of_etcd_3_3": (f"{PEER_TLS} {PEER_CA} ETCD_PEER_CA_FILE=ca.pem", None),
+    "the_ca_file_of_etcd_3_3": (f"{STATIC} {PEER_TLS} {PEER_CA} ETCD_PEER_CA_FILE=ca.pem", None),
     "a_move_from_the_secret": (f"{JOIN} --peer-auto-tls --disable-abilities=peer-encryption", None),
 }
 
@@ -92,7 +93,7 @@ def test_a_safe_configuration_starts(command, name):
     with subprocess.Popen(**command(*ACCEPTED[name]), stderr=subprocess.PIPE) as process:
         try:
             lines = []
-            assert any(lines.append(line) or "ready to serve client requests" in line for line in process.stderr), lines
+            assert any(lines.append(line) or "ready to serve client requests" in line for line in process.stderr), lines[-1]
         finally:
             process.kill()
 
