@@ -337,6 +337,7 @@ TEST_F(ApiAdmin, HandsTheGatewaysPathsOver) {
   EchoGateway gateway;
   HandlerOptions options = Options();
   options.gateway = &gateway;
+  options.access.cors = {"*"};
   Listener listener(NewClientHandler(options));
   for (const char* path : {"/v3/kv/range", "/v3beta/kv/range"}) {
     const Response response = Ask(listener.address(), "POST", path, "", "{}");

@@ -368,7 +368,7 @@ TEST_F(V2Access, ANewPasswordCountsAtOnce) {
 
 TEST_F(V2Access, ARecoveredSnapshotCountsAtOnce) {
   EnableAuth();
-  EXPECT_EQ(Key("GET", "/"), 200);
+  EXPECT_EQ(Key("GET", ""), 401);
   v2store::Store other(&SystemClock());
   ASSERT_TRUE(served_.member.v2_store().Recover(other.SaveView()->ToJson()).ok());
   EXPECT_EQ(Key("GET", ""), 200);

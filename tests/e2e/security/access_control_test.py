@@ -198,8 +198,9 @@ def test_a_permission_with_an_empty_key_covers_nothing(new_cluster):
     assert "permission denied" in refusal(member, "kv/range", {"key": SECRET}, login(member, "ann"))
     member.terminate()
     member.kind, member.program = "kvorum", cluster.KVORUM
+    starts = member.log().count("ready to serve client requests")
     member.start()
-    wait_until(lambda: member.log().count("ready to serve client requests") == 2, "Kvorum serves")
+    wait_until(lambda: member.log().count("ready to serve client requests") > starts, "Kvorum serves")
     assert len(call(member, "auth/role/get", {"role": "ann"}, login(member, "root"))["perm"]) == 2
     for path in ("kv/range", "kv/put"):
         assert "permission denied" in refusal(member, path, {"key": SECRET}, login(member, "ann"))
