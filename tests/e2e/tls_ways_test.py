@@ -149,7 +149,8 @@ def proxy_mode_stands_before_a_secure_cluster():
     with SecureCluster(KVORUM3) as cluster:
         cluster.start()
         tls = list(cluster.flags)
-        with Proxy("kvorum", cluster, tls) as proxy:  # its own clients come without TLS
+        towards_members = [flag for flag in tls if flag != "--client-cert-auth"]
+        with Proxy("kvorum", cluster, towards_members) as proxy:  # its own clients come without TLS
             wait_until(lambda: len(proxy.endpoints() or []) == 3, "the proxy knows the members")
             url = f"http://{proxy.endpoint}"
             assert '"value":"1"' in cluster.curl(url + "/v2/keys/a", "-XPUT", "-dvalue=1")

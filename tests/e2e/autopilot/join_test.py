@@ -148,7 +148,7 @@ def test_certificates_take_the_place_of_the_secret():
         for member in fleet.members:
             member.peer_scheme = "https"
             fleet.tool().run("member", "update", f"{member.id():x}", f"--peer-urls={member.peer_url}")
-            member.flags.pop()
+            del member.flags[-2:]
         restart_in_turn(fleet)
         # Autopilot follows the URL that a member advertises. Autopilot may have undone the updates before the restarts, and then
         # repeats the last one only after that member has begun to serve.
