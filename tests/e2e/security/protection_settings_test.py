@@ -42,12 +42,12 @@ REFUSED = [
 ]
 ACCEPTED = {
     "kubeadm": (f"{STATIC} {CLIENT_TLS} {CLIENT_CA} {PEER_TLS} {PEER_CA} --listen-metrics-urls=http://127.0.0.1:{{other}}", None),
-    "kubespray": ("ETCD_LISTEN_CLIENT_URLS=https://{client} ETCD_CERT_FILE=server.pem ETCD_KEY_FILE=server.key ETCD_TRUSTED_CA_FILE=ca.pem "
-                  "ETCD_CLIENT_CERT_AUTH=true ETCD_LISTEN_PEER_URLS=https://{peer} ETCD_PEER_CERT_FILE=server.pem ETCD_PEER_KEY_FILE=server.key "
-                  "ETCD_PEER_TRUSTED_CA_FILE=ca.pem ETCD_PEER_CLIENT_CERT_AUTH=True ETCD_PROXY=off ETCD_METRICS=basic", None),
+    "kubespray": (("ETCD_LISTEN_CLIENT_URLS=https://{client} ETCD_CERT_FILE=server.pem ETCD_KEY_FILE=server.key ETCD_TRUSTED_CA_FILE=ca.pem "
+                   "ETCD_CLIENT_CERT_AUTH=true ETCD_LISTEN_PEER_URLS=https://{peer} ETCD_PEER_CERT_FILE=server.pem ETCD_PEER_KEY_FILE=server.key "
+                   "ETCD_PEER_TRUSTED_CA_FILE=ca.pem ETCD_PEER_CLIENT_CERT_AUTH=True ETCD_PROXY=off ETCD_METRICS=basic"), None),
     "patroni": ("ETCD_LISTEN_CLIENT_URLS=http://0.0.0.0:{other} ETCD_ENABLE_V2=true ETCD_CLIENT_CERT_AUTH=false", None),
-    "the_chart": (f"{JOIN.replace('--join-secret-file=secret', '')} {CLIENT_TLS} {PEER_TLS} --peer-trusted-ca-file=ca.pem "
-                  "--peer-cert-allowed-hostname=localhost --root-password-file=secret", None),
+    "the_chart": ((f"{JOIN.replace('--join-secret-file=secret', '')} {CLIENT_TLS} {PEER_TLS} --peer-trusted-ca-file=ca.pem "
+                   "--peer-cert-allowed-hostname=localhost --root-password-file=secret"), None),
     "a_plain_loopback_url": (f"{CLIENT_TLS} {CLIENT_CA} --listen-client-urls=https://{{client}},http://127.0.0.1:{{other}}", None),
     "a_local_peer_url": (f"{CLIENT_TLS} {CLIENT_CA} {PEER_CA} --peer-cert-file=server.pem --peer-key-file=server.key", None),
     "a_public_ca_with_names": (f"{CLIENT_TLS} --client-cert-auth --client-cert-allowed-hostname=web.test", None),

@@ -108,8 +108,8 @@ class Site(contextlib.ExitStack):
         return f"{self.scheme}://127.0.0.1:{self.ports[name]}"
 
     def launch(self, name, *words):
-        log = self.enter_context(Path(self.folder, f"{name}.log").open("w", encoding="utf-8"))
-        process = self.enter_context(subprocess.Popen([KVORUM, *words], stdout=log, stderr=log))
+        with Path(self.folder, f"{name}.log").open("w", encoding="utf-8") as log:
+            process = self.enter_context(subprocess.Popen([KVORUM, *words], stdout=log, stderr=log))
         self.callback(process.kill)
 
     def launch_member(self, name, peer, *flags):
