@@ -3,6 +3,7 @@ kvorum_library(server COLD
     apis.cc
     archive_lookup.cc
     certificate_metrics.cc
+    cluster_origin.cc
     initial_cluster.cc
     joining.cc
     listeners.cc

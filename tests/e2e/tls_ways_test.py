@@ -99,7 +99,7 @@ def members_find_each_other_by_secure_records():
 
 def without_an_authority_the_domain_is_what_counts():
     """Members that the system's authorities vouch for have the domain in their certificates."""
-    with NamedCluster(KVORUM3, (), ("--peer-client-cert-auth",)) as cluster, Dns(cluster.records()) as dns:
+    with NamedCluster(KVORUM3, (), ("--peer-client-cert-auth", "--peer-cert-allowed-hostname=d.test")) as cluster, Dns(cluster.records()) as dns:
         trust = {"SSL_CERT_FILE": cluster.authority.file}
         for member in cluster.members:
             names = f"DNS:{member.name}.d.test"
@@ -149,7 +149,8 @@ def proxy_mode_stands_before_a_secure_cluster():
     with SecureCluster(KVORUM3) as cluster:
         cluster.start()
         tls = list(cluster.flags)
-        with Proxy("kvorum", cluster, tls) as proxy:  # its own clients come without TLS
+        towards_members = [flag for flag in tls if flag != "--client-cert-auth"]
+        with Proxy("kvorum", cluster, towards_members) as proxy:  # its own clients come without TLS
             wait_until(lambda: len(proxy.endpoints() or []) == 3, "the proxy knows the members")
             url = f"http://{proxy.endpoint}"
             assert '"value":"1"' in cluster.curl(url + "/v2/keys/a", "-XPUT", "-dvalue=1")
