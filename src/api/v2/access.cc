@@ -143,13 +143,6 @@ class AccessControlImpl final : public AccessControl {
 
 }  // namespace
 
-bool AnonymousCallersMayReadAllKeys(member::Member& member) {
-  const AuthTable table(&member.v2_store());
-  if (!member.auth().enabled() && !table.enabled()) return true;
-  const std::shared_ptr<const Role> guest = table.FindRole(kGuest);
-  return guest != nullptr && guest->Allows("/", /*write_access=*/false, /*recursive=*/true);
-}
-
 std::unique_ptr<AccessControl> NewAccessControl(const HandlerOptions& options) {
   KVORUM_CHECK(options.member != nullptr && options.password_executor != nullptr);
   return std::make_unique<AccessControlImpl>(options);

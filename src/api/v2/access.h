@@ -45,10 +45,6 @@ class AccessControl {
                                             Done done) = 0;
 };
 
-/// Whether a caller without credentials may read every v2 key. While either API's authentication is on, such
-/// a caller may still not read v2's users and roles. Thread-safe.
-bool AnonymousCallersMayReadAllKeys(member::Member& member);
-
 std::unique_ptr<AccessControl> NewAccessControl(const HandlerOptions& options);
 
 // The endpoints beside the keys. `access` is borrowed.

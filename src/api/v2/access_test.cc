@@ -282,15 +282,12 @@ TEST_F(V2Access, CredentialsHaveToBeBasic) {
 }
 
 TEST_F(V2Access, GuestsMayDoWhatTheirRoleSays) {
-  EXPECT_TRUE(AnonymousCallersMayReadAllKeys(served_.member));
   EnableAuth();
   EXPECT_EQ(Key("GET", "/k"), 401);
-  EXPECT_FALSE(AnonymousCallersMayReadAllKeys(served_.member));
   const std::string root = "root:rootpw";
   EXPECT_EQ(Ask("DELETE", "/v2/auth/roles/guest", "", root).status, 200);
   const std::string everything = R"({"role":"guest","permissions":{"kv":{"read":["/*"],"write":["/*"]}}})";
   EXPECT_EQ(Ask("PUT", "/v2/auth/roles/guest", everything, root).status, 201);
-  EXPECT_TRUE(AnonymousCallersMayReadAllKeys(served_.member));
   EXPECT_EQ(Key("PUT", "/k"), 201);
   EXPECT_EQ(Key("GET", "/k"), 200);
   EXPECT_EQ(Key("GET", "/?recursive=true"), 200);
