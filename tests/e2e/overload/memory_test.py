@@ -194,7 +194,10 @@ def test_v2_requests_are_served():
         assert request(member.client_port, "PUT", "/v2/keys/d/one?value=v")[0] == 201
         for pace in ([], ["--limit-rate", "20M"]):
             storm(member, "list", 20, functools.partial(ask, [f"{url}?recursive=true&sorted=true", *pace], b""))
-            storm(member, "watch", 100, functools.partial(ask, [f"{url}?recursive=true&wait=true&waitIndex=1", *pace], b""))
+            # The history has a size limit, so the watchers ask for the newest large value.
+            nodes = json.loads(request(member.client_port, "GET", "/v2/keys/d")[1])["node"]["nodes"]
+            index = max(node["modifiedIndex"] for node in nodes if len(node["value"]) == 1_000_000)
+            storm(member, "watch", 100, functools.partial(ask, [f"{url}?recursive=true&wait=true&waitIndex={index}", *pace], b""))
             storm(member, "set", 40, functools.partial(ask, ["-XPUT", f"{url}/one", *pace], value))
 
 

@@ -25,7 +25,7 @@ TEST(KeyPrefixTest, NamesKeysOfTheCluster) {
 
 TEST(ForwardedMetadataTest, IsTheTokenAndTheWishForALeader) {
   EXPECT_EQ(ForwardedMetadata({{"user-agent", "x"}, {"token", "t"}, {"hasleader", "true"}, {"a", "b"}}),
-            (http::Headers{{"token", "t"}, {"hasleader", "true"}}));
+            (http::Headers{{"grpcgateway-accept", "*/*"}, {"token", "t"}, {"hasleader", "true"}}));
 }
 
 /// A Watch service: each stream's first request waits for a test to answer it.
