@@ -62,7 +62,7 @@ def check_starts(kind, directory, tree):
         member.start()
         cluster.wait_ready()
         assert v2(member).get("/dir/1").node["value"] == "after"
-        second = cluster.add("kvorum", flags=["--cluster-version-limit=3.4"])
+        second = cluster.add("kvorum", flags=["--enable-v2", "--cluster-version-limit=3.4"])
         wait_until(lambda: second.serves() and tree_of(second) == tree_of(member), "another member has the keys")
 
 

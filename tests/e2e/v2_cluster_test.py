@@ -519,7 +519,7 @@ def data_directories_change_hands():
         last = history_of(member)[1][-1]
         tree = tree_of(member)
         member.kill()
-        become(member, "kvorum", ["--snapshot-count=50"])
+        become(member, "kvorum", etcd_flags)
         cluster.start()
         check_in_history(member, last)
         assert tree_of(member)[1] == tree[1]
