@@ -228,7 +228,7 @@ def run_forced(rig):
 
 
 def force_again(rig):
-    """An attempt that fails before its decision has spent the flag. Any later failure is repeated without an operator."""
+    """An attempt that fails before it changes data has spent the flag. Any later failure is repeated without an operator."""
     rig.start(rig.victim, flags=["--force-new-cluster", *UNSCRUBBED])
     rig.until(lambda: "ignoring force-new-cluster" in rig.victim.log() or rig.has_everything(rig.victim), "it is forced, or ignores the flag")
     rig.kill(rig.victim)

@@ -36,23 +36,23 @@ class PopOperation : public std::enable_shared_from_this<PopOperation> {
         values_(KeyRange::Between(name + "/0", name + "/:")),
         done_(std::move(done)) {}
 
-  /// Each value has a create revision of its own, so the revision can serve as a cursor.
-  void ReadOldest(int64_t min_revision = 0) {
-    constexpr int64_t kKeysAmongOthers = 64;
+  /// Copied keys can share a create revision, so each page repeats the last revision, and is larger.
+  void ReadOldest(int64_t min_revision = 0, int64_t limit = 1) {
+    constexpr int64_t kPageGrowth = 8;
     const std::shared_ptr<Client::Impl>& impl = client_.impl();
-    etcdserverpb::RangeRequest request = impl->encoder.Range(
-        values_, {.limit = min_revision == 0 ? 1 : kKeysAmongOthers, .sort_by = SortBy::kCreateRevision});
+    etcdserverpb::RangeRequest request =
+        impl->encoder.Range(values_, {.limit = limit, .sort_by = SortBy::kCreateRevision});
     request.set_min_create_revision(min_revision);
     impl->Make<GetResult, etcdserverpb::RangeResponse>(
             "/etcdserverpb.KV/Range", std::move(request), client::Retry::kYes,
             [impl](auto& response) { return impl->encoder.Decode(response); })
-        .Then([self = shared_from_this()](absl::StatusOr<GetResult> found) {
+        .Then([self = shared_from_this(), limit](absl::StatusOr<GetResult> found) {
           if (!found.ok()) return self->done_(found.status());
           for (KeyValue& pair : found->pairs) {
             if (self->IsValue(pair)) return self->Take(std::move(pair));
           }
           if (found->more && !found->pairs.empty())
-            return self->ReadOldest(found->pairs.back().create_revision + 1);
+            return self->ReadOldest(found->pairs.back().create_revision, kPageGrowth * limit);
           self->WaitForOne(found->revision);
         });
   }

@@ -22,6 +22,7 @@
 #include "consensus/wal/wal.h"
 #include "fmt/format.h"
 #include "node/health/verdicts.h"
+#include "operations/bootstrap/force_flag.h"
 #include "operations/bootstrap/repair.h"
 #include "operations/restore/at_start.h"
 #include "server/initial_cluster.h"
@@ -132,6 +133,11 @@ class MemberProcess {
   }
 
   int OnFailedStart(const absl::Status& status) {
+    if (bootstrap::SpendAfterFailure(server::BootstrapOptions(config_, &logger_, nullptr))) {
+      KVORUM_LOG(logger_, kWarn,
+                 "this start has spent --force-new-cluster. To force again, delete " +
+                     bootstrap::LayoutOf(config_.data_dir, config_.wal_dir).spent_flag);
+    }
     if (status == apply::RemovedError()) {
       KVORUM_LOG(logger_, kWarn, "server error", {"error", std::string(status.message())});
       KVORUM_LOG(logger_, kWarn, "data-dir used by this member must be removed",

@@ -1,6 +1,7 @@
 #include "cmd/kvorumutl/archive_commands.h"
 
 #include <algorithm>
+#include <charconv>
 #include <ostream>
 #include <tuple>
 #include <utility>
@@ -50,6 +51,17 @@ std::string TitleOf(const Timeline& timeline) {
     title += origin;
   }
   return cli::ReadableKey(title);
+}
+
+/// A forced start also leaves a gap if the member had changes that the archive had not received.
+bool HasGapAfter(const Catalog& parent, const kvorumpb::TimelineHead& head) {
+  if (parent.timeline.Name() != head.parting().parent()) return false;
+  int64_t forced_at = 0;
+  if (const std::string& origin = head.origin();
+      head.parting().is_raised() && origin.starts_with(std::string(bootstrap::kForcedOrigin)))
+    std::from_chars(origin.data() + bootstrap::kForcedOrigin.size(), origin.data() + origin.size(),
+                    forced_at);
+  return head.parting().is_gap() || forced_at > parent.End().revision;
 }
 
 struct Archive {
@@ -150,10 +162,8 @@ absl::Status VerifyArchive(const restore::Source& source, Env& env, std::ostream
     if (absl::IsInvalidArgument(found.status())) return found.status();  // the key file
     is_checked = is_checked && (found.ok() || archive::IsLost(found.status()));
     std::vector<std::string> problems = found.value_or(std::vector{std::string(found.status().message())});
-    if (timeline.ok() && timeline->head.parting().is_gap() &&
-        std::ranges::any_of(opened.timelines, [&](const Catalog& other) {
-          return other.cluster == catalog.cluster &&
-                 other.timeline.Name() == timeline->head.parting().parent();
+    if (timeline.ok() && std::ranges::any_of(opened.timelines, [&](const Catalog& other) {
+          return other.cluster == catalog.cluster && HasGapAfter(other, timeline->head);
         })) {
       problems.push_back("gap: " + TitleOf(*timeline));
     }

@@ -106,7 +106,8 @@ struct Profile {
   bool enforces_prefix_quotas = false;      ///< false from releases up to 1.0.0
   /// For people: the settings that the member was given but ignores, such as unknown keys.
   std::vector<std::string> ignored_settings{};
-  bool is_shadow = false;  ///< implies `is_replica`, so that no release promotes the member
+  bool is_shadow = false;       ///< implies `is_replica`, so that no release promotes the member
+  bool has_force_flag = false;  ///< --force-new-cluster
 
   /// Whether --voters was set. Release 0.2 does not report that, so any non-default value counts as set.
   bool has_explicit_voters() const { return are_voters_given || voters != kDefaultVoters; }

@@ -225,6 +225,7 @@ kvorumpb::Profile EncodeProfile(const Profile& profile) {
   encoded.set_leader_priority(profile.leader_priority);
   encoded.set_is_replica(profile.is_replica);
   encoded.set_is_shadow(profile.is_shadow);
+  encoded.set_has_force_flag(profile.has_force_flag);
   encoded.set_voters(profile.voters);
   encoded.set_maintains_space(profile.maintains_space);
   encoded.set_are_voters_given(profile.are_voters_given);
@@ -256,7 +257,8 @@ Profile DecodeProfile(const kvorumpb::Profile& encoded) {
       .config_file = encoded.config_file(),
       .enforces_prefix_quotas = encoded.enforces_prefix_quotas(),
       .ignored_settings = Abridged({encoded.ignored_settings().begin(), encoded.ignored_settings().end()}),
-      .is_shadow = encoded.is_shadow()};
+      .is_shadow = encoded.is_shadow(),
+      .has_force_flag = encoded.has_force_flag()};
 }
 
 kvorumpb::MemberReport EncodeReport(const MemberHealth& member) {

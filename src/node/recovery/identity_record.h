@@ -18,8 +18,9 @@ struct Peers {
   struct Peer {
     std::vector<std::string> urls;
     bool votes = false;
-    uint64_t acked_index = 0;  ///< see replication::AckedIndexes
-    uint64_t repairs = 0;      ///< the peer's repair count; an increase resets `acked_index`
+    uint64_t acked_index = 0;     ///< see replication::AckedIndexes
+    uint64_t repairs = 0;         ///< the peer's repair count; an increase resets `acked_index`
+    bool has_force_flag = false;  ///< in the peer's last report
     bool operator==(const Peer&) const = default;
   };
   std::map<MemberId, Peer> others{};

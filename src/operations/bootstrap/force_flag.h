@@ -11,7 +11,8 @@ namespace kvorum::bootstrap {
 // with the flag spends the flag, and creates the file Layout::spent_flag. A start without the flag removes
 // that file.
 
-/// Whether a spent flag still forces, because the member has every committed entry. Pure.
+/// Whether a spent flag still forces: the member has every committed entry, and no other voter has the flag,
+/// with which that voter could have gone on alone. Pure.
 bool ForcesWhenSpent(const LocalState& local);
 
 /// The state of the flag during one start.
@@ -23,7 +24,6 @@ class ForceFlag {
   const Options& options() const { return options_; }
   /// Call after each Inspect. The first call decides whether the flag takes effect, and records the start.
   absl::Status Spend(LocalState& local, Prepared& prepared);
-  bool was_spent() const { return was_spent_; }
   /// Call if the forced start is refused. Returns whether the start continues as an ordinary one.
   bool IgnoreIfSpent();
 
@@ -38,6 +38,10 @@ class ForceFlag {
 /// start is complete, so that an interrupted attempt is repeated.
 absl::Status MarkFlagSpent(const Options& options, const Layout& layout);
 absl::Status ClearSpentFlag(const Options& options, const Layout& layout);
+
+/// For a start that has failed, possibly before the data directory was read. Returns whether the flag is now
+/// spent.
+bool SpendAfterFailure(const Options& options);
 
 /// For health::Profile::ignored_settings.
 std::string DescribeSpentFlag(const Layout& layout);

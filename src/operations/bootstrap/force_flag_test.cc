@@ -61,6 +61,15 @@ TEST_F(ForceFlagTest, ASpentFlagForcesOnlyAMemberThatHasEveryCommittedEntry) {
   EXPECT_FALSE(Forces());
 }
 
+TEST_F(ForceFlagTest, TwoVotersWithTheFlagDoNotBothForce) {
+  is_in_every_quorum_ = true;
+  Change([](IdentityRecord& record) {
+    record.peers.emplace().others[MemberId(2)] = {.urls = {}, .votes = true, .has_force_flag = true};
+  });
+  EXPECT_TRUE(Forces());
+  EXPECT_FALSE(Forces());
+}
+
 TEST_F(ForceFlagTest, AReopenedMemberNeitherForcesNorRenewsTheFlag) {
   options_.is_reopened = is_in_every_quorum_ = true;
   EXPECT_FALSE(Forces());

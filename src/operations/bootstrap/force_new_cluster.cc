@@ -112,7 +112,7 @@ class ForcedStart {
     }));
     if (cluster.IsRemoved(start_.id)) return apply::RemovedError();
 
-    const Raise raise = HasAllCommitted() ? Raise() : Raise::ByTime(*options_.wal.clock);
+    const Raise raise{.amount = HasAllCommitted() ? 0 : Raise::kForcedAmount};
     if (raise || !was_alone || !IsAlone(cluster)) {
       KVORUM_RETURN_IF_ERROR(
           prepared_.record->Update([](IdentityRecord& record) { record.is_forcing = true; }));
@@ -217,7 +217,7 @@ class ForcedStart {
     backend_.EndEntry(backend_.applied());
     KVORUM_RETURN_IF_ERROR(CommitAndWait(backend_));
     // The archive sees from a new origin that this history continues none of its timelines.
-    prepared_.origin = fmt::format("{} at revision {} plus {}", kForcedOrigin, revision, raised - revision);
+    prepared_.origin = fmt::format("{}{}, term {}", kForcedOrigin, revision, hard_state_.term);
     KVORUM_RETURN_IF_ERROR(WriteOrigin(*options_.wal.env, prepared_.layout.member_dir, prepared_.origin));
     v2store::Store& v2 = state.v2().store();
     v2.SkipTo(raise.Of(v2.index()));

@@ -64,6 +64,7 @@ void Encode(const Peers& peers, kvorumpb::RecordedPeers& out) {
     message.set_votes(peer.votes);
     message.set_acked_index(peer.acked_index);
     message.set_repairs(peer.repairs);
+    message.set_has_force_flag(peer.has_force_flag);
   }
   out.mutable_own_urls()->Add(peers.own_urls.begin(), peers.own_urls.end());
   out.set_compresses(peers.compresses);
@@ -84,7 +85,8 @@ Peers Decode(const kvorumpb::RecordedPeers& in) {
     peers.others[MemberId(message.id())] = {.urls = {message.urls().begin(), message.urls().end()},
                                             .votes = message.votes(),
                                             .acked_index = message.acked_index(),
-                                            .repairs = message.repairs()};
+                                            .repairs = message.repairs(),
+                                            .has_force_flag = message.has_force_flag()};
   }
   return peers;
 }

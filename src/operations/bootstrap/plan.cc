@@ -385,12 +385,12 @@ std::optional<Plan> AwaitArchivedCluster(const FindArchived& find_archived) {
   if (!cluster) return std::nullopt;
   return Plan{
       .reason = fmt::format("for existing cluster {:x}, whose data is in the archive", cluster->value()),
-      .advice =
-          fmt::format("Check that the data directory's volume is mounted. To restore that cluster, start "
-                      "all machines with --restore-from set to the archive's location, and "
-                      "--restore-cluster {:x}. To begin with other data or with none, use a different "
-                      "--archive",
-                      cluster->value())};
+      .advice = fmt::format(
+          "Check that the data directory's volume is mounted. To restore that cluster, use "
+          "`kvorumutl restore`, or with --join start all machines with --restore-from set to the "
+          "archive's location and --restore-cluster {:x}. To begin with other data or with none, use a "
+          "different --archive",
+          cluster->value())};
 }
 
 Plan Decide(const LocalState& local, const Flags& flags, const Heard& heard) {

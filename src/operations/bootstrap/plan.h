@@ -46,7 +46,6 @@ struct JoinList {
 
 struct Flags {
   bool force_new_cluster = false;
-  bool is_force_spent = false;  ///< see force_flag.h; a refusal then leads to an ordinary start
   bool uses_join = false;
   std::vector<std::string> peer_urls{};  ///< --initial-advertise-peer-urls
   /// The other members of --initial-cluster, if --initial-cluster-state is "existing".

@@ -14,11 +14,13 @@ namespace kvorum::bootstrap {
 /// four, so that no number is used twice or falls.
 struct Raise {
   static constexpr uint64_t kDefaultAmount = 1'000'000'000;
+  /// Smaller, so that the restore of an earlier backup still leads above a cluster that was forced since.
+  static constexpr uint64_t kForcedAmount = 300'000'000;
 
   uint64_t amount = 0;  ///< 0: nothing is raised
   uint64_t floor = 0;   ///< a number below this value is raised to this value instead
 
-  /// For a recovery that computes its numbers only once. The floor grows with the time, faster than any
+  /// For a restore that computes its numbers only once. The floor grows with the time, faster than any
   /// cluster's revision, so a second recovery from the same data starts above all numbers that followed the
   /// first. The floor stays below 10^14 for decades; from there on, Lua prints numbers with an exponent.
   static Raise ByTime(const Clock& clock);

@@ -165,11 +165,6 @@ std::optional<Plan> RefuseDuplicate(const StartContext& start) {
 std::optional<Plan> CheckForcedStart(StartContext& start) {
   if (IsSeparateCopy(start)) return std::nullopt;
   if (std::optional<Plan> refusal = RefuseBesideRival(start)) return refusal;
-  const auto is_starting_voter = [&start](const cluster::Member& member) {
-    return member.id != start.record.id && member.votes() && IsStarting(start, member.id);
-  };
-  if (start.flags.is_force_spent && std::ranges::any_of(RememberedMembers(start.record), is_starting_voter))
-    return start.Do(Plan::Action::kRefuse, "another voter is starting, and may have a spent flag too");
   if (FindLeader(start) == nullptr && !MayGetQuorumSoon(start)) return std::nullopt;
   return start.Wait("before forcing a new cluster, in case the other members are about to form a quorum");
 }

@@ -13,7 +13,6 @@ struct StartCase {
   std::string_view found;
   int waited = 2;  ///< in election timeouts
   bool forces = true;
-  bool is_spent = false;
   bool has_moved = false;
   bool was_forced = false;
 };
@@ -32,9 +31,7 @@ Plan PlanOf(const StartCase& start) {
                                     .peers = peers},
                          .has_log = true,
                          .spent_flag_path = "/refused-force"};
-  const Flags flags{.force_new_cluster = start.forces,
-                    .is_force_spent = start.is_spent,
-                    .peer_urls = {start.has_moved ? "spare" : "m1"}};
+  const Flags flags{.force_new_cluster = start.forces, .peer_urls = {start.has_moved ? "spare" : "m1"}};
   Heard heard{.has_listened = start.waited >= 2, .has_waited_long = start.waited >= 30};
   for (const auto& [id, urls] : ProbeTargets(local, flags, heard)) {
     const char state = start.found[id.value() - 1];
@@ -68,12 +65,6 @@ TEST(Rivals, AForcedStartIsRefusedBesideAQuorum) {
 TEST(Rivals, ARefusalNamesTheFileThatRenewsTheFlag) {
   const std::string advice = PlanOf({.found = "SRR"}).advice;
   EXPECT_NE(advice.find("delete /refused-force"), std::string::npos) << advice;
-}
-
-TEST(Rivals, TwoVotersWithSpentFlagsDoNotBothForce) {
-  EXPECT_EQ(ActionOf({.found = "SS", .is_spent = true}), Plan::Action::kRefuse);
-  EXPECT_EQ(ActionOf({.found = "S-", .is_spent = true}), Plan::Action::kForce);
-  EXPECT_EQ(ActionOf({.found = "SS"}), Plan::Action::kForce);
 }
 
 TEST(Rivals, AForcedStartWaitsOnlyWhileAQuorumMayAppear) {

@@ -50,7 +50,6 @@ class Iteration {
     local_ = *std::move(local);
     KVORUM_RETURN_IF_ERROR(force_flag_.Spend(local_, prepared_));
     flags_.force_new_cluster = prepared_.forces = options_.force_new_cluster;
-    flags_.is_force_spent = force_flag_.was_spent();
     heard_.has_listened = waited_ > ListeningTime();
     heard_.has_waited_long = waited_ > kLongWaitTimeouts * options_.election_timeout;
     if (join_ != nullptr) ExchangeHandshakes();

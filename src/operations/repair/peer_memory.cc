@@ -78,6 +78,8 @@ void PeerMemory::Update() {
     Peers::Peer& peer = peers.others[member.id] = before.others[member.id];
     peer.urls = member.peer_urls;
     peer.votes = member.votes();
+    if (member.report && member.report->log && !member.report->log->is_waiting)
+      peer.has_force_flag = member.report->profile.has_force_flag;
   }
   AddAckedIndexes(peers);
   if (peers.has_voter()) {

@@ -40,13 +40,14 @@ bootstrap::Raise RaiseOf(const RestoreOptions& options, const std::optional<Rebu
 }  // namespace
 
 NewCluster::NewCluster(const RestoreOptions* options, const Ports* ports, std::optional<RebuiltPoint> rebuilt,
-                       std::string v2_tree)
+                       std::string v2_tree, uint64_t term)
     : options_(*options),
       env_(ports->env),
       logger_(ports->logger),
       clock_(ports->clock),
       rebuilt_(std::move(rebuilt)),
       v2_tree_(std::move(v2_tree)),
+      old_term_(rebuilt_ ? rebuilt_->position.term : term),
       raise_(RaiseOf(*options, rebuilt_)),
       is_as_in_etcd_(!rebuilt_ && v2_tree_.empty() && !raise_) {
   // The old cluster may still be running. Unless the operator chose a token, derive one from the restored
@@ -197,7 +198,8 @@ absl::StatusOr<std::string> NewCluster::SnapshotData(MemberId member_id) const {
     store.Set(folder + "/raftAttributes", false, cluster::RaftAttributesToJson(member), {});
     store.Set(folder + "/attributes", false, cluster::AttributesToJson({.name = member.name}), {});
   }
-  if (raise_) store.SkipTo(raise_.Of(store.index()));
+  // A snapshot without v2 keys lacks the index, which earlier recoveries have raised as much as the term.
+  if (raise_) store.SkipTo(raise_.Of(std::max(store.index(), old_term_)));
   return store.SaveView()->ToJson();
 }
 
@@ -226,7 +228,7 @@ absl::Status NewCluster::WriteLog(MemberId member_id, const bootstrap::Layout& l
       wal::Wal::Create(layout.wal_dir, {.node_id = member_id.value(), .cluster_id = id_.value()}, options));
   const wal::SnapshotRecord record = {
       .index = Index(position_.index), .term = Term(position_.term), .conf_state = conf_state_};
-  const wal::Batch batch = {.hard_state = {.term = Term(raise_.Of(position_.term)),
+  const wal::Batch batch = {.hard_state = {.term = Term(raise_ ? raise_.Of(old_term_) : position_.term),
                                            .vote = NodeId(members_.front().id.value()),
                                            .commit = Index(position_.index)},
                             .entries = entries,

@@ -17,9 +17,9 @@ namespace kvorum::restore {
 class NewCluster {
  public:
   /// Borrows `options` and `ports`. With `rebuilt`, the Raft log continues from that point. Otherwise the log
-  /// starts anew, and `v2_tree` has the v2 keys of the snapshot file, if any.
+  /// starts anew, and `v2_tree` and `term` come from the snapshot file.
   NewCluster(const RestoreOptions* options, const Ports* ports, std::optional<RebuiltPoint> rebuilt,
-             std::string v2_tree = "");
+             std::string v2_tree = "", uint64_t term = 0);
 
   backend::AppliedPosition position() const { return position_; }
   /// Turns `database` into the database of the new cluster.
@@ -42,6 +42,7 @@ class NewCluster {
   const Clock& clock_;
   const std::optional<RebuiltPoint> rebuilt_;
   const std::string v2_tree_;
+  const uint64_t old_term_;
   const bootstrap::Raise raise_;
   /// The data is what etcd's restore would give, so members that etcd has restored may be in the cluster. The
   /// log then has etcd's entries, which add the members. Otherwise the log has only a snapshot.

@@ -249,7 +249,8 @@ class Restorer {
     choice.requested = options_.compression;
     if (!choice.was_compressed) choice.source_bytes = PlainBytes(static_cast<int64_t>(file.file_bytes));
     const bool compression = backend::ShouldCompress(choice);
-    NewCluster& cluster = cluster_.emplace(&options_, &ports_, std::nullopt, std::move(file.v2_tree));
+    NewCluster& cluster =
+        cluster_.emplace(&options_, &ports_, std::nullopt, std::move(file.v2_tree), file.position.term);
     KVORUM_ASSIGN_OR_RETURN(const auto database, ports_.databases.OfView({.directory = layout_.backend_dir,
                                                                           .position = cluster.position(),
                                                                           .bytes = file.file_bytes,

@@ -190,6 +190,7 @@ absl::Status Assembly::OpenParts(bootstrap::Prepared prepared) {
 
   member::MemberOptions member_options = options_.member;
   member_options.profile.retention = options_.maintenance.retention.Encode();
+  member_options.profile.has_force_flag = bootstrap_.force_new_cluster;
   if (bootstrap_.force_new_cluster && !prepared.forces) {
     std::vector<std::string>& ignored = member_options.profile.ignored_settings;
     ignored.insert(ignored.begin(), bootstrap::DescribeSpentFlag(prepared.layout));

@@ -139,7 +139,6 @@ bootstrap::LocalState Model::LocalStateOf(const Machine& machine) const {
 bootstrap::Flags Model::FlagsOf(size_t i, const Machine& machine) const {
   bootstrap::Flags flags = flags_[i];
   flags.force_new_cluster = machine.forces != 0;
-  flags.is_force_spent = machine.forces == kHasSpentFlag;
   flags.unused_id = MemberId(16 * (i + 1) + machine.ids);
   flags.self.incarnation = 16 * (i + 1) + machine.incarnation;
   return flags;

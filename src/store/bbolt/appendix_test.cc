@@ -9,7 +9,7 @@ namespace {
 
 std::optional<Appendix> Read(const std::string& file) {
   kvorum::testing::FaultEnv env;
-  EXPECT_TRUE(env.OpenForWriting("file", Env::Create::kTruncate).value()->Append(file).ok());
+  EXPECT_TRUE(env.OpenForWriting("file", Env::Create::kTruncate, 0600).value()->Append(file).ok());
   return ReadAppendix(env, "file").value();
 }
 
@@ -26,7 +26,9 @@ TEST(Appendix, IsReadWholeOrNotAtAll) {
     const std::string database(4096 * random.Below(3), 'd');
     std::string file = database + appendix + std::string(32 * random.Below(2), 's');
     const Appendix read = Read(file).value();
-    EXPECT_EQ(std::tuple(read.index, read.revision, read.v2_tree), std::tuple(7U, 9, std::optional(tree)));
+    EXPECT_EQ(read.index, 7U);
+    EXPECT_EQ(read.revision, 9);
+    EXPECT_EQ(read.v2_tree.value_or("none"), tree);
 
     const size_t from_end = 1 + random.Below(random.OneIn(1, 2) ? 48 : appendix.size());
     file[database.size() + appendix.size() - from_end] ^= static_cast<char>(1 + random.Below(255));

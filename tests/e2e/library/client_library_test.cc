@@ -312,6 +312,15 @@ TEST_P(ClientLibrary, AQueueLeavesOtherKeysUnderItsNameAlone) {
   EXPECT_EQ(tenant->Get(KeyRange::All()).Wait()->count, 74);
 }
 
+TEST_P(ClientLibrary, AQueueFindsAValueThatWasCopiedTogetherWithOtherKeys) {
+  const std::unique_ptr<Client> tenant = Connect(server_, "tenant/");
+  TxnSpec copy;
+  for (int i = 0; i < 20; ++i) copy.then.push_back(Op::Put("jobs/1/" + std::to_string(i), "nested"));
+  copy.then.push_back(Op::Put("jobs/1767225600000000000", "copied"));
+  ASSERT_TRUE(tenant->Txn(copy).Wait().ok());
+  EXPECT_EQ(Queue(*tenant, "jobs").Pop().Wait().value_or(""), "copied");
+}
+
 TEST_P(ClientLibrary, ARollbackLeavesWhatOthersWriteMeanwhile) {
   ASSERT_TRUE(client_->Put("r/a", "old").Wait().ok());
   const auto before = client_->Put("r/b", "old").Wait();

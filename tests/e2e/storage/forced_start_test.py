@@ -3,6 +3,7 @@
 import json
 import re
 import shutil
+import socket
 import subprocess
 from pathlib import Path
 
@@ -11,7 +12,7 @@ import kvorum_release
 import pytest
 from autopilot_test import Fleet, logs
 from history_test import await_history, history_of
-from storage_helpers import BIN, await_repair, ctl, restore
+from storage_helpers import BIN, await_repair, ctl, restore, restore_all
 
 import cluster
 from cluster import wait_until
@@ -142,6 +143,58 @@ def test_the_same_one_of_two_voters_is_forced_at_each_failure(new_cluster):
         assert (survivor.client().get("k"), survivor.client().revision()) == (str(failure), revision)
 
 
+def test_two_voters_that_both_have_the_flag_stay_one_cluster(new_cluster):
+    members = new_cluster(["kvorum"] * 2, flags=[*cluster.STABLE_LEADER, FORCE]).start()
+    await_identity_files(members.members)
+    for member in members.members:
+        wait_until(lambda member=member: re.search(r"^      6: 1", decoded_identity(member), re.MULTILINE), "the other voter's flag is saved")
+    for member in members.members:
+        member.kill()
+    for member in members.members:
+        member.start()
+        logs(member, "ignoring force-new-cluster")
+    members.wait_ready()
+    assert len(members.members_listed()) == 2
+
+
+def test_a_start_that_fails_early_spends_the_flag(new_cluster):
+    members = new_cluster(["kvorum"] * 3).start()
+    member = members.members[0]
+    for one in members.members:
+        one.kill()
+    with socket.create_server(("127.0.0.1", member.client_port)):
+        member.start(extra=[FORCE])
+        assert member.wait() == 1 and "has spent --force-new-cluster" in member.log()
+    member.start(extra=[FORCE])
+    logs(member, "ignoring force-new-cluster")
+
+
+def test_a_restore_after_a_forced_start_leads_higher_and_does_not_renew_the_flag(new_cluster):
+    members = new_cluster(["kvorum"] * 3, flags=cluster.STABLE_LEADER).start()
+    forced, snapshot = members.members[0], members.folder + "/db"
+    assert ctl(forced, "snapshot", "save", snapshot, *cluster.LONG_TIMEOUTS).returncode == 0
+    force_after_outage(members, forced)
+    forced.flags.append(FORCE)
+    for _ in range(2):
+        seen = forced.client().put("k", "lost"), int(forced.status()["raftTerm"])
+        restore_all(members, snapshot)
+        assert forced.client().revision() > seen[0] and int(forced.status()["raftTerm"]) > seen[1] and len(members.members_listed()) == 3
+        assert ctl(forced, "snapshot", "save", snapshot, *cluster.LONG_TIMEOUTS).returncode == 0
+
+
+def test_verify_reports_changes_that_a_forced_start_has_kept_from_the_archive(new_cluster, tmp_path):
+    members = new_cluster(["kvorum"] * 3, flags=[*cluster.STABLE_LEADER, f"--archive={tmp_path}"]).start()
+    survivor = members.members[0]
+    wait_until(lambda: list(tmp_path.rglob("info")), "the archive has a base backup")
+    for member in members.members:
+        member.terminate()
+    members.start(extra=["--archive="])
+    survivor.client().put("k", "not archived")
+    force_after_outage(members, survivor)
+    wait_until(lambda: "gap: timeline 2" in subprocess.run([BIN / "kvorumutl", "verify", tmp_path], capture_output=True, text=True, check=False).stdout,
+               "the gap is reported")
+
+
 def test_status_shows_where_the_log_of_a_survivor_ends(new_cluster):
     members = new_cluster(["kvorum"] * 3, flags=cluster.STABLE_LEADER).start()
     survivor = members.leader()
@@ -189,7 +242,7 @@ def test_new_members_and_the_archive_have_the_hash_of_a_forced_leader(new_cluste
     force_after_outage(members, survivor)
     members.members = [survivor]
     revision = swap(survivor.client(), "after", 5)
-    assert revision > before + 1_000_000_000
+    assert revision > before + 100_000_000
     for kind in ("kvorum", "etcd"):
         members.add(kind)
         members.wait_ready()
@@ -228,10 +281,14 @@ def restore_directory(member, *flags):
                     "--initial-cluster", f"{member.name}={member.peer_url}", "--initial-advertise-peer-urls", member.peer_url], check=True)
 
 
-def has_ancestors(member):
-    """Field 26 of proto/record.proto."""
+def decoded_identity(member):
+    """The fields of proto/record.proto, by number."""
     with Path(member.directory, "member/identity").open("rb") as file:
-        return bool(re.search(r"^  26\b", subprocess.check_output(["protoc", "--decode_raw"], stdin=file, text=True), re.MULTILINE))
+        return subprocess.check_output(["protoc", "--decode_raw"], stdin=file, text=True)
+
+
+def has_ancestors(member):
+    return bool(re.search(r"^  26\b", decoded_identity(member), re.MULTILINE))
 
 
 def recover_twice(members, survivor):
