@@ -24,13 +24,15 @@ std::string_view Compressor::Compress(std::string_view record, const compression
   if (record.size() < kLeastBytes) return record;
   const std::string_view field = ValueField(record);
   if (field.size() < record.size() / 2) return record;
-  if (offered != nullptr && (uses_dictionaries_ || offered->dictionary == nullptr)) {
+  if (offered != nullptr) {
     if (const auto stored = Combine(record, field, offered->frame.view(), offered->dictionary))
       return *stored;
   }
   if (compression::LooksRandom(field)) return record;
-  if (!uses_dictionaries_) {
-    Use(nullptr);
+  if (!uses_dictionaries_ && !is_pinned_) {
+    // The proposer's choice holds, or a member that applies old entries late would outgrow the others.
+    const bool had_dictionary = offered != nullptr && offered->dictionary != nullptr;
+    Use(had_dictionary ? dictionaries_.newest().dictionary : nullptr);
   } else if (frames_ == nullptr || known_dictionaries_ != dictionaries_.size()) {
     Use(dictionaries_.newest().dictionary);
   }

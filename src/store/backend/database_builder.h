@@ -26,7 +26,6 @@ class DatabaseBuilder {
 
   /// REQUIRES: nothing was put yet
   void Follow(DictionaryPlan plan) { env_->compression().Follow(std::move(plan)); }
-  void SetUsesDictionaries(bool uses) { env_->compression().SetUsesDictionaries(uses); }
 
   /// Ignores the records of the applied position. REQUIRES: keys ascend within `bucket`
   absl::Status Put(Bucket bucket, std::string_view key, std::string_view value,

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <numeric>
+#include <optional>
 #include <utility>
 
 #include "base/compression/frame_compressor.h"
@@ -19,6 +20,12 @@ constexpr size_t kMinSectionBytes = 2 << 20;
 /// Leaves room for later workloads.
 constexpr size_t kMaxSections = compression::kMaxDictionaries / 2;
 
+bool HasDictionary(std::string_view stored) {
+  if (!CompressedRecord::Is(stored)) return false;
+  const std::optional<CompressedRecord> record = CompressedRecord::Parse(stored);
+  return record && record->dictionary != 0;
+}
+
 }  // namespace
 
 absl::StatusOr<bool> DictionaryPlanner::Step(ReadView& source) {
@@ -33,7 +40,9 @@ absl::StatusOr<bool> DictionaryPlanner::Step(ReadView& source) {
   const auto visit = [&](std::string_view key, std::string_view stored) {
     last_key_ = key;
     read += key.size() + stored.size();
-    if (source.PlainSize(stored) >= compression::kLeastBytes && random_.OneIn(1, one_in_)) {
+    const bool is_covered = covers_all_ || HasDictionary(stored);
+    if (is_covered) last_covered_key_ = key;
+    if (is_covered && source.PlainSize(stored) >= compression::kLeastBytes && random_.OneIn(1, one_in_)) {
       const absl::StatusOr<std::string_view> record = source.Decompress(Bucket::kKey, key, stored, buffer);
       record.ok() ? Add(key, *record) : status.Update(record.status());
     }
@@ -84,6 +93,7 @@ DictionaryPlan DictionaryPlanner::Finish() {
     if (count > 1) chosen = Choose(begin, end, chosen, common);
     plan.sections.push_back({.last_key = samples_[end - 1].key, .dictionary = chosen});
   }
+  plan.sections.back().last_key = last_covered_key_;
   return plan;
 }
 

@@ -27,8 +27,10 @@ struct DictionaryPlan {
 /// for the sections in which the workload was different. Keeps at most 24 MiB of samples. Not thread-safe.
 class DictionaryPlanner {
  public:
-  /// Without `compresses`, the plan has only an epoch.
-  explicit DictionaryPlanner(bool compresses) : compresses_(compresses) {}
+  /// Without `compresses`, the plan has only an epoch. Without `covers_all`, the plan samples only the
+  /// records that have a dictionary in the source, and ends at the last of them.
+  explicit DictionaryPlanner(bool compresses, bool covers_all = true)
+      : compresses_(compresses), covers_all_(covers_all) {}
 
   /// Reads the next few megabytes, and returns whether there is more. Each call may have a new view.
   absl::StatusOr<bool> Step(ReadView& source);
@@ -44,9 +46,11 @@ class DictionaryPlanner {
                                        const compression::SharedDictionary& common);
 
   const bool compresses_;
+  const bool covers_all_;
   Random random_{1};
   uint64_t epoch_ = 0;
   std::string last_key_;
+  std::string last_covered_key_;
   std::vector<Sample> samples_;  // by key
   size_t sampled_bytes_ = 0;
   uint64_t one_in_ = 1;  // the share of the records that `samples_` has

@@ -184,7 +184,9 @@ absl::Status Rewriter::CheckQuota(LmdbEnv& copy) const {
 }
 
 absl::StatusOr<DictionaryPlan> Rewriter::PlanDictionaries(ReadView* content) {
-  DictionaryPlanner planner(backlog_.compresses() && backlog_.uses_dictionaries());
+  // While dictionaries are off, values that had one still get one, or the copy could exceed the quota.
+  // `content` does not show which of its values had one.
+  DictionaryPlanner planner(backlog_.compresses(), content != nullptr || backlog_.uses_dictionaries());
   for (bool has_more = true; has_more;) {
     // A long-lived view would keep the database from reusing its free pages.
     KVORUM_ASSIGN_OR_RETURN(has_more, planner.Step(content != nullptr ? *content : *backlog_.NewReadView()));
@@ -278,7 +280,6 @@ absl::StatusOr<std::shared_ptr<LmdbEnv>> Rewriter::Copy(ReadView& content, Appli
       [&builder](std::string_view key, std::string_view record, const compression::CompressedValue* offered) {
         return builder->Put(Bucket::kKey, key, record, offered);
       });
-  builder->SetUsesDictionaries(backlog_.uses_dictionaries());
   builder->Follow(std::move(plan));
   const auto may_continue = [this] {
     absl::MutexLock lock(&mutex_);

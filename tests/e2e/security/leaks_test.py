@@ -116,7 +116,9 @@ def test_no_size_confirms_a_guess_of_another_users_value(new_cluster):
     secure(member)
     root = login(member, "root")
     assert max(advantage(root)) <= 8
+    sizes = [stored_bytes(member, f"ann/{number}/", root) for number in range(len(guesses))]
     call(member, "maintenance/defragment", {}, root)
+    assert [stored_bytes(member, f"ann/{number}/", root) for number in range(len(guesses))] == sizes
     assert max(advantage(root)) <= 8
     assert stored_bytes(member, "ann/0/", login(member, "ann")) > len(settings(1, guesses[0])) > stored_bytes(member, "ann/0/", root)
     assert metric(member, "kvorum_database_keeps_dictionaries") == 0
@@ -139,3 +141,63 @@ def test_dictionaries_stay_until_the_quota_has_room_without_them(new_cluster):
     wait_until(lambda: metric(member, "kvorum_database_keeps_dictionaries") == 1, "the member keeps its dictionaries")
     Tool(members.members, members.folder).run(*cluster.LONG_TIMEOUTS, "--user=root:root", "settings", "set", "quota", "64MiB")
     wait_until(lambda: metric(member, "kvorum_database_keeps_dictionaries") == 0, "the member gives its dictionaries up")
+
+
+HISTORY_QUOTA = 12 << 20
+HISTORY_FLAGS = ["--bcrypt-cost=4", "--unsafe-no-fsync", f"--quota-backend-bytes={HISTORY_QUOTA}"]
+
+
+def write_long_history(member):
+    """Writes 50 live keys, whose history fits HISTORY_QUOTA only with dictionaries."""
+    chosen = random.Random(1)
+    common = "".join(chosen.choices([chr(code) for code in range(40, 90)], k=4000))
+    for version in range(90):
+        puts = [{"request_put": {"key": text64(f"k/{key}"), "value": text64(f"{version} {key} {common} {'-' * 400}")}} for key in range(50)]
+        call(member, "kv/txn", {"success": puts})
+
+
+def database_bytes(member, token):
+    call(member, "maintenance/hash", {}, token)  # commits the database
+    return int(call(member, "maintenance/status", {}, token)["dbSize"])
+
+
+def test_a_defragmentation_keeps_the_history_small_after_a_user_is_added(new_cluster):
+    (member,) = new_cluster(["kvorum"], flags=HISTORY_FLAGS).start().members
+    write_long_history(member)
+    call(member, "maintenance/defragment")
+    before = database_bytes(member, None)
+    secure(member)
+    root = login(member, "root")
+    for _ in range(2):
+        call(member, "maintenance/defragment", {}, root)
+        assert database_bytes(member, root) < before * 1.25
+    assert metric(member, "kvorum_database_keeps_dictionaries") == 0
+
+
+@pytest.mark.parametrize("source", ["log", "snapshot"])
+def test_a_member_that_catches_up_after_a_user_is_added_stays_within_the_quota(new_cluster, source):
+    short_log = ["--snapshot-count=20", "--snapshot-catchup-entries=5"] if source == "snapshot" else []
+    members = new_cluster(["kvorum"] * 3, flags=HISTORY_FLAGS + short_log).start()
+    leader, late = members.leader(), members.followers()[0]
+    wait_until(lambda: all(metric(member, "kvorum_database_compresses") for member in members.members), "all members compress")
+    if source == "log":
+        late.terminate()
+    write_long_history(leader)
+    if source == "snapshot":
+        # After this, the member refuses the leader's dictionaries, and compresses the snapshot again.
+        call(late, "kv/compaction", {"revision": 6, "physical": True})
+        call(late, "maintenance/defragment")
+    secure(leader)
+    root = login(leader, "root")
+    if source == "snapshot":
+        call(late, "kv/range", {"key": text64("k/0")}, root)
+        late.terminate()
+        for number in range(200):
+            call(leader, "kv/put", {"key": text64(f"later/{number}")}, root)
+    starts = late.log().count("ready to serve client requests")
+    late.start(members.initial_cluster())
+    wait_until(lambda: late.log().count("ready to serve client requests") > starts, "the member has caught up")
+    assert ("replaced the database" in late.log()) == (source == "snapshot")
+    root = login(late, "root")
+    assert database_bytes(late, root) < HISTORY_QUOTA * 3 / 4
+    call(late, "kv/put", {"key": text64("after")}, root)
