@@ -67,14 +67,24 @@ void RootAccount::TakeStep() {
       [this](const apply::Result& result) { result.status.ok() ? ConfirmRead() : Retry(result.status); });
 }
 
-std::optional<RootAccount::Step> RootAccount::NextStep() const {
+std::optional<RootAccount::Step> RootAccount::NextStep() {
   using enum apply::RequestKind;
   const auth::Store& store = member_.auth();
   const std::string root(auth::kRoot);
+  const auto hash = [this]() -> const std::string& {
+    if (hash_.empty()) hash_ = auth::HashPassword(password_, cost_).value_or("");
+    return hash_;
+  };
+  const auto grant = [&root](std::string_view key, std::string_view description) {
+    etcdserverpb::AuthRoleGrantPermissionRequest request;
+    request.set_name(root);
+    request.mutable_perm()->set_key(std::string(key));
+    return Step{kAuthRoleGrantPermission, request.SerializeAsString(), description};
+  };
   const auto with_password = [&](auto request) {
     request.set_name(root);
     request.set_password(member::PasswordForEtcd34(member_.cluster().version(), &password_, &SystemEntropy));
-    request.set_hashedpassword(absl::Base64Escape(auth::HashPassword(password_, cost_).value_or("")));
+    request.set_hashedpassword(absl::Base64Escape(hash()));
     return request.SerializeAsString();
   };
   const std::optional<auth::User> user = store.FindUser(root);
@@ -90,20 +100,18 @@ std::optional<RootAccount::Step> RootAccount::NextStep() const {
     request.set_role(root);
     return Step{kAuthUserGrantRole, request.SerializeAsString(), "granting the role"};
   }
-  // Each hash is remembered before it can be replaced.
-  if (const std::optional<auth::Permission> permission = auth::PermissionToRememberRootHash(store)) {
-    etcdserverpb::AuthRoleGrantPermissionRequest request;
-    request.set_name(root);
-    request.mutable_perm()->set_key(permission->key);
-    return Step{kAuthRoleGrantPermission, request.SerializeAsString(), "remembering the password's hash"};
-  }
-  const auto matches = [this](const std::string& hash) { return auth::PasswordMatches(password_, hash); };
+  if (!auth::RemembersRootHashes(store))
+    return grant(auth::kRootPasswordsKey, "starting the password history");
+  const auto matches = [this](const std::string& other) { return auth::PasswordMatches(password_, other); };
   if (user->no_password.value_or(false)) {
     KVORUM_LOG(logger_, kWarn,
                "--root-password-file cannot set a password: the root user was created without one, and "
                "authenticates only by certificate");
   } else if (!matches(user->password)) {
-    if (std::ranges::none_of(auth::RememberedRootHashes(store), matches)) {
+    if (std::ranges::none_of(auth::EarlierRootHashes(store), matches)) {
+      if (const std::optional<auth::Permission> permission =
+              auth::PermissionToRememberRootHash(store, hash()))
+        return grant(permission->key, "remembering the earlier password");
       return Step{kAuthUserChangePassword, with_password(etcdserverpb::AuthUserChangePasswordRequest()),
                   "changing the password"};
     }

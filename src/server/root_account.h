@@ -39,13 +39,14 @@ class RootAccount {
     std::string request;
     std::string_view description;
   };
-  std::optional<Step> NextStep() const;
+  std::optional<Step> NextStep();
   void ConfirmRead();
   void TakeStep();
   void Retry(const absl::Status& why);
 
   const std::string password_;
   const int cost_;
+  std::string hash_;  // of password_; empty until a step needs it
   member::Member& member_;
   const Platform::Threads threads_;
   Logger& logger_;

@@ -66,6 +66,26 @@ absl::Status CheckGivenHash(const std::string& encoded, int own_cost) {
       fmt::format("etcdserver: the cost of hashedPassword is over {}", max_cost));
 }
 
+void ProposeHashed(Call call, RequestKind kind, const etcdserverpb::AuthUserAddRequest& request) {
+  Propose(std::move(call), kind, request.SerializeAsString());
+}
+
+void ProposeHashed(Call call, RequestKind kind, const etcdserverpb::AuthUserChangePasswordRequest& request) {
+  // A member's --root-password-file may have the password that is being replaced.
+  std::optional<auth::Permission> permission;
+  if (std::string hash;
+      request.name() == auth::kRoot && absl::Base64Unescape(request.hashedpassword(), &hash))
+    permission = auth::PermissionToRememberRootHash(call.member().auth(), hash);
+  if (!permission) return Propose(std::move(call), kind, request.SerializeAsString());
+  etcdserverpb::AuthRoleGrantPermissionRequest grant;
+  grant.set_name(std::string(auth::kRoot));
+  grant.mutable_perm()->set_key(permission->key);
+  Propose(std::move(call), RequestKind::kAuthRoleGrantPermission, grant.SerializeAsString(),
+          [kind, request](Call granted, const apply::Result&) {
+            Propose(std::move(granted), kind, request.SerializeAsString());
+          });
+}
+
 /// Proposes a request with the hash that the client supplied. An empty hash disables password logins.
 template <typename Request>
 void ProposeWithHash(Call call, RequestKind kind, Request request) {
@@ -78,7 +98,7 @@ void ProposeWithHash(Call call, RequestKind kind, Request request) {
     absl::Base64Unescape(request.hashedpassword(), &hash);
     request.set_hashedpassword(absl::Base64Escape(hash));
   }
-  Propose(std::move(call), kind, request.SerializeAsString());
+  ProposeHashed(std::move(call), kind, request);
 }
 
 /// Hashes the password and proposes the request. The entry contains the plain password only for etcd 3.4.
@@ -102,7 +122,7 @@ void HashAndPropose(Call call, RequestKind kind, Request request) {
         hashing->request.set_hashedpassword(absl::Base64Escape(*hash));
         hashing->request.set_password(member::PasswordForEtcd34(
             hashing->call.member().cluster().version(), &hashing->request.password(), &SystemEntropy));
-        Propose(std::move(hashing->call), kind, hashing->request.SerializeAsString());
+        ProposeHashed(std::move(hashing->call), kind, hashing->request);
       });
   if (!taken) hashing->call.FailWith(BusyError());
 }
@@ -119,28 +139,14 @@ void UserAdd(Call call) {
   HashAndPropose(std::move(call), RequestKind::kAuthUserAdd, std::move(request));
 }
 
-void ChangePassword(Call call, etcdserverpb::AuthUserChangePasswordRequest request) {
-  if (request.password().empty()) {
-    return ProposeWithHash(std::move(call), RequestKind::kAuthUserChangePassword, std::move(request));
-  }
-  HashAndPropose(std::move(call), RequestKind::kAuthUserChangePassword, std::move(request));
-}
-
 void UserChangePassword(Call call) {
   etcdserverpb::AuthUserChangePasswordRequest request;
   if (!Parse(call.request(), &request)) return call.FailWith(MalformedRequestError());
   if (request.name().size() > kMaxNameBytes) return call.FailWith(NameTooLongError());
-  const auth::Store& store = call.member().auth();
-  // A member's --root-password-file may have the password that is being replaced.
-  const bool remembers = request.name() == auth::kRoot && !auth::RememberedRootHashes(store).empty();
-  const std::optional<auth::Permission> permission =
-      remembers ? auth::PermissionToRememberRootHash(store) : std::nullopt;
-  if (!permission) return ChangePassword(std::move(call), std::move(request));
-  etcdserverpb::AuthRoleGrantPermissionRequest grant;
-  grant.set_name(std::string(auth::kRoot));
-  grant.mutable_perm()->set_key(permission->key);
-  Propose(std::move(call), RequestKind::kAuthRoleGrantPermission, grant.SerializeAsString(),
-          [request](Call granted, const apply::Result&) { ChangePassword(std::move(granted), request); });
+  if (request.password().empty()) {
+    return ProposeWithHash(std::move(call), RequestKind::kAuthUserChangePassword, std::move(request));
+  }
+  HashAndPropose(std::move(call), RequestKind::kAuthUserChangePassword, std::move(request));
 }
 
 // ---- Permissions.

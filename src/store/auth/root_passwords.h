@@ -2,20 +2,27 @@
 
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "store/auth/store.h"
 
 namespace kvorum::auth {
 
-// A cluster with --root-password-file remembers the hash of each password that root has had, so that an
-// outdated file cannot bring one back (docs/internals/formats.md, "Earlier passwords of root"). The hashes
-// are permissions of the role root: those have no effect, and etcd and every release replicate them.
+// A cluster with --root-password-file remembers the hashes of root's earlier passwords, so that an outdated
+// file cannot bring one back (docs/internals/formats.md, "Earlier passwords of root"). The records are
+// permissions of the role root: those have no effect, and etcd and every release replicate them. Members log
+// permissions, so each hash is encrypted with the hash that has replaced it.
 
-std::vector<std::string> RememberedRootHashes(const Store& store);
+/// The key of the permission that makes a cluster remember, and the prefix of the records.
+inline constexpr std::string_view kRootPasswordsKey = "kvorum-root-password:";
 
-/// The permission that remembers root's current hash. Nothing if that hash is remembered already, or if root
-/// has no password or no stored role.
-std::optional<Permission> PermissionToRememberRootHash(const Store& store);
+bool RemembersRootHashes(const Store& store);
+
+std::vector<std::string> EarlierRootHashes(const Store& store);
+
+/// The permission to grant before `next_hash` replaces root's hash. Nothing if the role has that permission,
+/// if the cluster does not remember, or if either hash is no bcrypt hash.
+std::optional<Permission> PermissionToRememberRootHash(const Store& store, std::string_view next_hash);
 
 }  // namespace kvorum::auth

@@ -2,6 +2,7 @@
 
 import contextlib
 import json
+import re
 import shutil
 from pathlib import Path
 
@@ -55,6 +56,9 @@ def test_an_outdated_password_file_brings_no_password_back(new_cluster):
     second.flags.append("--initial-cluster-state=existing")
     assert restart(second, "c") == ["d"], "a member without data learns the earlier passwords from the cluster"
     assert len(call(first, "auth/role/get", {"role": "root"}, login(first, "root", "d"))["perm"]) == 1
+    for member in members.members:
+        assert "kvorum-root-password:" in member.log() or member is second
+        assert not re.search(r"\$2a\$|JDJhJ", member.log()), "every release logs the permissions, so they have no hash, plain or in base64"
 
 
 def open_watch(members, certificate):
