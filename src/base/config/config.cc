@@ -46,12 +46,14 @@ bool TurnsOn(const Flag& flag, std::string_view text) {
 
 void IgnoreVariable(const std::string& name, std::string_view value, Loaded* out) {
   const std::string meant = SimilarVariable(name);
+  const Flag* const protection = ProtectionNamed(name);
+  const std::string advised = protection != nullptr ? protection->EnvironmentName() : meant;
   const std::string mistake = fmt::format("unknown variable {}{}", ShownName(name),
-                                          meant.empty() ? "" : ": did you mean " + meant + "?");
+                                          advised.empty() ? "" : ": did you mean " + advised + "?");
   // The value may be a password.
   out->notes.push_back(
       {LogLevel::kWarn, "unrecognized environment variable", {{"environment-variable", name}}, mistake});
-  if (const Flag* const flag = FlagNamed(meant);
+  if (const Flag* const flag = protection != nullptr ? protection : FlagNamed(meant);
       flag != nullptr && TurnsOn(*flag, value) && MeansProtection(name, *flag))
     out->notes.back().protections = {flag->name};
   // Other programs use the prefix too: Kubernetes sets ETCD_SERVICE_HOST beside a service named etcd.
@@ -387,7 +389,10 @@ void NoteIgnoredProtections(const CommandLine& command_line, const std::vector<s
   for (const std::string& variable : environment) {
     const Flag* const flag = FlagNamed(NameOf(variable));
     if (flag != nullptr && IsProtection(*flag) && flag->EnvironmentName() == NameOf(variable))
-      is_on[flag->name] = TurnsOn(*flag, ValueOf(variable));
+      is_on[flag->name] |= TurnsOn(*flag, ValueOf(variable));
+    if (flag != nullptr || !variable.starts_with("ETCD_")) continue;
+    if (const Flag* const meant = ProtectionNamed(NameOf(variable)))
+      is_on[meant->name] |= TurnsOn(*meant, ValueOf(variable));
   }
   for (const auto& [flag, text] : command_line.flags) {
     if (IsProtection(*flag)) is_on[flag->name] = TurnsOn(*flag, text);

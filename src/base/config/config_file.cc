@@ -4,8 +4,10 @@
 #include <charconv>
 #include <cmath>
 #include <map>
+#include <set>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_join.h"
 #include "base/check.h"
 #include "base/config/go_text.h"
@@ -159,7 +161,10 @@ struct Correction {
 };
 
 Correction CorrectionOf(const std::string& section, const std::string& key) {
-  const std::string meant = SimilarKey(section, key);
+  const Flag* const protection =
+      section.starts_with("discovery") ? nullptr : ProtectionNamed(key, section.starts_with("peer"));
+  const std::string meant =
+      protection != nullptr ? std::string(protection->file_key) : SimilarKey(section, key);
   if (const Flag* const flag = FlagNamed(key); flag != nullptr && flag->file_key.empty()) {
     return {.meant = fmt::format("--{}, which cannot be set in the file", flag->name),
             .advice = "this flag has no key in the file"};
@@ -207,10 +212,19 @@ std::vector<std::string_view> ProtectionsOf(const std::string& section, const Ya
   return protections;
 }
 
+/// A protection that the file asks for in a place that is not read.
+struct UnreadProtection {
+  const Flag* flag = nullptr;
+  std::string key;
+  int line = 0;
+  size_t note = 0;  ///< the index of the note about that place
+};
+
 class Reader {
  public:
   void ReadSection(const std::string& prefix, const YamlValue::Map& map) {
     for (const YamlEntry& entry : map) {
+      IgnoreReplaced(prefix, entry);
       if (absl::Status read = ReadEntry(prefix, entry); !read.ok()) errors_.push_back(std::move(read));
     }
   }
@@ -220,7 +234,8 @@ class Reader {
         {LogLevel::kWarn, "the configuration file is empty, so all settings have their defaults", {}});
   }
 
-  void IgnoreRest(int line) {
+  void IgnoreRest(int line, const std::vector<YamlValue>& documents) {
+    for (const YamlValue& document : documents) FindUnread("", document, /*is_of_peers=*/false);
     file_.notes.push_back(
         {LogLevel::kWarn,
          "only the first document in the configuration file has an effect",
@@ -228,7 +243,17 @@ class Reader {
          fmt::format("a second YAML document from line {} on: only the first is read", line)});
   }
 
-  ConfigFile Take() { return std::move(file_); }
+  ConfigFile Take() {
+    for (const UnreadProtection& unread : unread_) {
+      // An alias has brought the key to a place that is read.
+      if (read_.contains({unread.line, unread.key})) continue;
+      Note& note = file_.notes[unread.note];
+      if (note.protections.empty() && note.mistake.find("did you mean") == std::string::npos)
+        note.mistake += fmt::format("; {} is read only as {}", ShownName(unread.key), unread.flag->file_key);
+      note.protections.push_back(unread.flag->name);
+    }
+    return std::move(file_);
+  }
   const std::vector<absl::Status>& errors() const { return errors_; }
 
  private:
@@ -239,8 +264,10 @@ class Reader {
     const bool nested_in_one = entry.key.find('.') != std::string::npos;
     const std::string key = prefix + absl::AsciiStrToLower(entry.key);
     const Keys& known = KnownKeys();
-    if (const auto flag = known.flags.find(key); flag != known.flags.end() && !nested_in_one)
+    if (const auto flag = known.flags.find(key); flag != known.flags.end() && !nested_in_one) {
+      if (TurnsOn(entry.value)) read_.emplace(entry.value.line, entry.key);
       return ReadFlag(*flag->second, entry.value);
+    }
     const auto section = known.sections.find(key);
     if (section == known.sections.end() || nested_in_one) {
       IgnoreKey(prefix, entry);
@@ -254,6 +281,38 @@ class Reader {
     }
     ReadSection(key + ".", *inner);
     return absl::OkStatus();
+  }
+
+  /// Finds the protections in the ignored `value` of `key`, for the note that is added next.
+  void FindUnread(const std::string& key, const YamlValue& value, bool is_of_peers) {
+    if (absl::StrContains(absl::AsciiStrToLower(key), "discovery")) return;  // the settings of a client
+    is_of_peers = is_of_peers || absl::StrContains(absl::AsciiStrToLower(key), "peer");
+    if (const auto* map = std::get_if<YamlValue::Map>(&value.data)) {
+      for (const YamlEntry& entry : *map) {
+        FindUnread(entry.key, entry.value, is_of_peers);
+        for (const YamlValue& replaced : entry.replaced) FindUnread(entry.key, replaced, is_of_peers);
+      }
+      return;
+    }
+    // The key may include its sections.
+    const Flag* const flag = ProtectionNamed(key.substr(key.rfind('.') + 1), is_of_peers);
+    if (flag != nullptr && TurnsOn(value)) unread_.push_back({flag, key, value.line, file_.notes.size()});
+  }
+
+  /// As in etcd, the last value of a key counts. That is a mistake only if a protection is lost.
+  void IgnoreReplaced(const std::string& prefix, const YamlEntry& entry) {
+    const size_t before = unread_.size();
+    for (const YamlValue& replaced : entry.replaced)
+      FindUnread(entry.key, replaced, prefix.starts_with("peer"));
+    if (unread_.size() == before) return;
+    Note note{LogLevel::kWarn,
+              "only the last value of a repeated key in the configuration file has an effect",
+              {{"key", prefix + entry.key}, {"line", fmt::format("{}", entry.line)}},
+              fmt::format("{} is repeated in line {}, and only the last value is read", ShownName(entry.key),
+                          entry.line)};
+    for (size_t i = before; i < unread_.size(); ++i) note.protections.push_back(unread_[i].flag->name);
+    unread_.resize(before);
+    file_.notes.push_back(std::move(note));
   }
 
   void IgnoreKey(const std::string& prefix, const YamlEntry& entry) {
@@ -271,6 +330,7 @@ class Reader {
         note.fields.emplace_back("meant", std::move(correction.meant));
         note.protections = ProtectionsOf(prefix, entry);
       }
+      if (!prefix.starts_with("discovery")) FindUnread(entry.key, entry.value, prefix.starts_with("peer"));
     }
     file_.notes.push_back(std::move(note));
   }
@@ -301,6 +361,8 @@ class Reader {
   }
 
   ConfigFile file_;
+  std::vector<UnreadProtection> unread_;
+  std::set<std::pair<int, std::string>> read_;  // the line and key of each value that turns something on
   std::vector<absl::Status> errors_;
 };
 
@@ -319,7 +381,7 @@ absl::StatusOr<ConfigFile> ParseConfigFile(std::string_view content, std::vector
         "embed.configYAML (line {}: a key ends with a colon and a space)",
         JsonName(yaml.root), yaml.root.line));
   }
-  if (yaml.rest_line > 0) reader.IgnoreRest(yaml.rest_line);
+  if (yaml.rest_line > 0) reader.IgnoreRest(yaml.rest_line, yaml.rest);
   if (errors == nullptr && !reader.errors().empty()) return reader.errors().front();
   if (errors != nullptr) errors->insert(errors->end(), reader.errors().begin(), reader.errors().end());
   return reader.Take();

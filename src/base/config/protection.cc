@@ -2,10 +2,13 @@
 
 #include <algorithm>
 #include <string>
+#include <utility>
 #include <variant>
 
 #include "absl/strings/ascii.h"
 #include "base/config/join.h"
+#include "base/edit_distance.h"
+#include "base/status.h"
 #include "fmt/format.h"
 
 namespace kvorum::config {
@@ -29,6 +32,35 @@ constexpr PortFlags kClientPort = {"client-cert-auth",
 constexpr PortFlags kPeerPort = {"peer-client-cert-auth", "peer-trusted-ca-file",       "peer-crl-file",
                                  "peer-cert-allowed-cn",  "peer-cert-allowed-hostname", "listen-peer-urls"};
 constexpr std::string_view kSecretFlags[] = {"root-password-file", "join-secret-file", "archive-key-file"};
+
+/// Names without the prefix "client-" or "peer-".
+constexpr std::pair<std::string_view, std::string_view PortFlags::*> kPortNames[] = {
+    {"auth", &PortFlags::auth},
+    {"cert-auth", &PortFlags::auth},
+    {"ca-file", &PortFlags::ca},
+    {"trusted-ca", &PortFlags::ca},
+    {"trusted-ca-file", &PortFlags::ca},
+    {"crl", &PortFlags::crl},
+    {"crl-file", &PortFlags::crl},
+    {"allowed-cn", &PortFlags::allowed_names},
+    {"cert-allowed-cn", &PortFlags::allowed_names},
+    {"allowed-hostname", &PortFlags::allowed_hosts},
+    {"cert-allowed-hostname", &PortFlags::allowed_hosts}};
+
+bool RemovePrefix(std::string& name, std::string_view prefix) {
+  if (!name.starts_with(prefix)) return false;
+  name.erase(0, prefix.size());
+  return true;
+}
+
+/// A short name must be exact, because it resembles unrelated names.
+bool Resembles(std::string_view written, std::string_view name) {
+  constexpr size_t kMinInexactBytes = 13;
+  constexpr size_t kMaxMistakes = 2;
+  return written == name ||
+         (name.size() >= kMinInexactBytes && written.size() <= name.size() + kMaxMistakes &&
+          EditDistance(written, name) <= kMaxMistakes);
+}
 
 /// REQUIRES: the flag is a protection
 bool IsSet(const Config& config, std::string_view name) {
@@ -68,26 +100,35 @@ absl::Status CheckCa(const Config& config, const PortFlags& port) {
       fmt::format("--{} would admit any certificate of a public CA: set --{}", port.auth, port.ca));
 }
 
+/// Refuses a URL on which other machines could avoid the check of `flag`.
+absl::Status CheckPlainUrls(std::string_view flag, const std::vector<Url>& urls, std::string_view urls_flag) {
+  const auto is_open = [](const Url& url) { return !url.IsSecure() && !IsLoopback(url); };
+  const auto open = std::ranges::find_if(urls, is_open);
+  if (flag.empty() || open == urls.end()) return absl::OkStatus();
+  return absl::InvalidArgumentError(fmt::format(
+      "--{} has no effect on http://{}, so anybody could connect there: use https in --{}, or listen "
+      "without TLS only on localhost",
+      flag, open->host, urls_flag));
+}
+
 absl::Status CheckClientPort(const Config& config, bool is_proxy) {
   const PortFlags& port = kClientPort;
-  const bool is_local = std::ranges::all_of(config.listen_client_urls, IsLoopback);
-  if (HasTls(config.listen_client_urls) || HasTls(config.listen_client_http_urls) ||
-      (is_local && HasTls(config.listen_metrics_urls)))
-    return CheckCa(config, port);
   std::string_view flag = FirstSet(config, {port.auth, port.allowed_names, port.allowed_hosts});
   // A proxy also verifies the members with these files.
   if (flag.empty() && !is_proxy) flag = FirstSet(config, {port.ca, port.crl});
-  return flag.empty() ? absl::OkStatus() : NeedsHttps(flag, port);
+  if (!HasTls(config.listen_client_urls)) return flag.empty() ? absl::OkStatus() : NeedsHttps(flag, port);
+  KVORUM_RETURN_IF_ERROR(CheckCa(config, port));
+  KVORUM_RETURN_IF_ERROR(CheckPlainUrls(flag, config.listen_client_urls, port.urls));
+  return CheckPlainUrls(flag, config.listen_client_http_urls, "listen-client-http-urls");
 }
 
 absl::Status CheckPeerPort(const Config& config) {
   const PortFlags& port = kPeerPort;
-  if (HasTls(config.listen_peer_urls)) return CheckCa(config, port);
-  const std::string_view flag =
-      FirstSet(config, {port.auth, port.ca, port.crl, port.allowed_names, port.allowed_hosts});
+  if (HasTls(config.listen_peer_urls)) KVORUM_RETURN_IF_ERROR(CheckCa(config, port));
   // A single member often keeps the default peer URL, which no other machine can reach.
-  return flag.empty() || std::ranges::all_of(config.listen_peer_urls, IsLoopback) ? absl::OkStatus()
-                                                                                  : NeedsHttps(flag, port);
+  return CheckPlainUrls(
+      FirstSet(config, {port.auth, port.ca, port.crl, port.allowed_names, port.allowed_hosts}),
+      config.listen_peer_urls, port.urls);
 }
 
 absl::Status CheckJoinSecret(const Config& config) {
@@ -131,9 +172,28 @@ bool MeansProtection(std::string_view written, const Flag& similar) {
   return IsProtection(similar) && !is_old_ca_file;
 }
 
+const Flag* ProtectionNamed(std::string_view written, bool is_of_peers) {
+  std::string name = absl::AsciiStrToLower(std::string(written));
+  std::ranges::replace(name, '_', '-');
+  RemovePrefix(name, "etcd-");
+  for (const std::string_view flag : kSecretFlags) {
+    if (Resembles(name, flag) || name + "-file" == flag) return FindFlag(flag);
+  }
+  if (name == "auth") return nullptr;  // a usual name of a section
+  const PortFlags& port = RemovePrefix(name, "peer-") || is_of_peers ? kPeerPort : kClientPort;
+  RemovePrefix(name, "client-");
+  for (const auto& [known, flag] : kPortNames) {
+    if (Resembles(name, known)) return FindFlag(port.*flag);
+  }
+  return nullptr;
+}
+
 std::vector<absl::Status> FindIgnoredProtections(const Config& config, const std::vector<Note>& notes) {
-  // A trusted CA makes the port require certificates too.
-  const auto is_in_effect = [&config](std::string_view flag) {
+  const bool has_local_peer_port =
+      !HasTls(config.listen_peer_urls) && std::ranges::all_of(config.listen_peer_urls, IsLoopback);
+  const auto is_in_effect = [&](std::string_view flag) {
+    if (has_local_peer_port && flag.starts_with("peer-")) return true;  // see CheckPeerPort
+    // A trusted CA makes the port require certificates too.
     return IsSet(config, flag) || (flag == kClientPort.auth && IsSet(config, kClientPort.ca)) ||
            (flag == kPeerPort.auth && IsSet(config, kPeerPort.ca));
   };

@@ -17,6 +17,10 @@ bool IsProtection(const Flag& flag);
 /// Whether an unknown key or variable stands for a protection. `similar` has the most similar name.
 bool MeansProtection(std::string_view written, const Flag& similar);
 
+/// The protection that a key or variable names, also by a usual abbreviation or an older name. Null for any
+/// other name. `is_of_peers`: whether a section around the key is about peers.
+const Flag* ProtectionNamed(std::string_view written, bool is_of_peers = false);
+
 /// One error for each protection that `notes` name as ignored, unless another setting has the same effect.
 std::vector<absl::Status> FindIgnoredProtections(const Config& config, const std::vector<Note>& notes);
 

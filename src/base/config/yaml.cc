@@ -8,6 +8,7 @@
 #include <deque>
 #include <limits>
 #include <optional>
+#include <set>
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
@@ -79,6 +80,11 @@ class Parser {
     KVORUM_RETURN_IF_ERROR(Next());  // the stream's start
     KVORUM_RETURN_IF_ERROR(Next());
     if (event_.type == YAML_STREAM_END_EVENT) return nullptr;
+    return ReadStartedDocument();
+  }
+
+  /// REQUIRES: the current event is a document's start
+  absl::StatusOr<const Node*> ReadStartedDocument() {
     KVORUM_RETURN_IF_ERROR(CheckTagPrefixes());
     KVORUM_RETURN_IF_ERROR(Next());
     KVORUM_ASSIGN_OR_RETURN(const Node* root, ReadNode(1));
@@ -86,11 +92,13 @@ class Parser {
     return root;
   }
 
-  /// The line of any content after the first document, or 0.
+  /// The line of any content after the document that was read, or 0.
   int TrailingContentLine() {
     if (!Next().ok()) return static_cast<int>(parser_.problem_mark.line) + 1;
     return event_.type == YAML_DOCUMENT_START_EVENT ? Line() : 0;
   }
+
+  bool IsAtDocumentStart() const { return event_.type == YAML_DOCUMENT_START_EVENT; }
 
  private:
   absl::Status Next() {
@@ -361,6 +369,7 @@ class Converter {
 
   /// Adds the map's entries in order. The last value of a key wins, even if merged. `depth` is the entries'.
   absl::Status Fill(const Node& map, int depth, Entries* entries) {
+    std::set<std::string> own_keys;  // overriding a merged key is no repetition
     for (size_t i = 0; i + 1 < map.children.size(); i += 2) {
       const Node& key = *map.children[i];
       const Node& value = *map.children[i + 1];
@@ -373,7 +382,8 @@ class Converter {
       KVORUM_ASSIGN_OR_RETURN(std::string name, KeyText(key, depth));
       KVORUM_ASSIGN_OR_RETURN(YamlValue converted, Convert(value, depth));
       YamlEntry& entry = (*entries)[name];
-      entry = {std::move(name), key.line, std::move(converted)};
+      if (!own_keys.insert(name).second) entry.replaced.push_back(std::move(entry.value));
+      entry = {std::move(name), key.line, std::move(converted), std::move(entry.replaced)};
     }
     return absl::OkStatus();
   }
@@ -418,8 +428,17 @@ absl::StatusOr<YamlFile> ReadYaml(std::string_view content) {
   YamlFile file;
   KVORUM_ASSIGN_OR_RETURN(const Node* root, parser.ReadDocument());
   if (root == nullptr) return file;
-  KVORUM_ASSIGN_OR_RETURN(file.root, Converter().Convert(*root, 1));
+  Converter converter;
+  KVORUM_ASSIGN_OR_RETURN(file.root, converter.Convert(*root, 1));
   file.rest_line = parser.TrailingContentLine();
+  while (parser.IsAtDocumentStart()) {
+    const absl::StatusOr<const Node*> next = parser.ReadStartedDocument();
+    if (!next.ok()) break;
+    absl::StatusOr<YamlValue> document = converter.Convert(**next, 1);
+    if (!document.ok()) break;
+    file.rest.push_back(*std::move(document));
+    parser.TrailingContentLine();
+  }
   return file;
 }
 

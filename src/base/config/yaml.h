@@ -26,11 +26,13 @@ struct YamlEntry {
   std::string key;
   int line = 0;  ///< of the key
   YamlValue value;
+  std::vector<YamlValue> replaced{};  ///< the earlier values of a key that the map repeats
 };
 
 struct YamlFile {
   YamlValue root;
-  int rest_line = 0;  ///< the line of ignored content after the first document, or 0
+  int rest_line = 0;              ///< the line of ignored content after the first document, or 0
+  std::vector<YamlValue> rest{};  ///< the later documents, up to the first error
 };
 
 /// Reads the first document of a file by YAML 1.1's rules, as etcd does: UTF-8, or UTF-16 with a byte order

@@ -10,7 +10,8 @@ from secure import LOCAL
 import cluster
 from cluster import KVORUM, PATIENCE
 
-CLIENT_TLS = "--listen-client-urls=https://{client} --cert-file=server.pem --key-file=server.key"
+CLIENT_FILES = "--cert-file=server.pem --key-file=server.key"
+CLIENT_TLS = "--listen-client-urls=https://{client} " + CLIENT_FILES
 PEER_TLS = "--listen-peer-urls=https://{peer} --initial-advertise-peer-urls=https://{peer} --peer-cert-file=server.pem --peer-key-file=server.key"
 STATIC = "--initial-cluster=default=https://{peer}"
 CLIENT_CA = "--client-cert-auth --trusted-ca-file=ca.pem"
@@ -29,6 +30,23 @@ REFUSED = [
     ("--client-cert-auth", FILE, "set client-transport-security.client-cert-auth in kvorum.yaml"),
     ("ETCD_ROOT_PASSWORD_FILE=secret", FILE, "set root-password-file in kvorum.yaml"),
     ("ETCD_ROOT_PASWORD_FILE=secret", None, "did you mean ETCD_ROOT_PASSWORD_FILE"),
+    ("", FILE + "auth:\n  root-password-file: secret", "is read only as root-password-file"),
+    ("", FILE + "security:\n  tls: {{client-cert-auth: true}}", "is read only as client-transport-security.client-cert-auth"),
+    ("", FILE + "client-security:\n  trusted-ca-file: ca.pem", "is read only as client-transport-security.trusted-ca-file"),
+    ("", FILE_WITH_CA + FILE, '"client-transport-security" is repeated in line 8'),
+    ("", FILE + "root-password-file: secret\nroot-password-file:", '"root-password-file" is repeated'),
+    ("", FILE + "---\nname: a\n---\nroot-password-file: secret", "only the first is read"),
+    ("", FILE + "  ca-file: ca.pem", "did you mean trusted-ca-file?"),
+    ("", FILE + "  trusted-ca: ca.pem", "did you mean trusted-ca-file?"),
+    ("", FILE + "  client-auth: true", "did you mean client-cert-auth?"),
+    ("", FILE + "root-password: secret", "did you mean root-password-file?"),
+    ("ETCD_ROOT_PASSWORD=secret", None, "did you mean ETCD_ROOT_PASSWORD_FILE"),
+    ("ETCD_ROOT_PASSWORD=secret", FILE, "set root-password-file in kvorum.yaml"),
+    (f"{CLIENT_TLS} {CLIENT_CA} --listen-client-urls=https://{{client}},http://0.0.0.0:{{other}}", None, "has no effect on http://0.0.0.0"),
+    (f"{CLIENT_TLS} {CLIENT_CA} --listen-client-http-urls=http://0.0.0.0:{{other}}", None, "use https in --listen-client-http-urls"),
+    (f"{PEER_TLS} {PEER_CA} --listen-peer-urls=https://{{peer}},http://0.0.0.0:{{other}}", None, "use https in --listen-peer-urls"),
+    (f"{CLIENT_FILES} {CLIENT_CA} --listen-metrics-urls=https://127.0.0.1:{{other}}", None, "use https in --listen-client-urls"),
+    (f"{CLIENT_FILES} {CLIENT_CA} --listen-client-http-urls=https://127.0.0.1:{{other}}", None, "use https in --listen-client-urls"),
     (CLIENT_CA, None, "use https in --listen-client-urls"),
     (f"--proxy=on {CLIENT_CA}", None, "use https in --listen-client-urls"),
     (f"--listen-peer-urls=http://0.0.0.0:{{peer_port}} {PEER_CA}", None, "use https in --listen-peer-urls"),
@@ -53,6 +71,10 @@ ACCEPTED = {
     "a_public_ca_with_names": (f"{CLIENT_TLS} --client-cert-auth --client-cert-allowed-hostname=web.test", None),
     "repeated_settings": (f"{CLIENT_CA} ETCD_PEER_CLIENT_CERT_AUTH=false", FILE_WITH_CA + "client-cert-auth: true\npeer-client-cert-auth: false"),
     "the_ca_file_of_etcd_3_3": (f"{STATIC} {PEER_TLS} {PEER_CA} ETCD_PEER_CA_FILE=ca.pem", None),
+    "unread_copies": ("ETCD_CA_FILE=ca.pem", FILE + FILE_WITH_CA + "  ca-file: ca.pem\ntls: {{client-cert-auth: true}}\n---\nclient-cert-auth: true"),
+    "an_overridden_merge": ("", "client-transport-security:\n  <<: {{client-cert-auth: true}}\n  client-cert-auth: false\nlisten-client-urls: http://{client}"),
+    "an_anchor_for_peers": ("", FILE + "x-tls: &tls\n  trusted-ca-file: ca.pem\npeer-transport-security: *tls"),
+    "a_plain_metrics_url": (f"{CLIENT_TLS} {CLIENT_CA} --listen-metrics-urls=http://0.0.0.0:{{other}}", None),
     "a_move_from_the_secret": (f"{JOIN} --peer-auto-tls --disable-abilities=peer-encryption", None),
 }
 
