@@ -433,15 +433,10 @@ void AuthEndpoint::PutRole(const ExchangePtr& exchange, const std::string& name,
 }
 
 void AuthEndpoint::CreateRole(ExchangePtr exchange, Role role) {
-  Apply(std::move(exchange), {Kind::kCreate, RolePath(role.name), JsonOf(role), ""},
-        [this, role](const ExchangePtr& done, AuthStore::Outcome outcome) {
-          if (outcome != AuthStore::Outcome::kDone)
-            return ReplyError(done, {kConflict, fmt::format("auth: Role {} already exists.", role.name)});
-          if (role != BuiltInRole(kGuest)) return ReplyRecord(done, kCreated, role);
-          // A second write shows that these permissions are meant: see ReadRole.
-          Apply(
-              done, {Kind::kUpdate, RolePath(role.name), JsonOf(role), JsonOf(role)},
-              [role](const ExchangePtr& marked, AuthStore::Outcome) { ReplyRecord(marked, kCreated, role); });
+  Apply(std::move(exchange), {Kind::kCreate, RolePath(role.name), StoredJsonOf(role), ""},
+        [role](const ExchangePtr& done, AuthStore::Outcome outcome) {
+          if (outcome == AuthStore::Outcome::kDone) return ReplyRecord(done, kCreated, role);
+          ReplyError(done, {kConflict, fmt::format("auth: Role {} already exists.", role.name)});
         });
 }
 
@@ -458,7 +453,7 @@ void AuthEndpoint::UpdateRole(ExchangePtr exchange, const Role& change, int trie
     return ReplyError(exchange,
                       {kBadRequest, "auth: Role not updated. Use grant/revoke to update the role."});
   }
-  Apply(std::move(exchange), {Kind::kUpdate, path, JsonOf(role), stored},
+  Apply(std::move(exchange), {Kind::kUpdate, path, StoredJsonOf(role), stored},
         [this, role, change, tries](const ExchangePtr& done, AuthStore::Outcome outcome) {
           if (outcome == AuthStore::Outcome::kDone) return ReplyRecord(done, kOk, role);
           if (outcome == AuthStore::Outcome::kMissing) return ReplyError(done, NoSuchRole(role.name));

@@ -1,6 +1,19 @@
 #include "api/v2/auth_table.h"
 
 namespace kvorum::api_v2 {
+namespace {
+
+/// etcd and Kvorum 1.1.0 ignore this field, and drop it when they change the role.
+constexpr std::string_view kGrantedEnd = R"(,"allKeysGranted":true})";
+
+Role WithoutAllKeys(Role role) {
+  for (NameList* patterns : {&role.permissions.read, &role.permissions.write}) {
+    if (*patterns) std::erase(**patterns, "/*");
+  }
+  return role;
+}
+
+}  // namespace
 
 std::string UserPath(std::string_view name) { return std::string(kUsersPath).append("/").append(name); }
 std::string RolePath(std::string_view name) { return std::string(kRolesPath).append("/").append(name); }
@@ -12,14 +25,17 @@ std::optional<std::string> ReadFile(const v2store::Store& store, std::string_vie
   return std::string((*event)->node.value.view());
 }
 
+std::string StoredJsonOf(const Role& role) {
+  std::string json;
+  AppendJson(json, role);
+  if (role.name == kGuest && role != WithoutAllKeys(role)) json.replace(json.size() - 1, 1, kGrantedEnd);
+  return json;
+}
+
 std::optional<Role> ReadRole(const v2store::Store& store, std::string_view name) {
-  const v2store::Result result = store.Get(RolePath(name), /*recursive=*/false, /*sorted=*/false);
-  const auto* event = std::get_if<v2store::EventPtr>(&result);
-  if (event == nullptr || (*event)->node.dir) return std::nullopt;
-  const v2store::NodeImage& file = (*event)->node;
-  const std::optional<Role> role = ParseRole(file.value.view());
-  const bool is_unchanged = file.created_index == file.modified_index;
-  return name == kGuest && is_unchanged && role == BuiltInRole(kGuest) ? EmptyRole(kGuest) : role;
+  const std::optional<std::string> text = ReadFile(store, RolePath(name));
+  const std::optional<Role> role = text ? ParseRole(*text) : std::nullopt;
+  return role && name == kGuest && !text->ends_with(kGrantedEnd) ? WithoutAllKeys(*role) : role;
 }
 
 std::map<std::string, std::string> ListFiles(const v2store::Store& store, std::string_view path) {
