@@ -45,11 +45,17 @@ Handlers Apis::handlers() const {
 void Apis::Start() {
   reporter_->Start();
   if (config_.is_shadow()) return;
-  const bool began_on_etcd = SettleOrigin(member_, config_.data_dir);
+  const bool began_on_etcd = SettleOrigin(member_, config_);
   serves_v2_.store(config_.v2_requested || !began_on_etcd);
-  if (config_.enable_v2 && !serves_v2_.load())
+  if (!config_.enable_v2 || serves_v2_.load()) return;
+  if (member_.v2_store().HasUserKeys()) {
+    KVORUM_LOG(*parts_.logger, kWarn,
+               "this member has v2 keys, but the v2 API is off, because this cluster began on etcd; set "
+               "--enable-v2 to true or false");
+  } else {
     KVORUM_LOG(*parts_.logger, kInfo,
                "the v2 API is off, because this cluster began on etcd; --enable-v2 turns it on");
+  }
 }
 
 void Apis::AddGrpc() {

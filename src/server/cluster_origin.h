@@ -1,7 +1,6 @@
 #pragma once
 
-#include <string>
-
+#include "base/config/config.h"
 #include "node/member/member.h"
 
 namespace kvorum::server {
@@ -9,6 +8,6 @@ namespace kvorum::server {
 /// Returns whether the member's cluster began on etcd, where the v2 API is off by default. The signs of etcd
 /// disappear with etcd's last member, so the first member that decides records the result in the cluster.
 /// REQUIRES: the member is ready, and is no shadow
-bool SettleOrigin(member::Member& member, const std::string& data_dir);
+bool SettleOrigin(member::Member& member, const config::Config& config);
 
 }  // namespace kvorum::server
