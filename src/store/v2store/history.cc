@@ -4,6 +4,7 @@
 
 #include "store/v2store/path.h"
 #include "store/v2store/store.h"
+#include "store/v2store/tree.h"
 
 namespace kvorum::v2store {
 namespace {
@@ -12,8 +13,8 @@ namespace {
 constexpr size_t kMaxHistoryBytes = 32 << 20;
 
 size_t BytesOf(const Event& event) {
-  return event.node.path.size() + event.node.value.size() +
-         (event.prev_node ? event.prev_node->value.size() : 0);
+  return EscapedSize(event.node.path) + EscapedSize(event.node.value.view()) +
+         (event.prev_node ? EscapedSize(event.prev_node->value.view()) : 0);
 }
 
 bool Sees(std::string_view path, bool recursive, const Event& event) {

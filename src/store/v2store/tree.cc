@@ -1,6 +1,9 @@
 #include "store/v2store/tree.h"
 
+#include <algorithm>
+
 #include "base/check.h"
+#include "base/utf8.h"
 #include "store/v2store/path.h"
 
 namespace kvorum::v2store {
@@ -8,16 +11,16 @@ namespace {
 
 std::string_view LastName(std::string_view path) { return path.substr(path.rfind('/') + 1); }
 
-/// Of `top` and all nodes below. `parent_bytes` is the length of the parent's path, or 0 for the root.
+/// Of `top` and all nodes below. `parent_bytes` is the escaped size of the parent's path, or 0 for the root.
 uint64_t BytesOfSubtree(size_t parent_bytes, const Node& top) {
   uint64_t bytes = 0;
   size_t path_bytes = parent_bytes;
-  const auto step = [](const Node& node) { return node.name().empty() ? 0 : 1 + node.name().size(); };
+  const auto step = [](const Node& node) { return node.name().empty() ? 0 : 1 + EscapedSize(node.name()); };
   Node::Walk(
       top,
       [&](const Node& node) {
         path_bytes += step(node);
-        bytes += Tree::BytesOf(path_bytes, node.value().size());
+        bytes += Tree::BytesOf(path_bytes, EscapedSize(node.value().view()));
         return true;
       },
       [&](const Node& node) { path_bytes -= step(node); });
@@ -25,6 +28,27 @@ uint64_t BytesOfSubtree(size_t parent_bytes, const Node& top) {
 }
 
 }  // namespace
+
+size_t EscapedSize(std::string_view text) {
+  constexpr size_t kUnicodeEscapeBytes = 6;
+  size_t size = 0;
+  while (!text.empty()) {
+    const auto byte = static_cast<uint8_t>(text.front());
+    size_t length = 1;
+    if (byte >= 0x80) {
+      length = std::max<size_t>(Utf8SequenceLength(text), 1);
+      const bool is_escaped =
+          length == 1 || text.starts_with("\xe2\x80\xa8") || text.starts_with("\xe2\x80\xa9");
+      size += is_escaped ? kUnicodeEscapeBytes : length;
+    } else if (byte == '"' || byte == '\\' || byte == '\n' || byte == '\r' || byte == '\t') {
+      size += 2;
+    } else {
+      size += byte < 0x20 || byte == '<' || byte == '>' || byte == '&' ? kUnicodeEscapeBytes : 1;
+    }
+    text.remove_prefix(length);
+  }
+  return size;
+}
 
 Tree::Tree() : root_(Node::New({.dir = true})) {
   Node* root = Node::Edit(root_);
@@ -59,7 +83,7 @@ Node* Tree::EditParent(std::string_view path, uint64_t index) {
       directory->Put(Node::New(
           {.name = std::string(names.name()), .dir = true, .created_index = index, .modified_index = index}));
       next = directory->EditChild(names.name());
-      bytes_ += BytesOf(names.prefix().size(), 0);
+      bytes_ += BytesOf(EscapedSize(names.prefix()), 0);
     }
     directory = next;
   }
@@ -70,10 +94,10 @@ void Tree::Put(std::string_view path, Node::Fields fields) {
   Node* parent = EditParent(path, fields.modified_index);
   fields.name = LastName(path);
   const std::optional<WallTime> expires = fields.expires;
-  bytes_ += BytesOf(path.size(), fields.value.size());
+  bytes_ += BytesOf(EscapedSize(path), EscapedSize(fields.value.view()));
   const NodeRef old = parent->Put(Node::New(std::move(fields)));
   if (old) {
-    bytes_ -= BytesOf(path.size(), old->value().size());
+    bytes_ -= BytesOf(EscapedSize(path), EscapedSize(old->value().view()));
     KVORUM_CHECK(!old->dir());
     if (old->expires()) expiring_.erase({*old->expires(), std::string(path)});
   }
@@ -82,7 +106,7 @@ void Tree::Put(std::string_view path, Node::Fields fields) {
 
 NodeRef Tree::Remove(std::string_view path) {
   NodeRef removed = EditParent(path, 0)->Take(LastName(path));
-  bytes_ -= BytesOfSubtree(path.rfind('/'), *removed);
+  bytes_ -= BytesOfSubtree(EscapedSize(path.substr(0, path.rfind('/'))), *removed);
   if (!expiring_.empty()) Forget(path, *removed);
   return removed;
 }

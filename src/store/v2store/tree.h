@@ -13,6 +13,9 @@
 
 namespace kvorum::v2store {
 
+/// The length of a path or value in a snapshot's JSON, without the quotes.
+size_t EscapedSize(std::string_view text);
+
 /// The nodes, and which of them expire when. Not thread-safe, but for the shares that were taken in `root`.
 /// All paths are clean.
 class Tree {
@@ -26,7 +29,7 @@ class Tree {
 
   /// See Store::bytes.
   uint64_t bytes() const { return bytes_; }
-  /// What one node adds to bytes(). A snapshot has the whole path of each node.
+  /// What one node adds to bytes(), from the escaped sizes. A snapshot has the whole path of each node.
   static uint64_t BytesOf(size_t path_bytes, size_t value_bytes) {
     constexpr size_t kNodeBytes = 192;
     constexpr size_t kGranule = 64;  // a value that changes slightly rarely counts as growth

@@ -3,6 +3,8 @@
 import contextlib
 import http.client
 import json
+import os
+import shutil
 import subprocess
 
 import pytest
@@ -21,6 +23,10 @@ def status(member, method, path, authorization=None, body=None):
 
 def rights(read, write):
     return {"kv": {"read": read, "write": write}}
+
+
+def etcdctl_v2(*words):
+    subprocess.run(["etcdctl", *words], env={**os.environ, "ETCDCTL_API": "2"}, timeout=cluster.PATIENCE, check=True)
 
 
 def put(member, key, value, query=""):
@@ -45,15 +51,27 @@ def test_v3_authentication_leaves_v2_to_its_users_the_guest_and_root(new_cluster
     assert status(member, "GET", "/v2/members") == status(member, "GET", "/v2/machines") == 200, "proxies and clients find the members there"
 
 
-def test_the_guest_that_etcd_stored_grants_nothing_until_it_is_changed(new_cluster):
+def test_the_guest_that_etcd_stored_has_all_keys_only_after_a_new_grant(new_cluster):
     members = new_cluster(["etcd", "kvorum"], flags=["--enable-v2"]).start()
     old, member = members.members
     wait_until(lambda: status(old, "PUT", "/v2/auth/users/root", None, {"user": "root", "password": "root"}) == 201, "etcd adds root")
     assert status(old, "PUT", "/v2/auth/enable") == 200
     wait_until(lambda: status(member, "GET", "/v2/keys/a") == 401, "Kvorum refuses the guest")
     assert status(old, "GET", "/v2/keys/a") == 404
+    assert status(old, "PUT", "/v2/auth/roles/guest", ROOT, {"role": "guest", "grant": rights(["/service/*"], ["/service/*"])}) == 200
+    wait_until(lambda: status(member, "PUT", "/v2/keys/service/a") == 201, "Kvorum follows the grant")
+    assert status(member, "GET", "/v2/keys/a") == status(member, "PUT", "/v2/keys/a") == 401
     assert status(member, "PUT", "/v2/auth/roles/guest", ROOT, {"role": "guest", "grant": rights(["/*"], ["/*"])}) == 200
     assert status(member, "PUT", "/v2/keys/a") == 201
+    wait_until(lambda: status(old, "GET", "/v2/keys/a") == 200, "etcd reads the role that Kvorum has stored")
+
+
+def test_etcdctl_adds_the_guest_under_v3_authentication(new_cluster):
+    (member,) = new_cluster(["kvorum"], flags=CHEAP).start().members
+    secure(member)
+    for words in (["add", "guest"], ["grant", "guest", "--path", "/service/*", "--rw"]):
+        etcdctl_v2(f"--endpoints=http://{member.endpoint}", "-u", "root:root", "role", *words)
+    assert [status(member, "PUT", "/v2/keys/" + key) for key in ("service/a", "a")] == [201, 401]
 
 
 def test_a_watch_ends_with_its_permission(new_cluster):
@@ -113,6 +131,13 @@ def test_full_v2_keys_refuse_only_growth(new_cluster, flag, limit_mib):
     assert put(member, "big", "x" * ((limit_mib - 1) << 20))[0] == 201
 
 
+def test_v2_keys_count_with_their_escapes(new_cluster):
+    (member,) = new_cluster(["kvorum"], flags=["--quota-backend-bytes=4MiB"]).start().members
+    for escaped in ("%01", "%3C", "%FF"):
+        assert [put(member, f"dir/{i}", escaped * 200_000)[0] for i in range(4)] == [201, 201, 201, 500], escaped
+        assert status(member, "DELETE", "/v2/keys/dir?recursive=true") == 200
+
+
 def test_large_values_shorten_the_event_history(new_cluster):
     (member,) = new_cluster(["kvorum"]).start().members
     first = json.loads(request(member.client_port, "PUT", "/v2/keys/k")[1])["node"]["modifiedIndex"]
@@ -146,6 +171,31 @@ def test_the_data_directory_of_etcd_needs_the_setting(new_cluster):
     member.kind, member.program = "kvorum", cluster.KVORUM
     members.start()
     assert status(member, "GET", "/v2/keys") == 404
+
+
+def test_v2_keys_that_are_not_served_cause_a_warning(new_cluster):
+    members = new_cluster([])
+    member = members.new_member("etcd")
+    member.start(members.initial_cluster(), extra=["--enable-v2"])
+    members.wait_ready()
+    assert put(member, "a", "1")[0] == 201
+    member.terminate()
+    member.kind, member.program = "kvorum", cluster.KVORUM
+    members.start()
+    wait_until(lambda: any('"warn"' in line and "has v2 keys, but the v2 API is off" in line for line in member.log().splitlines()), "a warning")
+
+
+def test_a_restored_v2_backup_is_served(new_cluster, tmp_path):
+    members = new_cluster(["kvorum"]).start()
+    (member,) = members.members
+    assert put(member, "a", "1")[0] == 201
+    member.terminate()
+    etcdctl_v2("backup", "--data-dir", member.directory, "--backup-dir", tmp_path / "copy")
+    shutil.rmtree(member.directory)
+    shutil.move(tmp_path / "copy", member.directory)
+    member.start(extra=["--force-new-cluster"])
+    members.wait_ready()
+    assert status(member, "GET", "/v2/keys/a") == 200
 
 
 def test_a_cluster_of_kvorum_keeps_v2_when_etcd_joins(new_cluster):
