@@ -22,6 +22,21 @@ bool IsAddressOrLocalhost(std::string_view host) {
          !http::AddressBytes(std::string(host)).empty();
 }
 
+/// These pages need no login and have no keys. Monitors often identify themselves as browsers.
+bool IsForMonitors(std::string_view path) {
+  for (const std::string_view checks : {"/livez/", "/readyz/"}) {
+    if (path.starts_with(checks)) return path.find_first_of("/.%", checks.size()) == std::string_view::npos;
+  }
+  return path == "/health" || path == "/livez" || path == "/readyz" || path == "/metrics";
+}
+
+bool IsWarningDue(std::atomic<MonotonicTime>& next) {
+  constexpr std::chrono::seconds kWarningInterval(10);
+  const MonotonicTime now = SystemClock().Now();
+  MonotonicTime due = next.load();
+  return now >= due && next.compare_exchange_strong(due, now + kWarningInterval);
+}
+
 std::string UnrecognizedHostText(std::string_view host) {
   return fmt::format(
       "\nThe request is for the host \"{}\", which is not an allowed name of this server.\n\nTo allow it, do "
@@ -40,13 +55,15 @@ AccessRules::AccessRules(Options options, Logger* logger) : options_(std::move(o
 bool AccessRules::Admit(const http::Request& request, http::ResponseWriter& writer) const {
   if (!IsHostAllowed(request)) {
     const std::string_view host = HostOf(request.authority);
-    KVORUM_LOG(logger_, kWarn, "rejecting HTTP request to prevent DNS rebinding attacks", {"host", host});
+    if (IsWarningDue(next_host_warning_))
+      KVORUM_LOG(logger_, kWarn, "rejecting HTTP request to prevent DNS rebinding attacks", {"host", host});
     writer.ReplyError(421, UnrecognizedHostText(host));
     return false;
   }
   if (!http::IsCrossOrigin(request) || ListedOrigin(request)) return true;
-  KVORUM_LOG(logger_, kWarn, "rejecting HTTP request from an origin that --cors does not list",
-             {"origin", *request.Find("origin")});
+  if (IsWarningDue(next_origin_warning_))
+    KVORUM_LOG(logger_, kWarn, "rejecting HTTP request from an origin that --cors does not list",
+               {"origin", *request.Find("origin")});
   writer.ReplyError(
       403, "The request comes from a page of another origin. To allow that origin, add it to --cors.");
   return false;
@@ -54,7 +71,9 @@ bool AccessRules::Admit(const http::Request& request, http::ResponseWriter& writ
 
 bool AccessRules::IsHostAllowed(const http::Request& request) const {
   // With TLS, the browser has checked the name. As in etcd, a list applies to all clients.
-  if (request.secure || (options_.host_whitelist.empty() && !http::IsFromBrowser(request))) return true;
+  if (request.secure) return true;
+  if (options_.host_whitelist.empty() && (!http::IsFromBrowser(request) || IsForMonitors(request.path)))
+    return true;
   const std::string_view host = HostOf(request.authority);
   return Lists(options_.host_whitelist, "*") || Lists(options_.host_whitelist, host) ||
          Lists(options_.own_hosts, host) || IsAddressOrLocalhost(host);

@@ -1,17 +1,19 @@
 #pragma once
 
+#include <atomic>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "base/clock.h"
 #include "base/log.h"
 #include "net/http/handler.h"
 
 namespace kvorum::api_admin {
 
 /// Keeps the pages of other web sites away from a port (docs/internals/etcd/http-endpoints.md, "Host check
-/// and CORS"). Immutable.
+/// and CORS"). Thread-safe.
 class AccessRules {
  public:
   struct Options {
@@ -34,6 +36,9 @@ class AccessRules {
 
   Options options_;
   Logger& logger_;
+  // The times of the next warnings, so that a page cannot flood the log.
+  mutable std::atomic<MonotonicTime> next_host_warning_{MonotonicTime::min()};
+  mutable std::atomic<MonotonicTime> next_origin_warning_{MonotonicTime::min()};
 };
 
 /// The host of "host:port", "[::1]:2379" or "host".

@@ -210,7 +210,7 @@ class MetricsHandler final : public PagesHandler {
   std::unique_ptr<http::RequestSink> Start(const http::Request& request,
                                            http::ResponseWriter& writer) override {
     // As in etcd, --host-whitelist does not restrict the scrapers of this port.
-    if (http::IsFromBrowser(request) && !rules_.Admit(request, writer)) return std::make_unique<Exchange>();
+    if (http::IsCrossOrigin(request) && !rules_.Admit(request, writer)) return std::make_unique<Exchange>();
     return PagesHandler::Start(request, writer);
   }
 

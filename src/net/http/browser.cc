@@ -30,7 +30,9 @@ class BrowserFilter final : public Handler {
 
 bool IsFromBrowser(const Request& request) {
   const std::string_view* const agent = request.Find("user-agent");
-  if (agent != nullptr && agent->starts_with("Mozilla/")) return true;
+  if (agent != nullptr && agent->starts_with("Mozilla/") &&
+      agent->find("PowerShell/") == std::string_view::npos)
+    return true;
   // WebSocket libraries send an Origin too, and a page cannot change the user agent of a WebSocket.
   if (request.Find("origin") != nullptr) return request.Find("sec-websocket-key") == nullptr;
   // Some browsers let a page change the user agent of a GET, but still send the languages. So does Node's
@@ -41,6 +43,9 @@ bool IsFromBrowser(const Request& request) {
 bool IsCrossOrigin(const Request& request) {
   const std::string_view* const origin = request.Find("origin");
   if (origin == nullptr) return false;
+  // Only the browser can set this header, and a reverse proxy may have changed the host.
+  const std::string_view* const site = request.Find("sec-fetch-site");
+  if (site != nullptr && *site == "same-origin") return false;
   // The scheme is not compared, because a reverse proxy may have removed TLS.
   const size_t separator = origin->find("://");
   return separator == std::string_view::npos ||

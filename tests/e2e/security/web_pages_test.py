@@ -95,15 +95,31 @@ def test_only_browsers_need_a_known_host_name(new_cluster):
     (member,) = members.members
     with Proxy("kvorum", members) as proxy:
         for port in (member.client_port, proxy.client_port, metrics_port):
-            for headers in (BROWSER, {"Origin": "http://news.test"}, {"Accept-Language": "en"}):
-                assert status(port, "/health", Host="news.test", **headers) == 421, headers
+            for path in ("/health", "/livez", "/readyz", "/readyz/serializable_read", "/metrics"):
+                assert status(port, path, Host="news.test", **BROWSER) == 200, path
             for host in ("localhost:1", "10.0.0.1", "[::1]:1"):
                 assert status(port, "/health", Host=host, Origin=f"http://{host}", **BROWSER) == 200, host
             assert status(port, "/health", Host="news.test") == 200
-            assert status(port, "/health", Host="news.test", Accept_Language="*", Sec_Fetch_Mode="cors") == 200, "Node's fetch"
             for origin in ("null", "https://news.test", "http://127.0.0.1:1"):
                 assert status(port, "/health", Origin=origin) == 403, origin
+        for port in (member.client_port, proxy.client_port):
+            for headers in (BROWSER, {"Origin": "http://news.test"}, {"Accept-Language": "en"}, {"Sec-Fetch-Site": "same-origin", **BROWSER}):
+                for path in ("/v2/keys", "/livez/../v2/keys"):
+                    assert status(port, path, Host="news.test", **headers) == 421, (path, headers)
+            assert status(port, Host="news.test") == 200
+            assert status(port, Host="news.test", Accept_Language="*", Sec_Fetch_Mode="cors") == 200, "Node's fetch"
+            assert status(port, Host="news.test", User_Agent="Mozilla/5.0 (Windows NT 10.0; en-US) PowerShell/7.4.1") == 200
+            behind_nginx = [status(port, Origin="https://kv.test", Sec_Fetch_Site=site, **BROWSER) for site in ("same-origin", "same-site")]
+            assert behind_nginx == [200, 403]
     assert (status(member.listen_port), status(member.listen_port, **BROWSER)) == (200, 403)
+
+
+def test_refusals_do_not_flood_the_log(new_cluster):
+    (member,) = new_cluster(["kvorum"]).start().members
+    for _ in range(100):
+        assert (status(member.client_port, Origin="http://news.test"), status(member.client_port, Host="news.test", **BROWSER)) == (403, 421)
+    cluster.wait_until(lambda: member.log().count("rejecting HTTP request") >= 2, "both refusals are logged")
+    assert member.log().count("rejecting HTTP request") < 20
 
 
 def test_the_settings_add_origins_and_names(new_cluster):
