@@ -19,7 +19,8 @@ bool HasSignsOfEtcd(member::Member& member, const config::Config& config) {
   if (std::ranges::any_of(member.cluster().members(), runs_etcd)) return true;
   const bool has_v2_keys = member.v2_store().HasUserKeys();
   // `etcdctl backup` copies only the v2 keys of any cluster, and adds an empty database in etcd's format.
-  if (config.force_new_cluster && has_v2_keys && member.reads().current_revision() == 1) return false;
+  // The record by which a forced start raises the revision counts as one key.
+  if (config.force_new_cluster && has_v2_keys && member.condition().key_count <= 1) return false;
   const std::string imported =
       fmt::format("{}/{}", bootstrap::LayoutOf(config.data_dir, "").snap_dir, snap::kImportedDatabaseName);
   // A snapshot by etcd has no lineage ID, no settings of Kvorum, and no v2 keys.

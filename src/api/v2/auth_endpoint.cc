@@ -449,11 +449,11 @@ void AuthEndpoint::UpdateRole(ExchangePtr exchange, const Role& change, int trie
   if (const auto* refused = std::get_if<AuthError>(&merged)) return ReplyError(exchange, *refused);
   const Role& role = std::get<Role>(merged);
   // Scripts for etcd revoke the permissions that the guest has there.
-  if (role == *old && role.name != kGuest) {
+  if (role == *old && (role.name != kGuest || WereAllKeysGranted(stored))) {
     return ReplyError(exchange,
                       {kBadRequest, "auth: Role not updated. Use grant/revoke to update the role."});
   }
-  Apply(std::move(exchange), {Kind::kUpdate, path, StoredJsonOf(role), stored},
+  Apply(std::move(exchange), {Kind::kUpdate, path, StoredJsonOf(role, stored), stored},
         [this, role, change, tries](const ExchangePtr& done, AuthStore::Outcome outcome) {
           if (outcome == AuthStore::Outcome::kDone) return ReplyRecord(done, kOk, role);
           if (outcome == AuthStore::Outcome::kMissing) return ReplyError(done, NoSuchRole(role.name));

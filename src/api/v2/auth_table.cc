@@ -25,17 +25,20 @@ std::optional<std::string> ReadFile(const v2store::Store& store, std::string_vie
   return std::string((*event)->node.value.view());
 }
 
-std::string StoredJsonOf(const Role& role) {
+bool WereAllKeysGranted(std::string_view stored) { return stored.ends_with(kGrantedEnd); }
+
+std::string StoredJsonOf(const Role& role, std::string_view before) {
   std::string json;
   AppendJson(json, role);
-  if (role.name == kGuest && role != WithoutAllKeys(role)) json.replace(json.size() - 1, 1, kGrantedEnd);
+  if (role.name == kGuest && (role != WithoutAllKeys(role) || WereAllKeysGranted(before)))
+    json.replace(json.size() - 1, 1, kGrantedEnd);
   return json;
 }
 
 std::optional<Role> ReadRole(const v2store::Store& store, std::string_view name) {
   const std::optional<std::string> text = ReadFile(store, RolePath(name));
   const std::optional<Role> role = text ? ParseRole(*text) : std::nullopt;
-  return role && name == kGuest && !text->ends_with(kGrantedEnd) ? WithoutAllKeys(*role) : role;
+  return role && name == kGuest && !WereAllKeysGranted(*text) ? WithoutAllKeys(*role) : role;
 }
 
 std::map<std::string, std::string> ListFiles(const v2store::Store& store, std::string_view path) {

@@ -24,8 +24,11 @@ std::string RolePath(std::string_view name);
 /// The value of a file of the store; null where there is none.
 std::optional<std::string> ReadFile(const v2store::Store& store, std::string_view path);
 
-/// The value for the store's file at RolePath(role.name).
-std::string StoredJsonOf(const Role& role);
+/// The value for the store's file at RolePath(role.name), which has the value `before`.
+std::string StoredJsonOf(const Role& role, std::string_view before = "");
+
+/// Whether the stored role guest has ever got the pattern for all keys by StoredJsonOf.
+bool WereAllKeysGranted(std::string_view stored);
 
 /// The role that the store's file at RolePath(name) grants. etcd and Kvorum 1.1.0 create the role guest with
 /// the pattern for all keys. Nobody has granted that, so the pattern counts only if StoredJsonOf wrote it.
