@@ -100,7 +100,8 @@ class ForceNewClusterTest : public ::testing::Test {
     EXPECT_EQ(state.conf_state().voters, std::vector{raft::NodeId(self_.value())});
     ASSERT_EQ(state.cluster().members().size(), 1U);
     EXPECT_EQ(state.cluster().members()[0].peer_urls, options_.advertise_peer_urls);
-    EXPECT_EQ(state.store().key_count(), kData);
+    EXPECT_EQ(state.store().key_count(),
+              kData + (is_raised ? 1 : 0));  // as in etcd, the raise counts as a key
     const auto revision = static_cast<uint64_t>(state.store().current_revision());
     for (const uint64_t number :
          {revision, hard_state.term.value(), state.auth().revision(), state.v2().store().index()})

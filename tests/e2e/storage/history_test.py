@@ -61,7 +61,7 @@ def test_a_forced_member_and_its_old_cluster_both_report_the_conflict(new_cluste
     fill(forced)
     assert history_of(forced)[1] == original
     facts = rf"history {original}, members \[m., m., m.\], revision 2, key count 1, last write 20\d\d-"
-    their_facts = rf"\(forced from {original}\), members \[m1\], revision \d{{9}}, key count 60"
+    their_facts = rf"\(forced from {original}\), members \[m1\], revision \d{{9}}, key count 61"
     for member, pattern in ((others[0], f"This side has {facts}.*The other side has .*{their_facts}"),
                             (forced, f"This side has .*{their_facts}.*The other side has {facts}")):
         for command in ("status", "doctor"):
