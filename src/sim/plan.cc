@@ -164,6 +164,11 @@ Plan Plan::Draw(uint64_t seed) {
   }
   plan.odd_entry_every = chance(3) ? between(20 * kMillisecond, 2 * kSecond) : 0;
   plan.users = chance(3);
+  // The v2 clients are anonymous, and authentication refuses them.
+  if (plan.users && plan.v2_clients > 0) {
+    plan.users = plan.v2_clients % 2 == 0;
+    if (plan.users) plan.v2_clients = plan.v2_watchers = 0;
+  }
   plan.lockers = chance(3) ? 2 + random.Below(5) : 0;
   plan.archive = chance(3);
   plan.archive_away_every = plan.archive && chance(2) ? between(2 * kSecond, 10 * kSecond) : 0;

@@ -128,6 +128,10 @@ func (r *run) authRequest() {
 
 func (r *run) login(name, password string) caller {
 	const method = pb.Auth_Authenticate_FullMethodName
+	if password == "" && r.passwords[name] == "" {
+		r.avoid(rowEmptyPassword)
+		return caller{}
+	}
 	request := &pb.AuthenticateRequest{Name: name, Password: password}
 	responses, ok := unary[pb.AuthenticateResponse](r, method, request)
 	if !ok {

@@ -17,6 +17,7 @@ var (
 	rowOpenWatch        = documented("A user loses the permission for an open watch, or authentication is enabled while an anonymous watch is open")
 	rowEmptyTxn         = documented("Transaction without operations, or with only nested transactions")
 	rowNotRoot          = documented("A caller without the role `root` changes users or roles")
+	rowEmptyPassword    = documented("Login with an empty password")
 	rowNewUserHash      = documented("`hashedPassword` of a new user")
 	rowReducePermission = documented("Reducing a permission whose range starts at the same key as another permission")
 	rowPermissionOrder  = documented("Order of a role's permissions that start at the same key")
