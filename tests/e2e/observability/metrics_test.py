@@ -43,6 +43,7 @@ MOVED_ELSEWHERE = {
     "tests/e2e/security/leaks_test.py": "kvorum_database_keeps_dictionaries",
     "tests/e2e/security/older_clients_test.py": "kvorum_older_clients_calls_total kvorum_older_clients_idle_seconds",
     "tests/e2e/storage/corruption_test.py": "kvorum_server_awaits_repair",
+    "tests/e2e/storage/forced_start_test.py": "kvorum_server_last_log_term",
     "tests/e2e/storage/history_test.py": "kvorum_history_conflicts",
     "tests/interop/shadow_test.py": "kvorum_server_differs_from_voter kvorum_shadow_comparisons_skipped_total kvorum_shadow_differences_total "
                                     "kvorum_shadow_entries_applied_total kvorum_shadow_etcd_database_bytes kvorum_shadow_etcd_quota_bytes "

@@ -12,7 +12,7 @@ import kvorum_release
 import pytest
 from autopilot_test import Fleet, logs
 from history_test import await_history, history_of
-from storage_helpers import BIN, await_repair, ctl, restore, restore_all
+from storage_helpers import BIN, await_repair, ctl, gauge, restore, restore_all
 
 import cluster
 from cluster import wait_until
@@ -213,6 +213,7 @@ def test_status_shows_where_the_log_of_a_survivor_ends(new_cluster):
     survivor.kill()
     survivor.start()
     wait_until(shows_uncommitted_entry, "the restarted member shows its last entry")
+    assert gauge(survivor, "kvorum_server_last_log_term") == int(status["raftTerm"]) > 0
 
 
 def swap(client, key, count):

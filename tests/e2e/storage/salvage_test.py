@@ -61,7 +61,7 @@ def test_a_corrupt_old_revision_costs_only_history():
             old.start()
             assert old.wait() == 1 and "kvorumutl salvage" in old.log()
             assert run("kvorumutl", "get", old.directory, "other").startswith("precious")
-            with salvaged(old, status=0) as (new, said):
+            with salvaged(old, "--bump-revision=0", status=0) as (new, said):
                 assert line in said and "All current keys were copied" in said, said
                 client = new.client()
                 assert (client.get("key"), client.get("other"), client.revision()) == ("newer", "precious", revision)
