@@ -31,7 +31,8 @@ TEST(Appendix, IsReadWholeOrNotAtAll) {
     EXPECT_EQ(read.v2_tree.value_or("none"), tree);
 
     const size_t from_end = 1 + random.Below(random.OneIn(1, 2) ? 48 : appendix.size());
-    file[database.size() + appendix.size() - from_end] ^= static_cast<char>(1 + random.Below(255));
+    char& byte = file[database.size() + appendix.size() - from_end];
+    byte = static_cast<char>(static_cast<uint8_t>(byte) ^ (1 + random.Below(255)));
     EXPECT_EQ(Read(file).value_or(Appendix()).v2_tree.value_or(tree), tree);
   }
 }

@@ -15,7 +15,13 @@ from calls import call, metric, refusal, request
 from forced_start_test import FORCE, is_forced_out
 from shadows import SHADOW
 from storage_helpers import BIN, ctl, restore
-from stored_files import FIRST_PEER_PORT, ran_in_own_network, stored_cluster, stored_members, unpacked
+from stored_files import (
+    FIRST_PEER_PORT,
+    ran_in_own_network,
+    stored_cluster,
+    stored_members,
+    unpacked,
+)
 
 import cluster
 

@@ -15,7 +15,12 @@ from pathlib import Path
 sys.path[:0] = [str(Path(__file__).resolve().parents[2] / folder) for folder in ("support", "e2e/autopilot")]
 from calls import call, metric, request
 from compression_test import fill, value_of
-from forced_start_test import await_identity_files, force_after_outage, recover_twice, refusal_of
+from forced_start_test import (
+    await_identity_files,
+    force_after_outage,
+    recover_twice,
+    refusal_of,
+)
 from release_files_test import (
     COMPACTED_REVISION,
     check_epochs_and_parity,
