@@ -55,7 +55,7 @@ class ForceNewClusterTest : public ::testing::Test {
            .context = Bytes::Copy(cluster::ToJson(member))});
     }
     // Raft needs a voter first.
-    std::ranges::stable_partition(entries, [](const raft::Entry& entry) {
+    std::stable_partition(entries.begin(), entries.end(), [](const raft::Entry& entry) {
       return raft::DecodeConfChange(entry.data.view())->type == raft::ConfChangeType::kAddNode;
     });
     if (removes_self)
