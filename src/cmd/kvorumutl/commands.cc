@@ -111,11 +111,11 @@ int SnapshotStatusCommand(const Arguments& arguments, const Context& with) {
 }
 
 /// By default, a restore raises the revision and marks it compacted. REQUIRES: `options` has the members
+/// and any given amount
 absl::Status ChooseRevision(const Arguments& arguments, const Context& with,
                             restore::RestoreOptions& options) {
   options.mark_compacted = arguments.IsOn("mark-compacted");
   if (arguments.IsGiven("bump-revision")) {
-    KVORUM_ASSIGN_OR_RETURN(options.raise.amount, arguments.Number("bump-revision"));
     if (options.raise && !options.mark_compacted)
       return absl::InvalidArgumentError("--mark-compacted required if --revision-bump > 0");
     return absl::OkStatus();
@@ -153,6 +153,11 @@ int RestoreFrom(restore::RestoreOptions options, const Arguments& arguments, con
   auto cluster = restore::ParseInitialCluster(arguments.Text("initial-cluster"));
   if (!cluster.ok()) return Fail(with, cluster.status(), cli::kExitBadArguments);
   options.initial_cluster = *std::move(cluster);
+  if (arguments.IsGiven("bump-revision")) {
+    const absl::StatusOr<uint64_t> amount = arguments.Number("bump-revision");
+    if (!amount.ok()) return Fail(with, amount.status());
+    options.raise.amount = *amount;
+  }
   if (const absl::Status chosen = ChooseRevision(arguments, with, options); !chosen.ok())
     return Fail(with, chosen, cli::kExitBadArguments);
   const FileOwner owner(options.data_dir, with.logger);

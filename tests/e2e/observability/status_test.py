@@ -63,6 +63,7 @@ def test_the_advice_on_a_lost_majority_destroys_nothing_if_the_view_was_wrong():
         assert last.wait() == 1 and "would cause split brain" in last.log()
         for member in others:
             wipe(member)
+        os.remove(f"{last.directory}/member/refused-force")
         last.start(found_by=["--join", fleet.join, "--force-new-cluster"])
         fleet.boot(*others).settles()
         assert others[0].client().get("k") == "v"
