@@ -1,5 +1,6 @@
 """What `status`, `doctor` and the health checks report during failures, and whether their advice works."""
 
+import os
 import re
 import signal
 
