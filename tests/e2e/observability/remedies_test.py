@@ -505,10 +505,17 @@ def a_misspelled_setting(site):
 @row("snapshot-incomplete")
 def a_snapshot_without_a_leader(site):
     survivor, *others = site.start("kkk")
+    client = survivor.client()
+    client.put("k", "v")  # a login needs a leader
     for member in others:
         member.kill()
-    wait_until(lambda: site.cluster.etcdctl("snapshot", "save", f"{site.cluster.folder}/stale.db", members=[survivor], check=False).returncode == 0,
-               "the survivor sends a snapshot")
+
+    def sends_snapshot():
+        with contextlib.closing(client.connect(cluster.PATIENCE)) as connection:
+            connection.request("POST", "/v3/maintenance/snapshot", "{}", client.headers())
+            return b"may be stale" in connection.getresponse().read()
+
+    wait_until(sends_snapshot, "the survivor sends a snapshot")
     for member in others:
         site.restart(member)
     yield
