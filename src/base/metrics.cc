@@ -42,6 +42,24 @@ Histogram::Snapshot Histogram::Read() const {
   return snapshot;
 }
 
+Histogram::Snapshot Histogram::Snapshot::Since(const Snapshot& before) const {
+  Snapshot since = *this;
+  if (before.cumulative.size() != cumulative.size()) return since;
+  // A process that has restarted counts from 0 again.
+  for (size_t i = 0; i < cumulative.size(); ++i)
+    since.cumulative[i] -= std::min(cumulative[i], before.cumulative[i]);
+  since.sum -= before.sum;
+  return since;
+}
+
+std::optional<double> Histogram::Snapshot::Quantile(double share) const {
+  if (count() == 0) return std::nullopt;
+  for (size_t i = 0; i < bounds.size(); ++i) {
+    if (static_cast<double>(cumulative[i]) >= share * static_cast<double>(count())) return bounds[i];
+  }
+  return INFINITY;
+}
+
 namespace {
 
 /// As Go's strconv.FormatFloat(v, 'g', -1, 64): the shortest digits that read back as v, with an exponent
@@ -148,6 +166,15 @@ void AppendSampleValue(std::string& out, std::string_view name, const std::strin
 struct Callback {
   mutable absl::Mutex mutex;
   std::function<double()> read ABSL_GUARDED_BY(mutex);
+
+  double value() const {
+    std::function<double()> copy;
+    {
+      absl::MutexLock lock(&mutex);
+      copy = read;
+    }
+    return copy();
+  }
 };
 
 }  // namespace
@@ -170,6 +197,13 @@ struct Registry::Entry {
     return **held;
   }
 
+  /// Null if the metric is of another kind.
+  template <typename Metric>
+  const Metric* As() const {
+    const auto* held = std::get_if<std::unique_ptr<Metric>>(&metric);
+    return held == nullptr ? nullptr : held->get();
+  }
+
   void AppendTo(std::string& out, std::string_view name) const;
 };
 
@@ -189,12 +223,7 @@ void Registry::Entry::AppendTo(std::string& out, std::string_view name) const {
     void operator()(const std::unique_ptr<Gauge>& m) const { AppendSampleValue(samples, name, "", *m); }
     void operator()(const std::unique_ptr<Histogram>& m) const { AppendSampleValue(samples, name, "", *m); }
     void operator()(const std::unique_ptr<Callback>& m) const {
-      std::function<double()> read;
-      {
-        absl::MutexLock lock(&m->mutex);
-        read = m->read;
-      }
-      AppendSample(samples, name, "", "", read());
+      AppendSample(samples, name, "", "", m->value());
     }
     void operator()(const std::unique_ptr<Family<Counter>>& m) const { family(*m); }
     void operator()(const std::unique_ptr<Family<Gauge>>& m) const { family(*m); }
@@ -293,14 +322,41 @@ Family<Histogram>& Registry::NewHistogramFamily(std::string_view name, std::stri
   });
 }
 
-std::string Registry::Text(std::span<const std::string_view> names) const {
+const Registry::Entry* Registry::Lookup(std::string_view name) const {
+  absl::MutexLock lock(&mutex_);
+  const auto found = entries_.find(name);
+  return found == entries_.end() ? nullptr : found->second.get();
+}
+
+std::map<std::string, double> Registry::Values(std::string_view name) const {
+  std::map<std::string, double> values;
+  const Entry* const entry = Lookup(name);
+  if (entry == nullptr) return values;
+  const auto add = [&values](const LabelValues& labels, const auto& metric) {
+    values[labels.empty() ? "" : labels[0]] += static_cast<double>(metric.value());
+  };
+  if (const auto* counter = entry->As<Counter>()) add({}, *counter);
+  if (const auto* gauge = entry->As<Gauge>()) add({}, *gauge);
+  if (const auto* callback = entry->As<Callback>()) add({}, *callback);
+  if (const auto* counters = entry->As<Family<Counter>>()) counters->ForEach(add);
+  if (const auto* gauges = entry->As<Family<Gauge>>()) gauges->ForEach(add);
+  KVORUM_CHECK(entry->declared != Declared::kHistogram, "metric {} is a histogram", name);
+  return values;
+}
+
+Histogram::Snapshot Registry::Distribution(std::string_view name) const {
+  const Entry* const entry = Lookup(name);
+  if (entry == nullptr) return {};
+  KVORUM_CHECK(entry->As<Histogram>() != nullptr, "metric {} is of another kind", name);
+  return entry->As<Histogram>()->Read();
+}
+
+std::string Registry::Text() const {
   // Entries are never removed, and callbacks may use the registry: no lock is held while they run.
   std::vector<std::pair<std::string_view, const Entry*>> entries;
   {
     absl::MutexLock lock(&mutex_);
-    for (const auto& [name, entry] : entries_) {
-      if (names.empty() || std::ranges::count(names, name) > 0) entries.emplace_back(name, entry.get());
-    }
+    for (const auto& [name, entry] : entries_) entries.emplace_back(name, entry.get());
   }
   std::string out;
   for (const auto& [name, entry] : entries) entry->AppendTo(out, name);

@@ -7,6 +7,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -55,6 +56,12 @@ class Histogram {
     std::vector<double> bounds;        ///< upper bounds, without +Inf
     std::vector<uint64_t> cumulative;  ///< one for each bound, and one for +Inf
     double sum = 0;
+
+    uint64_t count() const { return cumulative.empty() ? 0 : cumulative.back(); }
+    /// The observations that were made after `before`, an earlier snapshot of the same histogram.
+    Snapshot Since(const Snapshot& before) const;
+    /// The bound below which `share` of the observations lie; may be infinite. Null without observations.
+    std::optional<double> Quantile(double share) const;
   };
   Snapshot Read() const;
 
@@ -129,11 +136,18 @@ class Registry {
 
   /// The Prometheus text exposition format 0.0.4 (docs/internals/etcd/metrics.md, "Text format"): families
   /// sorted by name, labels sorted within a sample, numbers as Go prints them; a labelled family without
-  /// members is left out. With `names`, only those families.
-  std::string Text(std::span<const std::string_view> names = {}) const;
+  /// members is left out.
+  std::string Text() const;
+
+  /// The current values of a counter or gauge, by the value of the first label, or by "" without labels.
+  /// Empty if there is no such metric.
+  std::map<std::string, double> Values(std::string_view name) const;
+  /// Empty if there is no such histogram. REQUIRES: the histogram has no labels
+  Histogram::Snapshot Distribution(std::string_view name) const;
 
  private:
   struct Entry;
+  const Entry* Lookup(std::string_view name) const ABSL_LOCKS_EXCLUDED(mutex_);
   Entry& Find(std::string_view name, std::string_view help, Declared declared)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 

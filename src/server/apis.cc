@@ -44,7 +44,7 @@ Handlers Apis::handlers() const {
 
 void Apis::Start() {
   reporter_->Start();
-  if (config_.is_shadow()) return;
+  if (!member_.profile().affects_cluster()) return;
   const bool began_on_etcd = SettleOrigin(member_, config_);
   serves_v2_.store(config_.v2_requested || !began_on_etcd);
   if (!config_.enable_v2 || serves_v2_.load()) return;

@@ -4,6 +4,8 @@
 #include <string>
 #include <utility>
 
+#include "base/vital_metrics.h"
+
 namespace kvorum::server {
 namespace {
 
@@ -18,13 +20,13 @@ std::map<std::string, const SideTls*> SidesOf(const ProcessTls& tls) {
 void Publish(const ProcessTls* tls, metrics::Registry* metrics, Executor* executor,
              const std::set<std::string>& suspects) {
   metrics::Family<metrics::Gauge>& ends = metrics->NewGaugeFamily(
-      "kvorum_certificate_expiry_timestamp_seconds",
+      metrics::vital::kCertificateExpiry,
       "Earliest expiry time among the certificates of a chain, or among the trusted CAs.", {"certificate"});
   metrics::Family<metrics::Gauge>& lifetimes = metrics->NewGaugeFamily(
-      "kvorum_certificate_lifetime_seconds",
+      metrics::vital::kCertificateLifetime,
       "The whole validity period of the certificate that expires first.", {"certificate"});
   metrics::Family<metrics::Gauge>& rejections = metrics->NewGaugeFamily(
-      "kvorum_certificate_files_rejected",
+      metrics::vital::kRejectedTlsFiles,
       "Whether changed TLS files cannot be loaded, so that the previous ones stay in use.", {"certificate"});
   const std::map<std::string, http::Validity> certificates = CertificatesInUse(*tls);
   if (certificates.empty()) return;

@@ -10,7 +10,7 @@
 #include "base/periodic.h"
 #include "node/health/notice_board.h"
 #include "node/health/problems.h"
-#include "node/health/samples.h"
+#include "node/health/vitals.h"
 #include "server/certificate_metrics.h"
 
 namespace kvorum::server {
@@ -38,8 +38,8 @@ class VitalsMonitor {
   static constexpr std::chrono::seconds kInterval{2};
 
   void Measure() {
-    const health::Samples now(metrics_.Text(health::VitalMetrics()));
-    health::Vitals vitals = history_.Add(now, executor_.clock().Now(), executor_.clock().WallNow());
+    const health::Readings now = health::TakeReadings(metrics_, executor_.clock().WallNow());
+    health::Vitals vitals = history_.Add(now, executor_.clock().Now());
     vitals.is_peer_issuer_valid = IsPeerIssuerValid(tls_, executor_.clock().WallNow());
     for (const auto& [kind, certificate] : vitals.certificates) WarnOfExpiry(kind, certificate);
     notices_.SetVitals(std::move(vitals));

@@ -82,7 +82,7 @@ class InstalledManual(unittest.TestCase):
                     self.assertIn(f"`{code}`", section, f'"{heading}" does not cover what the alert reports')
 
     def test_each_problem_code_has_one_heading(self):
-        codes = re.findall(r'"([a-z0-9-]+)"', read("src/node/health/problem.h").partition("kCodeNames =")[2].partition(";")[0])
+        codes = re.findall(r'X\(k\w+, "(.*?)"', read("src/node/health/problem.h"))
         self.assertGreater(len(codes), 30)
         self.assertCountEqual(re.findall(r"^### `([a-z0-9-]+)`$", self.pages[TROUBLESHOOTING], re.MULTILINE), codes)
 

@@ -7,6 +7,7 @@
 #include "api/admin/handlers.h"
 #include "base/env.h"
 #include "base/version.h"
+#include "base/vital_metrics.h"
 #include "fmt/format.h"
 
 namespace kvorum::api_admin {
@@ -81,8 +82,8 @@ void AddProcessMetrics(metrics::Registry* metrics) {
   using metrics::Declared;
   metrics->NewGaugeCallback("process_cpu_seconds_total", "Total user and system CPU time spent in seconds.",
                             &CpuSeconds, Declared::kCounter);
-  metrics->NewGaugeCallback("process_open_fds", "Number of open file descriptors.", &OpenFiles);
-  metrics->NewGaugeCallback("process_max_fds", "Maximum number of open file descriptors.",
+  metrics->NewGaugeCallback(metrics::vital::kOpenFiles, "Number of open file descriptors.", &OpenFiles);
+  metrics->NewGaugeCallback(metrics::vital::kMaxFiles, "Maximum number of open file descriptors.",
                             [] { return Limit(RLIMIT_NOFILE); });
   metrics->NewGaugeCallback("process_virtual_memory_bytes", "Virtual memory size in bytes.",
                             [] { return MemoryBytes(0); });

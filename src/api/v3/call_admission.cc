@@ -53,7 +53,7 @@ absl::Status CallAdmission::Admit(const grpc::CallInfo& info, grpc::MethodKind k
   if (!Capable()) return NotCapableError();
   if (!traits.is_exempt_from_overload) KVORUM_RETURN_IF_ERROR(CheckMemory(info, kind));
   if (!traits.runs_on_learner && !member_.serves()) return NotSupportedForLearnerError();
-  if (member_.is_shadow() && stats != nullptr && AlwaysAffectsCluster(*stats->method))
+  if (!member_.profile().affects_cluster() && stats != nullptr && AlwaysAffectsCluster(*stats->method))
     return member::ShadowError();
   const std::string_view* version = info.Find("client-api-version");
   if (version != nullptr && !IsUtf8(*version)) return InvalidClientApiVersionError();

@@ -40,7 +40,8 @@ void Session(Call call) {
     response.set_member_name(member.options().name);
     response.set_version(std::string(kKvorumVersion));
   }
-  if (const auto reach = users.ReachOf(*caller, auth::Access::kWrite); reach.ok() && !member.is_shadow()) {
+  if (const auto reach = users.ReachOf(*caller, auth::Access::kWrite);
+      reach.ok() && member.profile().affects_cluster()) {
     Add(reach->keys, response.mutable_writable());
   }
   response.set_administrator(users.CheckAdmin(caller->user).ok());

@@ -73,7 +73,7 @@ void Alarm(Call call) {
              !why.empty()) {
     // This call is how `endpoint health` finds out whether a member can write.
     return call.FailWith(absl::FailedPreconditionError(why));
-  } else if (call.member().is_shadow()) {
+  } else if (!call.member().profile().affects_cluster()) {
     return ListAlarmsLocally(std::move(call), request.alarm());
   }
   request.DiscardUnknownFields();

@@ -2,15 +2,17 @@
 
 #include <chrono>
 
+#include "base/vital_metrics.h"
+
 namespace kvorum::api_v3 {
 
 OlderClients::OlderClients(const Clock* clock, metrics::Registry* metrics)
     : clock_(*clock),
-      calls_(metrics->NewCounter("kvorum_older_clients_calls_total",
+      calls_(metrics->NewCounter(metrics::vital::kOlderClientCalls,
                                  "Member lists given to callers without a valid login.")),
       idle_since_(clock->Now()) {
   metrics->NewGaugeCallback(
-      "kvorum_older_clients_idle_seconds",
+      metrics::vital::kOlderClientsIdle,
       "Time since a caller without a valid login last got the member list, or since the member started.",
       [this] { return IdleSeconds(); });
 }

@@ -174,7 +174,8 @@ void AddUnreported(health::ClusterHealth& health, const std::vector<MemberProbe>
     std::optional<health::Vitals>& vitals = member->report->vitals;
     const std::optional<health::Vitals> reported = vitals;
     if (probe.metrics || !vitals)
-      vitals = probe.metrics ? health::ReadVitals(*probe.metrics, nullptr, SystemClock().WallNow())
+      vitals = probe.metrics ? health::DeriveVitals(
+                                   health::TakeReadings(*probe.metrics, SystemClock().WallNow()), nullptr)
                              : health::Vitals();
     // The metrics are newer than the report, but only the report has values for a recent window.
     if (reported) {

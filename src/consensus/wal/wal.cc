@@ -11,6 +11,7 @@
 #include "base/file_state.h"
 #include "base/planted_bug.h"
 #include "base/status.h"
+#include "base/vital_metrics.h"
 #include "consensus/wal/frame_encoder.h"
 #include "consensus/wal/log_reader.h"
 #include "consensus/wal/record_reader.h"
@@ -32,9 +33,8 @@ constexpr std::chrono::seconds kSlowSync(1);
 
 struct Metrics {
   explicit Metrics(metrics::Registry& registry)
-      : sync_seconds(registry.NewHistogram("etcd_disk_wal_fsync_duration_seconds",
-                                           "The latency distributions of fsync called by WAL.", 0.001, 2,
-                                           14)),
+      : sync_seconds(registry.NewHistogram(
+            metrics::vital::kWalSyncs, "The latency distributions of fsync called by WAL.", 0.001, 2, 14)),
         write_seconds(registry.NewHistogram("etcd_disk_wal_write_duration_seconds",
                                             "The latency distributions of write called by WAL.", 0.001, 2,
                                             14)),

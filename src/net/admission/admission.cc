@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/vital_metrics.h"
 #include "fmt/format.h"
 #include "net/admission/client.h"
 
@@ -48,10 +49,10 @@ void Admission::AddMetrics(metrics::Registry& registry) {
                                long_reads_.waiting() + responses_->waiting());
   });
   registry.NewGaugeCallback(
-      "kvorum_requests_refused_total", "The total number of requests refused because of overload.",
+      metrics::vital::kRefusedRequests, "The total number of requests refused because of overload.",
       [this] { return static_cast<double>(refused_.load()); }, metrics::Declared::kCounter);
   registry.NewGaugeCallback(
-      "kvorum_connections_refused_total",
+      metrics::vital::kRefusedConnections,
       "The total number of client connections refused or replaced at the connection limit.",
       [this] { return static_cast<double>(refused_connections_.load()); }, metrics::Declared::kCounter);
   registry.NewGaugeCallback(

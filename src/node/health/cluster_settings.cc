@@ -24,7 +24,7 @@ bool IsFresh(const MemberHealth& member) { return member.answers && !member.is_o
 bool HasRun(const MemberHealth& member) { return !member.client_urls.empty() || member.answers; }
 
 bool MayVote(const ClusterHealth& health, const MemberHealth& member) {
-  return (member.votes() && !member.profile().is_shadow) ||
+  return (member.votes() && member.profile().is_fit_to_vote()) ||
          (health.runs_itself() && !member.profile().is_replica);
 }
 

@@ -90,7 +90,7 @@ void AddSmallEtcdQuotas(const ClusterHealth& health, std::vector<Problem>& probl
 
 std::optional<QuotaBesideEtcd> DecideQuotaBesideEtcd(const ClusterHealth& health) {
   const Profile& own = health.local.report.profile;
-  if (own.is_shadow || std::ranges::none_of(health.members, IsEtcdVoter)) return std::nullopt;
+  if (!own.shares_settings() || std::ranges::none_of(health.members, IsEtcdVoter)) return std::nullopt;
   const MemberHealth* const self = health.Find(health.local.id);
   const bool votes = self != nullptr && self->votes();
   const settings::Settings in_force = Reconcile(health);
@@ -132,7 +132,7 @@ void AddEtcdQuotaProblems(const ClusterHealth& health, std::vector<Problem>& pro
   const std::optional<int64_t> theirs = QuotaOf(largest);
   const std::string why_unknown = theirs ? "" : WhyUnknown(health);
   for (const MemberHealth& member : health.members) {
-    if (!member.report || member.runs_etcd() || member.profile().is_shadow) continue;
+    if (!member.report || member.runs_etcd() || !member.profile().shares_settings()) continue;
     const Profile& profile = member.profile();
     const int64_t quota = member.report->quota_bytes;
     // A member needs a moment to take a quota that it has just read.

@@ -151,7 +151,7 @@ class ClusterProblems {
     const bool is_agreed = usual.has_value();
     for (const MemberHealth& member : health_.members) {
       const std::optional<int64_t> flag = FlagOf(health_, member, name);
-      if (member.profile().is_shadow || HasAssumedFlag(member, name) ||
+      if (!member.profile().shares_settings() || HasAssumedFlag(member, name) ||
           FollowsEtcdQuota(health_, member, name))
         continue;
       // Members without --voters accept any number.
@@ -263,7 +263,7 @@ class ClusterProblems {
   void Releases() {
     std::map<std::string, std::vector<std::string>> names;
     for (const MemberHealth* member : ByName(health_)) {
-      if (std::string release = ReleaseName(*member); !release.empty() && !member->profile().is_shadow)
+      if (std::string release = ReleaseName(*member); !release.empty() && member->profile().shares_settings())
         names[release].push_back(LabelIn(health_, *member));
     }
     if (names.size() < 2) return;

@@ -3,6 +3,7 @@
 #include <functional>
 #include <set>
 
+#include "base/vital_metrics.h"
 #include "fmt/format.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
@@ -286,26 +287,43 @@ TEST(Problems, ACertificatesUrgencyDependsOnItsLifetime) {
   EXPECT_EQ(judge(143, 0), "critical");
 }
 
+Readings Syncs(uint64_t count, double seconds) {
+  return {.syncs = {.bounds = {}, .cumulative = {count}, .sum = seconds}};
+}
+
 TEST(Vitals, RareSyncsAreJudgedOverALongerTimeAndThenForgotten) {
   VitalsHistory history;
   for (int second = 0; second < 4000; second += 2) {
     const int syncs = std::min(second / 60, 30);
-    const Samples now(fmt::format("{0}_count {1}\n{0}_sum {2}\n", "etcd_disk_wal_fsync_duration_seconds",
-                                  syncs, 1.5 * syncs));
-    EXPECT_EQ(history.Add(now, MonotonicTime(std::chrono::seconds(second)), {}).mean_sync,
+    EXPECT_EQ(history.Add(Syncs(syncs, 1.5 * syncs), MonotonicTime(std::chrono::seconds(second))).mean_sync,
               second >= 300 && second < 3360 ? 1.5 : 0)
         << second;
   }
 }
 
 TEST(Vitals, JudgeOnlyTheRecentPast) {
-  const auto syncs = [](int count, double seconds) {
-    return Samples(
-        fmt::format("{0}_count {1}\n{0}_sum {2}\n", "etcd_disk_wal_fsync_duration_seconds", count, seconds));
-  };
-  const Samples before = syncs(100'000, 100);
-  EXPECT_EQ(ReadVitals(syncs(100'010, 105), &before, {}).mean_sync, 0.5);
-  EXPECT_EQ(ReadVitals(syncs(100'001, 105), &before, {}).mean_sync, 0) << "one slow sync";
+  const Readings before = Syncs(100'000, 100);
+  EXPECT_EQ(DeriveVitals(Syncs(100'010, 105), &before).mean_sync, 0.5);
+  EXPECT_EQ(DeriveVitals(Syncs(100'001, 105), &before).mean_sync, 0) << "one slow sync";
+}
+
+TEST(Vitals, AreTheSameFromTheRegistryAndFromItsText) {
+  metrics::Registry registry;
+  metrics::Histogram& syncs = registry.NewHistogram(metrics::vital::kWalSyncs, "", 0.25, 2, 4);
+  for (int i = 0; i < 100; ++i) syncs.Observe(i < 90 ? 0.25 : 1.5);
+  registry.NewGauge(metrics::vital::kAwaitsRepair, "").Set(1);
+  registry.NewCounter(metrics::vital::kOlderClientCalls, "").Add(3);
+  registry.NewGaugeCallback(metrics::vital::kOpenFiles, "", [] { return 7.0; });
+  registry.NewGaugeFamily(metrics::vital::kCertificateExpiry, "", {"certificate"}).With({"peer"}).Set(60);
+  for (const Readings& readings : {TakeReadings(registry, {}), TakeReadings(Samples(registry.Text()), {})}) {
+    const Vitals vitals = DeriveVitals(readings, nullptr);
+    EXPECT_EQ(vitals.mean_sync, 0.375);
+    EXPECT_EQ(vitals.p99_sync, 1);
+    EXPECT_TRUE(vitals.awaits_repair && vitals.lacks_archive);
+    EXPECT_EQ(vitals.older_client_calls, 3);
+    EXPECT_EQ(vitals.open_files, 7);
+    EXPECT_EQ(vitals.certificates.at("peer").seconds_left, 60);
+  }
 }
 
 }  // namespace

@@ -109,6 +109,16 @@ struct Profile {
   bool is_shadow = false;       ///< implies `is_replica`, so that no release promotes the member
   bool has_force_flag = false;  ///< --force-new-cluster
 
+  // What the role implies. Only code that is about shadows themselves should test `is_shadow`.
+  /// Proposes more than its own attributes: clients' writes, alarms, promotions and the expiry of leases.
+  bool affects_cluster() const { return !is_shadow; }
+  /// Other members may act on this member's hashes, digests and member list.
+  bool is_data_trusted() const { return !is_shadow; }
+  /// Once promoted, the member is a regular voter and may stay the leader.
+  bool is_fit_to_vote() const { return !is_shadow; }
+  /// The member's flags, quota and release should match those of the other members.
+  bool shares_settings() const { return !is_shadow; }
+
   /// Whether --voters was set. Release 0.2 does not report that, so any non-default value counts as set.
   bool has_explicit_voters() const { return are_voters_given || voters != kDefaultVoters; }
 };

@@ -1,12 +1,23 @@
 #include "node/health/samples.h"
 
-#include <limits>
+#include <cmath>
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_split.h"
 #include "fmt/format.h"
 
 namespace kvorum::health {
+namespace {
+
+/// The label value that follows `opening`, which ends with the quote. Empty if there is none.
+std::string_view LabelAfter(std::string_view series, std::string_view opening) {
+  const size_t at = series.find(opening);
+  if (at == std::string_view::npos) return {};
+  series.remove_prefix(at + opening.size());
+  return series.substr(0, series.find('"'));
+}
+
+}  // namespace
 
 Samples::Samples(std::string_view text) {
   for (const absl::string_view piece : absl::StrSplit(absl::string_view(text.data(), text.size()), '\n')) {
@@ -20,11 +31,18 @@ Samples::Samples(std::string_view text) {
   }
 }
 
+std::map<std::string, double> Samples::Values(std::string_view name) const {
+  std::map<std::string, double> values;
+  for (auto it = series_.lower_bound(name); it != series_.end() && it->first.starts_with(name); ++it) {
+    const std::string_view labels = std::string_view(it->first).substr(name.size());
+    if (labels.empty() || labels[0] == '{') values[std::string(LabelAfter(labels, "=\""))] += it->second;
+  }
+  return values;
+}
+
 double Samples::Sum(std::string_view name) const {
   double sum = 0;
-  for (auto it = series_.lower_bound(name); it != series_.end() && it->first.starts_with(name); ++it) {
-    if (it->first.size() == name.size() || it->first[name.size()] == '{') sum += it->second;
-  }
+  for (const auto& [label, value] : Values(name)) sum += value;
   return sum;
 }
 
@@ -33,36 +51,32 @@ std::vector<std::string> Samples::LabelsOf(std::string_view name, std::string_vi
   const std::string opening = fmt::format("{}=\"", label);
   std::vector<std::string> values;
   for (auto it = series_.lower_bound(prefix); it != series_.end() && it->first.starts_with(prefix); ++it) {
-    const size_t at = it->first.find(opening);
-    if (it->second == 0 || at == std::string::npos) continue;
-    const std::string rest = it->first.substr(at + opening.size());
-    values.push_back(rest.substr(0, rest.find('"')));
+    const std::string_view value = LabelAfter(it->first, opening);
+    if (it->second != 0 && !value.empty()) values.emplace_back(value);
   }
   return values;
 }
 
-std::optional<double> Samples::Quantile(const std::string& name, double share, const Samples* before) const {
+metrics::Histogram::Snapshot Samples::Distribution(std::string_view name) const {
   std::map<double, double> buckets;  // observations up to a bound
-  const std::string bucket = name + "_bucket{";
-  for (auto it = series_.lower_bound(bucket); it != series_.end() && it->first.starts_with(bucket); ++it) {
-    const size_t at = it->first.find("le=\"");
-    if (at == std::string::npos) continue;
-    const std::string bound = it->first.substr(at + 4, it->first.find('"', at + 4) - at - 4);
-    double value = std::numeric_limits<double>::infinity();
-    if (bound != "+Inf" && !absl::SimpleAtod(bound, &value)) continue;
-    double count = it->second;
-    if (before != nullptr) {
-      const auto old = before->series_.find(it->first);
-      if (old != before->series_.end()) count -= old->second;
-    }
-    buckets[value] += count;
+  const std::string prefix = fmt::format("{}_bucket{{", name);
+  for (auto it = series_.lower_bound(prefix); it != series_.end() && it->first.starts_with(prefix); ++it) {
+    double bound = 0;
+    if (absl::SimpleAtod(std::string(LabelAfter(it->first, "le=\"")), &bound) && !std::isnan(bound))
+      buckets[bound] += it->second;
   }
-  if (buckets.empty() || buckets.rbegin()->second <= 0) return std::nullopt;
-  const double wanted = share * buckets.rbegin()->second;
+  metrics::Histogram::Snapshot snapshot;
+  snapshot.sum = Sum(fmt::format("{}_sum", name));
   for (const auto& [bound, count] : buckets) {
-    if (count >= wanted) return bound;
+    if (bound != INFINITY) snapshot.bounds.push_back(bound);
+    snapshot.cumulative.push_back(count >= 0 && count < 0x1p63 ? static_cast<uint64_t>(count) : 0);
   }
-  return std::nullopt;
+  return snapshot;
+}
+
+std::optional<double> Samples::Quantile(const std::string& name, double share, const Samples* before) const {
+  const metrics::Histogram::Snapshot all = Distribution(name);
+  return (before == nullptr ? all : all.Since(before->Distribution(name))).Quantile(share);
 }
 
 }  // namespace kvorum::health

@@ -7,9 +7,11 @@
 #include <string_view>
 #include <vector>
 
+#include "base/metrics.h"
+
 namespace kvorum::health {
 
-/// A member's metrics at one moment, parsed from Prometheus' text format.
+/// Another process's metrics at one moment, parsed from Prometheus' text format.
 class Samples {
  public:
   explicit Samples(std::string_view text);
@@ -20,6 +22,9 @@ class Samples {
   double Sum(std::string_view name) const;
   /// The values that `label` has in those series of a name that are not 0.
   std::vector<std::string> LabelsOf(std::string_view name, std::string_view label) const;
+  /// As metrics::Registry's functions of these names. A histogram is summed over its labels.
+  std::map<std::string, double> Values(std::string_view name) const;
+  metrics::Histogram::Snapshot Distribution(std::string_view name) const;
   /// The bound below which `share` of a histogram's observations lie, counting only those since `before` if
   /// that is given. Null if there were none.
   std::optional<double> Quantile(const std::string& name, double share,

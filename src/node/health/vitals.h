@@ -2,15 +2,14 @@
 
 #include <chrono>
 #include <cstdint>
+#include <deque>
 #include <map>
 #include <optional>
-#include <span>
 #include <string>
-#include <string_view>
 #include <vector>
 
-#include <deque>
 #include "base/clock.h"
+#include "base/metrics.h"
 #include "node/health/samples.h"
 
 namespace kvorum::health {
@@ -59,20 +58,34 @@ struct Vitals {
   std::vector<std::string> rejected_tls_files{};
 };
 
-/// The metric families that ReadVitals needs.
-std::span<const std::string_view> VitalMetrics();
+/// A member's measurements at one moment.
+struct Readings {
+  // Since the member started.
+  metrics::Histogram::Snapshot syncs{};
+  metrics::Histogram::Snapshot commits{};
+  double refused_requests = 0;
+  double refused_connections = 0;
+
+  Vitals current{};  ///< only the fields that do not depend on the past
+};
+
+/// Of this process.
+Readings TakeReadings(const metrics::Registry& metrics, WallTime time);
+/// Of another process, which may run etcd.
+Readings TakeReadings(const Samples& metrics, WallTime time);
+
 /// The recent past is the time since `before`. Without that, latencies are averages since the member started,
 /// and no refusal counts as recent.
-Vitals ReadVitals(const Samples& now, const Samples* before, WallTime time);
+Vitals DeriveVitals(const Readings& now, const Readings* before);
 
-/// Derives Vitals from periodic samples of a member's metrics. The window is 20 seconds. For latencies, the
+/// Derives Vitals from a member's periodic readings. The window is 20 seconds. For latencies, the
 /// window grows until there are enough samples, up to half an hour.
 class VitalsHistory {
  public:
-  Vitals Add(const Samples& now, MonotonicTime time, WallTime wall_time);
+  Vitals Add(const Readings& now, MonotonicTime time);
 
  private:
-  using Past = std::deque<std::pair<MonotonicTime, Samples>>;  // oldest first
+  using Past = std::deque<std::pair<MonotonicTime, Readings>>;  // oldest first
 
   Past recent_;
   Past with_writes_;

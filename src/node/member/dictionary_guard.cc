@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/status.h"
+#include "base/vital_metrics.h"
 #include "store/backend/compressed_record.h"
 #include "store/backend/compressor.h"
 
@@ -21,7 +22,7 @@ constexpr std::chrono::minutes kSurveyInterval(10);
 DictionaryGuard::DictionaryGuard(apply::State* state, const Ports* ports, metrics::Registry* metrics)
     : state_(*state),
       ports_(*ports),
-      keeps_dictionaries_(metrics->NewGauge("kvorum_database_keeps_dictionaries",
+      keeps_dictionaries_(metrics->NewGauge(metrics::vital::kKeepsDictionaries,
                                             "1 if shared compression dictionaries stay in use for lack of "
                                             "space, although a user is not root.")) {}
 

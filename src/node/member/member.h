@@ -128,8 +128,9 @@ class Member {
   bool serves() const {
     return cluster().local_role() == cluster::Role::kVoter || options().serves_as_learner;
   }
-  /// A shadow applies the Raft log, and proposes nothing but its own attributes.
-  bool is_shadow() const { return options().profile.is_shadow; }
+  const health::Profile& profile() const { return options().profile; }
+  /// Prefer the properties of `profile()`, such as `affects_cluster()`.
+  bool is_shadow() const { return profile().is_shadow; }
   virtual MemberStatus status() const = 0;
   virtual Condition condition() const = 0;
   /// See replication::RaftLoop::GetStatus.

@@ -90,7 +90,7 @@ StateObserver::Hooks MemberImpl::HooksOfState() {
       .on_digest_request =
           [this](uint64_t index) {
             // Nobody waits any longer for those that it meets while it catches up.
-            if (ready_.load() && !is_shadow()) digests_.Take(index);
+            if (ready_.load() && profile().is_data_trusted()) digests_.Take(index);
           },
       .on_v2_time =
           [this](const raft::Entry& entry, WallTime time) {
@@ -259,7 +259,7 @@ void MemberImpl::Start(absl::AnyInvocable<void()> ready) {
 void MemberImpl::Run(absl::AnyInvocable<void()> ready) {
   if (stopped_.load()) return;
   dictionaries_.FollowUsers();
-  if (!is_shadow()) lease_keeper_->Start();
+  if (profile().affects_cluster()) lease_keeper_->Start();
   v2_expirer_.Start();
   publisher_.Start([this, ready = std::move(ready)]() mutable {
     ready_.store(true, std::memory_order_release);
@@ -272,7 +272,7 @@ void MemberImpl::Run(absl::AnyInvocable<void()> ready) {
 void MemberImpl::OnLeading() {
   health_.OnChange();
   // A shadow can neither revoke a lease nor cancel a countdown, and leads only briefly.
-  if (!is_shadow()) lease_keeper_->OnLeading();
+  if (profile().affects_cluster()) lease_keeper_->OnLeading();
 }
 
 void MemberImpl::OnClusterChange() {
@@ -369,7 +369,7 @@ Condition MemberImpl::condition() const {
 
 void MemberImpl::RaiseNoSpace() {
   // A member that is catching up may not know the cluster's quota yet.
-  if (!ready_.load() || is_shadow()) return state_.quota().RaiseEnded();
+  if (!ready_.load() || !profile().affects_cluster()) return state_.quota().RaiseEnded();
   KVORUM_LOG(*ports_.logger, kWarn, "database space exceeded", {"quota-bytes", state_.quota().limit_bytes()},
              {"database-bytes", ports_.backend->sizes().total_bytes});
   std::string request;

@@ -91,7 +91,7 @@ absl::Status Proposer::CheckLimits(const Proposal& proposal) const {
 }
 
 bool Proposer::Register(PendingRequest request, Content content) {
-  if (!options_.profile.is_shadow || content == Content::kOwnAttributes ||
+  if (options_.profile.affects_cluster() || content == Content::kOwnAttributes ||
       IsPlanted(PlantedBug::kShadowProposes)) {
     requests_.Add(std::move(request));
     return true;

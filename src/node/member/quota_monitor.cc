@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/vital_metrics.h"
+
 namespace kvorum::member {
 namespace {
 
@@ -18,10 +20,10 @@ QuotaMonitor::QuotaMonitor(const quotas::Enforcer* quotas, Executor* executor, m
       executor_(*executor),
       logger_(*logger),
       // Metrics need no login, so no label names a prefix.
-      rules_(metrics->NewGauge("kvorum_prefix_quota_rules",
+      rules_(metrics->NewGauge(metrics::vital::kPrefixQuotaRules,
                                "The number of prefix quotas that this member enforces.")),
       fullest_percent_(
-          metrics->NewGauge("kvorum_prefix_quota_max_used_percent",
+          metrics->NewGauge(metrics::vital::kFullestPrefix,
                             "How much of its quota the fullest prefix uses, in keys or in bytes.")) {}
 
 void QuotaMonitor::Restart() {

@@ -84,12 +84,13 @@ class CallsHandler final : public http::Handler {
         stop_turn_(stop_turn),
         cluster_id_(cluster::IdText(member->cluster_id().value())) {
     // etcd would act on a shadow's wrong hash, and a joining member on a shadow's stale list.
-    const bool is_shadow = member->is_shadow();
-    routes_.Add("/members", {"GET", is_shadow ? &CallsHandler::RefuseAsShadow : &CallsHandler::Members});
+    const bool is_trusted = member->profile().is_data_trusted();
+    routes_.Add("/members", {"GET", is_trusted ? &CallsHandler::Members : &CallsHandler::RefuseAsShadow});
     routes_.Add("/members/hashkv",
-                {"GET", is_shadow ? &CallsHandler::RefuseAsShadow : &CallsHandler::HashKv});
+                {"GET", is_trusted ? &CallsHandler::HashKv : &CallsHandler::RefuseAsShadow});
     routes_.Add(fmt::format("{}*", kPromotePrefix),
-                {"POST", is_shadow ? &CallsHandler::RefuseAsShadow : &CallsHandler::Promote});
+                {"POST", member->profile().affects_cluster() ? &CallsHandler::Promote
+                                                             : &CallsHandler::RefuseAsShadow});
     routes_.Add("/leases", {"POST", &CallsHandler::Renew});
     routes_.Add(std::string(kRenewalsPath), {"POST", &CallsHandler::RenewBatch});
     routes_.Add("/leases/internal", {"POST", &CallsHandler::TimeToLive});

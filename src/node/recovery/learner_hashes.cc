@@ -43,7 +43,8 @@ const MemberHealth* ChooseVoter(const health::ClusterHealth& health, MemberId pr
   };
   const MemberHealth* best = nullptr;
   for (const MemberHealth& member : health.members) {
-    if (member.id == health.local.id || !member.votes() || !member.answers || member.profile().is_shadow)
+    if (member.id == health.local.id || !member.votes() || !member.answers ||
+        !member.profile().is_data_trusted())
       continue;
     if (best == nullptr || rank(member) < rank(*best)) best = &member;
   }

@@ -1,7 +1,7 @@
 #pragma once
 
 #include <algorithm>
-#include <vector>
+#include <map>
 
 #include "base/metrics.h"
 #include "node/health/problems.h"
@@ -28,8 +28,9 @@ class HealthMetrics {
         "kvorum_problem_severity",
         "How severe a problem of this member or its cluster is: 0 absent, 1 note, 2 warning, 3 critical.",
         {"code"});
-    for (size_t code = 0; code < static_cast<size_t>(health::Code::kEmptyPassword); ++code)
-      problems_.push_back(&family.With({std::string(health::kCodeNames[code])}));
+    for (const health::CodeRow& row : health::kCodes) {
+      if (row.finder == health::Finder::kMembers) problems_[row.code] = &family.With({std::string(row.name)});
+    }
   }
 
   void Update(const health::ClusterHealth& health) {
@@ -39,15 +40,15 @@ class HealthMetrics {
     paused_.Set(health.is_paused() ? 1 : 0);
     const health::Report& own = health.local.report;
     conflicts_.Set(std::ssize(own.conflicts));
-    std::vector<int64_t> severities(problems_.size());
+    std::map<health::Code, int64_t> severities;
     for (const health::Problem& problem : health::FindProblems(health)) {
       // Each member exports its own problems if it can, so that an alert names the right instance.
       const bool is_of_another = problem.member != health.local.id && health.Find(problem.member) != nullptr;
       if (is_of_another && problem.code != health::Code::kMemberUnreachable) continue;
-      int64_t& severity = severities[static_cast<size_t>(problem.code)];
+      int64_t& severity = severities[problem.code];
       severity = std::max(severity, static_cast<int64_t>(problem.severity));
     }
-    for (size_t code = 0; code < problems_.size(); ++code) problems_[code]->Set(severities[code]);
+    for (const auto& [code, gauge] : problems_) gauge->Set(severities[code]);
     if (!own.disks.free_bytes) return;
     free_disk_.Set(*own.disks.free_bytes);
     needed_disk_.Set(own.needed_disk_bytes());
@@ -60,7 +61,7 @@ class HealthMetrics {
   metrics::Gauge& conflicts_;
   metrics::Gauge& free_disk_;
   metrics::Gauge& needed_disk_;
-  std::vector<metrics::Gauge*> problems_;  // by health::Code
+  std::map<health::Code, metrics::Gauge*> problems_;
 };
 
 }  // namespace kvorum::maintenance

@@ -243,8 +243,8 @@ std::optional<Step> DecideSuccessorOfShadow(const health::ClusterHealth& health)
   const MemberHealth* best = nullptr;
   std::chrono::nanoseconds least_lag = std::chrono::nanoseconds::max();
   for (const MemberHealth& member : health.members) {
-    if (!member.votes() || member.profile().is_shadow || !member.connected_for || !member.is_healthy() ||
-        !member.progress || member.progress->behind_for >= least_lag)
+    if (!member.votes() || !member.profile().is_fit_to_vote() || !member.connected_for ||
+        !member.is_healthy() || !member.progress || member.progress->behind_for >= least_lag)
       continue;
     best = &member;
     least_lag = member.progress->behind_for;
@@ -302,7 +302,7 @@ Decision DecideMembership(const Situation& situation) {
 
 std::optional<Step> DecideLeader(const Situation& situation) {
   const health::ClusterHealth& health = situation.health;
-  if (health.local.report.profile.is_shadow) return DecideSuccessorOfShadow(health);
+  if (!health.local.report.profile.is_fit_to_vote()) return DecideSuccessorOfShadow(health);
   const uint32_t own = health.local.report.profile.leader_priority;
   const std::chrono::nanoseconds quiet =
       own == 0 ? kArbiterWait : kQuietTime * situation.options.promote_after;

@@ -6,6 +6,7 @@
 
 #include "base/file_state.h"
 #include "base/status.h"
+#include "base/vital_metrics.h"
 #include "consensus/wal/segments.h"
 #include "node/recovery/repair.h"
 #include "operations/bootstrap/set_aside.h"
@@ -24,13 +25,13 @@ FileWatch::FileWatch(const Options& options, const Parts& parts, bootstrap::Layo
       layout_(std::move(layout)),
       on_turn_(std::move(on_turn)),
       awaits_repair_(parts.metrics->NewGauge(
-          "kvorum_server_awaits_repair",
+          metrics::vital::kAwaitsRepair,
           "Whether a data file is corrupt or missing while the member keeps running.")),
-      keeps_files_(parts.metrics->NewGauge("kvorum_server_keeps_mismatched_files",
+      keeps_files_(parts.metrics->NewGauge(metrics::vital::kKeepsFiles,
                                            "Whether the member keeps intact files from before a hash "
                                            "mismatch or a forced start, for an operator.")),
       imported_bytes_(parts.metrics->NewGauge(
-          "kvorum_server_imported_database_bytes",
+          metrics::vital::kImportedBytes,
           "Size of etcd's database file, which the member has imported and no longer needs.")),
       take_turn_(parts.scheduler->Add(Lane::kRepair, std::bind_front(&FileWatch::TakeTurn, this))),
       log_(parts.env, layout_.wal_dir, [this] { return NeededLog(); }),

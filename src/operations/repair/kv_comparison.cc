@@ -52,7 +52,7 @@ void KvComparison::RunOnLeader(maintenance::Scheduler::Done done) {
 
 void KvComparison::Compare(Done done) {
   const auto is_needed = [](const health::MemberHealth& member) {
-    return member.answers && !recovery::TakesPartInComparison(member) && !member.profile().is_shadow;
+    return member.answers && !recovery::TakesPartInComparison(member) && member.profile().is_data_trusted();
   };
   if (parts_.calls == nullptr || std::ranges::none_of(member_.health().Current().members, is_needed))
     return done({});

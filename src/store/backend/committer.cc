@@ -9,6 +9,7 @@
 #include "absl/synchronization/notification.h"
 #include "base/env.h"
 #include "base/status.h"
+#include "base/vital_metrics.h"
 #include "base/yielder.h"
 #include "fmt/format.h"
 #include "store/backend/backend_format.h"
@@ -42,7 +43,7 @@ absl::Status CheckPagesToChange(LmdbEnv& env, const std::vector<std::shared_ptr<
 }  // namespace
 
 Committer::Metrics::Metrics(metrics::Registry& registry)
-    : commit(registry.NewHistogram("etcd_disk_backend_commit_duration_seconds",
+    : commit(registry.NewHistogram(metrics::vital::kCommits,
                                    "The latency distributions of commit called by backend.", 0.001, 2, 14)),
       commit_rebalance(registry.NewHistogram(
           "etcd_debugging_disk_backend_commit_rebalance_duration_seconds",

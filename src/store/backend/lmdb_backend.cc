@@ -8,6 +8,7 @@
 
 #include "base/env.h"
 #include "base/status.h"
+#include "base/vital_metrics.h"
 #include "fmt/format.h"
 #include "store/backend/backend_format.h"
 #include "store/backend/backlog.h"
@@ -140,7 +141,7 @@ class LmdbBackend final : public Backend {
   metrics::Registry own_metrics_;
   const LmdbOptions options_;
   metrics::Gauge& compresses_ = options_.metrics->NewGauge(
-      "kvorum_database_compresses", "1 if values are compressed in the database, else 0.");
+      metrics::vital::kCompresses, "1 if values are compressed in the database, else 0.");
   std::unique_ptr<FileLock> lock_;  // until closed
   Backlog backlog_;
   Committer committer_;

@@ -642,8 +642,8 @@ def test_the_nospace_remedy_works_twice_while_a_member_is_down():
 
 @pytest.mark.part("ci")
 def test_every_code_has_a_row():
-    names = re.search(r"kCodeNames =(.*?);", (HERE.parents[2] / "src/node/health/problem.h").read_text(), re.DOTALL)[1]
-    assert set(re.findall(r'"(.*?)"', names)) == {code for code, *_ in ROWS.values()}
+    names = re.findall(r'X\(k\w+, "(.*?)"', (HERE.parents[2] / "src/node/health/problem.h").read_text())
+    assert set(names) == {code for code, *_ in ROWS.values()}
 
 
 @pytest.mark.parametrize("name", ROWS)

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "base/vital_metrics.h"
+
 namespace kvorum::archive {
 
 using Range = member::ArchiveStatus::Range;
@@ -12,18 +14,17 @@ ArchiveState::ArchiveState(const Clock* clock, metrics::Registry* metrics)
                                     "Number of failed attempts to write to the archive.")) {
   metrics->NewGaugeCallback("kvorum_archive_position", "Index of the last archived Raft log entry.",
                             [this] { return static_cast<double>(position()); });
-  metrics->NewGaugeCallback("kvorum_archive_lag_seconds",
-                            "How long changes have been waiting to be archived.",
+  metrics->NewGaugeCallback(metrics::vital::kArchiveLag, "How long changes have been waiting to be archived.",
                             [this] { return std::chrono::duration<double>(lag()).count(); });
   metrics->NewGaugeCallback(
-      "kvorum_archive_awaits_base_backup",
+      metrics::vital::kAwaitsBaseBackup,
       "Whether the archive counts as failing only because its first base backup is pending.",
       [this] { return status().awaits_base_backup ? 1.0 : 0.0; });
   metrics->NewGaugeCallback(
-      "kvorum_archive_failing",
+      metrics::vital::kArchiveFailing,
       "Whether the archive cannot be read or written, or its newest state cannot be restored.",
       [this] { return status().restorable ? 0.0 : 1.0; });
-  metrics->NewGaugeCallback("kvorum_archive_cut_short",
+  metrics->NewGaugeCallback(metrics::vital::kArchiveCutShort,
                             "Whether the size limit leaves less history than the retention period.",
                             [this] { return is_cut_short_.load() ? 1.0 : 0.0; });
   const auto time = [this](int64_t Range::*field) {
