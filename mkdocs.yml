@@ -41,7 +41,7 @@ nav:
       - Settings: [reference/flags.md, reference/configuration.md, reference/discovery.md]
       - Diagnosis: [reference/messages.md, reference/metrics.md, reference/recovery.md]
       - Tools and APIs: [reference/kvorumctl.md, reference/proxy.md, reference/v2.md]
-      - Compatibility: [reference/etcd-differences.md, reference/limits.md, reference/earlier-releases.md, repository/CHANGELOG.md]
+      - Compatibility: [reference/etcd-differences.md, reference/limits.md, repository/CHANGELOG.md]
   - Internals:
       - Design: [internals/architecture.md, internals/decisions.md, internals/formats.md]
       - Evidence: [internals/reliability.md, internals/benchmarks.md, repository/SECURITY.md]

@@ -91,13 +91,9 @@ tests:
           - { labels: '{alertname="KvorumMajorityLost"}', value: 1 }
           - { labels: '{alertname="KvorumNoLeader"}', value: 1 }
 
-  - name: a voter is not replaced during a forgotten pause, one disk is full and one fills
+  - name: one disk is full and one fills
     interval: 1m
     input_series:
-      - { series: 'kvorum_cluster_voters{job="kvorum", instance="m1"}', values: "3x130" }
-      - { series: 'kvorum_cluster_failure_tolerance{job="kvorum", instance="m1"}', values: "0x130" }
-      - { series: 'kvorum_cluster_failure_tolerance{job="kvorum", instance="m3"}', values: "-1x130" }
-      - { series: 'kvorum_cluster_paused{job="kvorum", instance="m1"}', values: "1x130" }
       - { series: 'up{job="kvorum", instance="m1"}', values: "1x130" }
       - { series: 'up{job="kvorum", instance="m2"}', values: "1x130" }
       - { series: 'up{job="kvorum", instance="m3"}', values: "1x130" }
@@ -110,8 +106,6 @@ tests:
         eval_time: 125m
         exp_samples:
           - { labels: '{alertname="KvorumDiskFills"}', value: 2 }
-          - { labels: '{alertname="KvorumNoFailureTolerated"}', value: 1 }
-          - { labels: '{alertname="KvorumPausedForLong"}', value: 1 }
 
   - name: all that is slow, full or behind
     interval: 1m
@@ -126,19 +120,12 @@ tests:
       - { series: 'etcd_server_proposals_applied_total{job="etcd", instance="m1"}', values: "0+5000x30" }
       - { series: 'etcd_server_proposals_applied_total{job="etcd", instance="m2"}', values: "7x30" }
       - { series: 'etcd_server_proposals_failed_total{job="etcd", instance="m1"}', values: "0+600x30" }
-      - { series: 'kvorum_requests_refused_total{job="etcd", instance="m1"}', values: "0+60x30" }
       - { series: 'etcd_mvcc_db_total_size_in_bytes{job="etcd", instance="m1"}', values: "1.9e9x30" }
       - { series: 'etcd_server_quota_backend_bytes{job="etcd", instance="m1"}', values: "2e9x30" }
       - { series: 'etcd_debugging_server_alarms{job="etcd", instance="m1", alarm_type="NOSPACE"}', values: "1x30" }
       - { series: 'etcd_debugging_server_alarms{job="etcd", instance="m2", alarm_type="NOSPACE"}', values: "1x30" }
       - { series: 'process_open_fds{job="etcd", instance="m1"}', values: "900x30" }
       - { series: 'process_max_fds{job="etcd", instance="m1"}', values: "1000x30" }
-      - { series: 'kvorum_archive_lag_seconds{job="etcd", instance="m1"}', values: "0+60x30" }
-      - { series: 'kvorum_archive_failing{job="etcd", instance="m1"}', values: "1x30" }
-      - { series: 'kvorum_certificate_expiry_timestamp_seconds{job="etcd", instance="m1", certificate="peer"}', values: "900000x30" }
-      - { series: 'kvorum_certificate_expiry_timestamp_seconds{job="etcd", instance="m1", certificate="peer-ca"}', values: "9000000x30" }
-      - { series: 'kvorum_server_stalled{job="etcd", instance="m1"}', values: "1x30" }
-      - { series: 'kvorum_history_conflicts{job="etcd", instance="m1"}', values: "1x30" }
       - { series: 'kvorum_server_repairs_total{job="etcd", instance="m1"}', values: "1x30" }
       - { series: 'kvorum_server_last_repair_timestamp_seconds{job="etcd", instance="m1"}', values: "60x30" }
     promql_expr_test:
@@ -146,20 +133,14 @@ tests:
         eval_time: 25m
         exp_samples:
           - { labels: '{alertname="KvorumAlarm"}', value: 1 }
-          - { labels: '{alertname="KvorumArchiveBehind"}', value: 1 }
-          - { labels: '{alertname="KvorumArchiveFailing"}', value: 1 }
-          - { labels: '{alertname="KvorumCertificateExpires"}', value: 1 }
           - { labels: '{alertname="KvorumDataDamaged"}', value: 1 }
           - { labels: '{alertname="KvorumDatabaseAlmostFull"}', value: 1 }
           - { labels: '{alertname="KvorumDiskSlow"}', value: 1 }
           - { labels: '{alertname="KvorumFileDescriptorsAlmostUsed"}', value: 1 }
-          - { labels: '{alertname="KvorumHistoryConflict"}', value: 1 }
           - { labels: '{alertname="KvorumLeaderChangesOften"}', value: 1 }
           - { labels: '{alertname="KvorumMemberBehind"}', value: 1 }
-          - { labels: '{alertname="KvorumMemberStalled"}', value: 1 }
           - { labels: '{alertname="KvorumNetworkSlow"}', value: 1 }
           - { labels: '{alertname="KvorumProposalsFail"}', value: 1 }
-          - { labels: '{alertname="KvorumRequestsRefused"}', value: 1 }
     alert_rule_test:
       - alertname: KvorumDatabaseAlmostFull
         eval_time: 25m

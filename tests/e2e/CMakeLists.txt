@@ -33,10 +33,8 @@ add_dependencies(interop_test kvorum kvorumutl)
 kvorum_cluster_tests(discovery discovery_test.py PART features)
 kvorum_cluster_tests(cluster cluster_test.py SANITIZED BUSY come_and_go)
 if(KVORUM_HAS_UNSANITIZED_TESTS)
-  foreach(release 0.1 0.2 0.3 0.4 1.0.0-rc.1 1.0.0 1.1.0)
-    kvorum_add_test(kvorum_release_${release} COMMAND python3 -B ${CMAKE_SOURCE_DIR}/tests/support/kvorum_release.py ${release}
-                    PROVIDES kvorum_release_${release} PART releases ALONE TIMEOUT 1800)
-  endforeach()
+  kvorum_add_test(kvorum_release_1.1.0 COMMAND python3 -B ${CMAKE_SOURCE_DIR}/tests/support/kvorum_release.py 1.1.0
+                  PROVIDES kvorum_release_1.1.0 PART releases ALONE TIMEOUT 1800)
 endif()
 kvorum_cluster_tests(v2_access v2_access_test.py BUSY enabled_auth_lets)
 

@@ -12,9 +12,9 @@ import references
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 INSTALLED = "share/doc/kvorum/manual/"
 
-# What released programs and alert rules send operators to. These lists only grow.
+# What the programs and alert rules of 1.1.0 and later send operators to.
 RELEASED_HEADINGS = ("Disaster recovery", "Resolve a split brain", "Migration", "Repair", "Sizing and overload",
-                     "Recover from a lost majority", "When it needs you", "With the Debian package")
+                     "With the Debian package")
 RELEASED_ANCHORS = ("a-certificate-expires", "a-member-does-not-answer", "a-member-falls-behind", "a-members-data-is-damaged-or-lost",
                     "an-alarm-is-raised", "database-space-exceeded", "errors-that-clients-get", "history-conflict", "problem-codes",
                     "the-archive-is-behind", "the-cluster-is-paused", "the-disk-fills", "the-leader-changes-often",

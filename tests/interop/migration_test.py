@@ -10,7 +10,6 @@ import subprocess
 from pathlib import Path
 
 import go_client
-import kvorum_release
 import pytest
 from calls import call, fields, grpc, login, secure
 from methods import ENDLESS, METHODS, QUEUE
@@ -233,13 +232,3 @@ def check_tokens(members, flags_of_kvorum, tokens):
 @pytest.mark.parametrize(("release", "tokens"), [cell(release, tokens) for release in RELEASES for tokens in ("simple", "jwt")])
 def test_tokens_are_valid_on_all_members(new_cluster, release, tokens):
     check_tokens(new_cluster(["etcd", "kvorum", "kvorum"]), [] if release == "3.7" else [f"--cluster-version-limit={release}"], tokens)
-
-
-@pytest.mark.part("releases")
-@pytest.mark.time_limit(1800)
-@pytest.mark.parametrize("tokens", ["simple", "jwt"], ids="tokens_of_1.0.0_{}".format)
-def test_tokens_are_valid_during_an_upgrade_after_a_migration(new_cluster, tokens):
-    """The cluster version is still 3.4, but the members of 1.0.0 know only the newer form of tokens."""
-    members = new_cluster(["kvorum"] * 3)
-    members.members[0].program = kvorum_release.program("1.0.0")
-    check_tokens(members, ["--cluster-version-limit=3.4"], tokens)

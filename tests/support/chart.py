@@ -121,8 +121,8 @@ class Release:
                     connection.sock.settimeout(cluster.PATIENCE / 6)
                     connection.request("GET", "/metrics")
                     values = {key: float(value) for key, value in re.findall(r"^(\w+) (\S+)$", connection.getresponse().read().decode(), re.MULTILINE)}
-                if "etcd_server_is_learner" in values:  # defaults for release 0.2, which is only tested with three members
-                    found[name] = {"kvorum_cluster_voters": 3, "kvorum_cluster_failure_tolerance": values["etcd_server_has_leader"]} | values
+                if "etcd_server_is_learner" in values:
+                    found[name] = values
         return found
 
     def settles(self):

@@ -11,12 +11,11 @@ import shutil
 import subprocess
 import sys
 
-COMMITS = {"0.1": "eb7a725", "0.2": "49bd350", "0.3": "1b16e33", "0.4": "2d48838", "1.0.0-rc.1": "4aa2812e", "1.0.0": "1711722f",
-           "1.1.0": "d7bf1ae7"}
+COMMITS = {"1.1.0": "d7bf1ae7"}
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 
 
-def program(version: str = "0.1", name: str = "kvorum") -> str:
+def program(version: str = "1.1.0", name: str = "kvorum") -> str:
     """The path of the server, or of another program. Errors: RuntimeError if the build fails."""
     cache = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache")
     folder = cache / "kvorum" / f"kvorum-{COMMITS[version]}"

@@ -289,7 +289,7 @@ absl::StatusOr<RollbackResult> Rollback(Client& client, const KeyRange& keys, in
     return bytes <= kMaxReadAheadBytes
                ? absl::OkStatus()
                : absl::ResourceExhaustedError(
-                     "members that run etcd or an earlier release cannot postpone compaction, and these "
+                     "members that run etcd cannot postpone compaction, and these "
                      "changes exceed 512 MiB; nothing was changed. Roll back smaller prefixes");
   };
   KVORUM_ASSIGN_OR_RETURN(result.as_of, ForEachDifference(impl, keys, revision, options.as_of, take));

@@ -89,7 +89,7 @@ kvorumpb::HoldResponse TermsOfHold(member::Member& member) {
   kvorumpb::HoldResponse response;
   bool do_all_stretch = true;
   for (const health::MemberHealth& peer : member.health().Current().members) {
-    if (peer.profile().is_after_0_2 || !(peer.answers || peer.is_healthy())) continue;
+    if (peer.profile().is_reported || !(peer.answers || peer.is_healthy())) continue;
     if (peer.votes()) response.set_may_be_ignored(true);
     do_all_stretch = do_all_stretch && peer.profile().maintains_space;
   }

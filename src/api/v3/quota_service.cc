@@ -26,8 +26,7 @@ namespace {
 std::string WhyNotEnforced(const health::ClusterHealth& health) {
   const health::MemberHealth* const old = health::FindMemberWithoutPrefixQuotas(health);
   if (old == nullptr) return "";
-  return ToUtf8(fmt::format("{} runs etcd or Kvorum 1.0.0 or earlier, and does not enforce prefix quotas",
-                            old->label()));
+  return ToUtf8(fmt::format("{} runs etcd, and does not enforce prefix quotas", old->label()));
 }
 
 /// A rule without limits stands for a deletion.

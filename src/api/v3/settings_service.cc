@@ -26,7 +26,7 @@ std::string WhyReadOnly(const ClusterHealth& health) {
   const MemberHealth* const old = health::FindMemberWithoutSettings(health);
   if (old == nullptr) return "";
   return fmt::format(
-      "{} runs etcd or Kvorum 0.3 or earlier, or has not reported yet. Until all members follow "
+      "{} runs etcd, or has not reported yet. Until all members follow "
       "the settings, change them with flags",
       old->label());
 }

@@ -3,7 +3,6 @@
 #include <ostream>
 
 #include "absl/strings/str_replace.h"
-#include "base/shell_word.h"
 #include "cmd/cli/exit.h"
 #include "cmd/cli/readable.h"
 #include "cmd/cli/shell_line.h"
@@ -68,11 +67,11 @@ absl::StatusOr<std::string> CompletionScript(std::string_view program, std::stri
 
 void AnswerCompletion(std::span<const std::string> arguments, FindCandidates find, std::ostream& out) {
   const bool is_bash = arguments.size() == 3 && arguments[0] == "@bash";
-  const bool shell_quotes = !arguments.empty() && arguments[0] == "@words";
+  if (!is_bash && (arguments.empty() || arguments[0] != "@words")) return;
   const ShellLine line(is_bash ? arguments[1] : "");
   const std::string piece = is_bash ? arguments[2] : "";
   if (is_bash) arguments = line.words();
-  std::vector<std::string> before(arguments.begin() + (is_bash || shell_quotes ? 1 : 0), arguments.end());
+  std::vector<std::string> before(arguments.begin() + 1, arguments.end());
   std::string typed;
   if (!before.empty()) {
     typed = std::move(before.back());
@@ -82,7 +81,7 @@ void AnswerCompletion(std::span<const std::string> arguments, FindCandidates fin
     if (!candidate.starts_with(typed) || ReadableKey(candidate) != candidate) continue;
     if (is_bash) {
       out << piece << line.Continue(std::string_view(candidate).substr(typed.size())) << '\n';
-    } else if (shell_quotes || IsPlainWord(candidate)) {  // the scripts of earlier releases do not quote
+    } else {
       out << candidate << '\n';
     }
   }

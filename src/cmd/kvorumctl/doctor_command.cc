@@ -61,7 +61,7 @@ void NoteUnmeasuredDisks(const health::ClusterHealth& health, std::vector<Proble
        "Run `kvorumctl doctor` again after five writes."});
 }
 
-/// etcd has no cluster view, and the view of releases up to 0.3 omits which member raised an alarm.
+/// etcd has no cluster view, which would include the alarms.
 absl::Status ReadAlarms(cli::Connection& connection, health::ClusterHealth& health) {
   KVORUM_ASSIGN_OR_RETURN(const auto raised, connection.ListAlarms());
   health.alarms.clear();

@@ -63,10 +63,9 @@ absl::Status Du(Session& session) {
   if (!session.words().empty()) request.set_prefix(session.words().front());
   request.set_depth(depth == 0 ? INT64_MAX : depth);
   const absl::StatusOr<Usage> usage = MeasureUsage(*connection, request);
-  if (absl::IsUnimplemented(usage.status()) || (usage.ok() && !usage->has_history)) {
-    return cli::ExitWith(
-        cli::kExitError,
-        "this endpoint cannot measure history: use a member that runs a newer Kvorum than 1.0.0");
+  if (absl::IsUnimplemented(usage.status())) {
+    return cli::ExitWith(cli::kExitError,
+                         "this endpoint cannot measure history: use a member that runs Kvorum");
   }
   if (!usage.ok()) return connection->Explain(usage.status());
   session.json() ? PrintJson(session, *usage) : PrintText(session, *usage);

@@ -46,7 +46,7 @@ struct History {
 /// The cluster as seen from here, for members that run etcd.
 health::ClusterHealth HealthOf(const std::vector<MemberProbe>& probes);
 
-/// Adds to the view what etcd and releases up to 0.3 do not report to their peers, and the newest
+/// Adds to the view what etcd does not report to its peers, and the newest
 /// measurements.
 void AddUnreported(health::ClusterHealth& health, const std::vector<MemberProbe>& probes);
 

@@ -42,8 +42,7 @@ enum class PodState : uint8_t {
   kNotVoting,  ///< the member is a learner, or is not running
   kUnresponsive,
   kWithoutQuorum,  ///< a voter that sees no working cluster
-  kSpare,          ///< the cluster keeps quorum without this voter, or is too small to tolerate any failure
-  kNeeded,         ///< quorum depends on this voter
+  kWithQuorum,     ///< or the cluster is too small to tolerate any failure
 };
 
 /// Does not log in, because a pod's copy of root's password is stale while the password is being changed.
@@ -54,8 +53,8 @@ PodState ReadPodState(const std::string& host) {
   if (!metrics.ok() || !metrics->Has("etcd_server_is_learner") || metrics->Sum("etcd_server_is_learner") != 0)
     return PodState::kNotVoting;
   const double tolerance = metrics->Sum("kvorum_cluster_failure_tolerance");
-  if (metrics->Sum("kvorum_cluster_voters") < kMinVotersWithSpare || tolerance > 0) return PodState::kSpare;
-  return tolerance < 0 ? PodState::kWithoutQuorum : PodState::kNeeded;
+  const bool is_small = metrics->Sum("kvorum_cluster_voters") < kMinVotersWithSpare;
+  return is_small || tolerance >= 0 ? PodState::kWithQuorum : PodState::kWithoutQuorum;
 }
 
 /// Asks this pod's member, which agrees on the turn with the other members (peer/stop_turn.h).
@@ -85,7 +84,7 @@ absl::Status AwaitStop(Session& session) {
   for (; SystemClock().Now() - begin < *limit;
        cli::Pause(kPollInterval + std::chrono::milliseconds(jitter.Below(1000)))) {
     const PodState own = ReadPodState(kOwnHost);
-    if (own == PodState::kSpare || own == PodState::kNeeded) last_quorum = SystemClock().Now();
+    if (own == PodState::kWithQuorum) last_quorum = SystemClock().Now();
     // The DNS name disappears when the release is uninstalled.
     const bool is_uninstalled = absl::IsNotFound(http::LookupHost(service).status());
     if (own != PodState::kNotVoting && !is_uninstalled &&
@@ -99,35 +98,6 @@ absl::Status AwaitStop(Session& session) {
   }
   return cli::ExitWith(cli::kExitError, "stopping this member would still cause quorum loss",
                        std::string(turn.message()));
-}
-
-absl::Status CheckRollback(Session& session) {
-  const std::vector<std::string>& pods = session.words();
-  if (pods.empty())
-    return BadArguments(
-        "pod check-rollback takes the last pod that stays, followed by the pods that the rollback removes");
-  const auto refuse = [](const std::string& why, std::string_view advice) {
-    return cli::ExitWith(
-        cli::kExitError, why,
-        fmt::format("Nothing was changed, but Helm now marks the release as pending. To clear that, run "
-                    "`helm rollback --no-hooks` to the revision that `helm history` shows as deployed. {}",
-                    advice));
-  };
-  for (size_t i = 1; i < pods.size(); ++i) {
-    // Learners count too, because they may be promoted before they are stopped.
-    const absl::Status answer =
-        cli::CallHttp(chart::SettingsForPod("http", pods[i], chart::kPodMetricsPort), "GET", "/livez")
-            .status();
-    if (!answer.ok() && !absl::IsDeadlineExceeded(answer)) continue;
-    return refuse(fmt::format("the rollback would remove the running member {}", pods[i]),
-                  "Then scale down with `helm upgrade`.");
-  }
-  if (ReadPodState(pods[0]) == PodState::kNeeded) {
-    return refuse(fmt::format("the rollback would stop {} first, and cause quorum loss", pods[0]),
-                  "Then fix the pod that is not ready.");
-  }
-  session.PrintResult("No reachable pod blocks the rollback", cli::JsonObject().Add("may_roll_back", true));
-  return absl::OkStatus();
 }
 
 /// A rolling update waits for each new pod to become ready, and a new cluster needs all pods. Corrected
@@ -163,7 +133,7 @@ absl::Status RecordBootstrap(Session& session) {
                             CallKubernetes("GET", "apis/apps/v1", "statefulsets/" + session.words()[0]));
     // Kubernetes leaves a count of 0 out.
     if (!TextAt(group, "/status/readyReplicas").empty()) break;
-    // Ends with an error at the first missing pod. The chart of 0.3 lacks the permissions for this step.
+    // Ends with an error at the first missing pod.
     if (TextAt(group, "/status/updatedReplicas") != TextAt(group, "/status/replicas"))
       ReplaceOutdatedPods(session, group).IgnoreError();
   }
@@ -226,14 +196,6 @@ std::vector<Command> PodCommands() {
            .flags = {{"within", "5m", "Fail after this duration"}},
            .output = Output::kText,
            .run = &AwaitStop},
-          {.name = "pod check-rollback",
-           .usage = "HOST [HOST...]",
-           .summary = "For the Helm chart of 0.3: fails if quorum depends on the first HOST, or if another "
-                      "HOST is running",
-           .example = "pod check-rollback kvorum-2.kvorum-members kvorum-3.kvorum-members",
-           .group = Group::kHidden,
-           .output = Output::kText,
-           .run = &CheckRollback},
           {.name = "pod note-founding",
            .usage = "STATEFULSET CONFIGMAP",
            .summary =

@@ -84,9 +84,7 @@ absl::Status CallQuotas(Session& session, const kvorumpb::QuotasRequest& request
   const auto response = connection->CallRaw<kvorumpb::QuotasResponse>(
       "/kvorumpb.Console/Quotas", request, request.remove() ? client::Retry::kNo : client::Retry::kYes);
   if (absl::IsUnimplemented(response.status())) {
-    return cli::ExitWith(
-        cli::kExitError,
-        "the member that answered runs etcd or Kvorum 1.0.0 or earlier, which have no prefix quotas");
+    return cli::ExitWith(cli::kExitError, "the member that answered runs etcd, which has no prefix quotas");
   }
   if (!response.ok()) return connection->Explain(response.status());
   if (request.remove()) {

@@ -72,9 +72,7 @@ absl::Status Settings(Session& session) {
   const auto response = connection->CallRaw<kvorumpb::SettingsResponse>("/kvorumpb.Console/Settings", request,
                                                                         client::Retry::kYes);
   if (absl::IsUnimplemented(response.status()))
-    return cli::ExitWith(
-        cli::kExitError,
-        "the member that answered runs etcd or Kvorum 0.3 or earlier, which have only flags");
+    return cli::ExitWith(cli::kExitError, "the member that answered runs etcd, which has only flags");
   if (!response.ok()) return connection->Explain(response.status());
   session.PrintResult(TableOf(*response), JsonOf(*response));
   return absl::OkStatus();

@@ -169,9 +169,8 @@ void ExamineSpace(cli::Connection& connection, const health::ClusterHealth& heal
          .what = "the keys that you may read take little of the database",
          .remedy = "Run the command as a user with the root role, to see what fills the database."});
   }
-  const absl::Status status = usage.ok() && usage->has_history
-                                  ? NameCauses(connection, *usage, sees_all_keys, problems)
-                                  : usage.status();
+  const absl::Status status =
+      usage.ok() ? NameCauses(connection, *usage, sees_all_keys, problems) : usage.status();
   if (status.ok() || absl::IsUnimplemented(status)) return;
   problems.push_back(
       {.code = Code::kNotChecked,

@@ -44,7 +44,6 @@ absl::StatusOr<Usage> MeasureUsage(cli::Connection& connection, UsageRequest req
     KVORUM_ASSIGN_OR_RETURN(const auto page, connection.CallRaw<kvorumpb::UsageResponse>(
                                                  "/kvorumpb.Console/Usage", request, client::Retry::kYes));
     AddTo(usage.total, page);
-    usage.has_history = usage.has_history && page.has_history();
     for (const PrefixUsage& child : page.prefixes()) {
       if (last && last->name() == child.name()) {
         AddTo(*last, child);

@@ -13,7 +13,6 @@ namespace kvorum::ctl {
 struct Usage {
   kvorumpb::PrefixUsage total;
   std::vector<kvorumpb::PrefixUsage> largest;  ///< at most 100 children, the largest first
-  bool has_history = true;                     ///< false from releases up to 1.0.0, and without a depth
 };
 
 /// Requests all pages and adds them up, in bounded memory. Errors: those of Connection::CallRaw;

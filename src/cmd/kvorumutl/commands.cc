@@ -391,16 +391,11 @@ int MigrateCommand(const Arguments& arguments, const Context& with) {
   options.wal_dir = arguments.Text("wal-dir");
   options.force = arguments.IsOn("force");
   options.if_needed = arguments.IsOn("if-needed");
-  const bool is_kvorum =
-      absl::EqualsIgnoreCase(release, "kvorum-0.3") || absl::EqualsIgnoreCase(release, "kvorum-0.2");
-  if (!is_kvorum) {
-    const absl::StatusOr<bootstrap::Release> target = bootstrap::ReleaseFrom(release);
-    if (!target.ok()) return Fail(with, target.status(), cli::kExitBadArguments);
-    options.target = *target;
-  }
-  const auto migrate = is_kvorum ? &bootstrap::DecompressWal : &bootstrap::Migrate;
+  const absl::StatusOr<bootstrap::Release> target = bootstrap::ReleaseFrom(release);
+  if (!target.ok()) return Fail(with, target.status(), cli::kExitBadArguments);
+  options.target = *target;
   const FileOwner owner(options.data_dir, with.logger);
-  return WhenFree(arguments, with, [&] { return migrate(options, with.env, with.logger); });
+  return WhenFree(arguments, with, [&] { return bootstrap::Migrate(options, with.env, with.logger); });
 }
 
 int SetupCommand(const Arguments& arguments, const Context& with) {
@@ -541,13 +536,13 @@ const std::vector<Command>& Commands() {
        cli::GlobalFlags(),
        &SnapshotSaveCommand},
       {{"migrate"},
-       "--data-dir {dir} --to {etcd-X.Y|kvorum-0.3}",
+       "--data-dir {dir} --to {etcd-X.Y}",
        "Converts the data directory of a stopped Kvorum member, so that the given release can start "
        "from it",
        OfEtcdutl(
            {{"data-dir", "", "Path to the data directory"},
             kWalDir,
-            {"to", "", "Target release: etcd-3.4 to etcd-3.7, or kvorum-0.3"},
+            {"to", "", "Target release: etcd-3.4 to etcd-3.7"},
             {"target-version", "", "Same as --to, in etcdutl's format, such as 3.6"},
             {"if-needed", "false", "Succeed without changes if etcd was the last to use the data directory",
              true},

@@ -35,7 +35,7 @@ bool MemberHealth::IsPartitionedFrom(const MemberHealth& other) const {
     return member.report && std::ranges::count(member.report->unreached, target) > 0;
   };
   const auto cannot_report = [](const MemberHealth& member) {
-    return member.is_healthy() && !(member.report && member.profile().is_after_0_2);
+    return member.is_healthy() && !(member.report && member.profile().is_reported);
   };
   if (misses(*this, other.id)) return misses(other, id) || cannot_report(other);
   return misses(other, id) && cannot_report(*this);

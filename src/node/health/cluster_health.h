@@ -38,7 +38,7 @@ struct MemberHealth : cluster::Member {
   std::string error;        ///< why there is no report
   bool is_waiting = false;  ///< a process responds at the member's address, but does not serve yet
   std::optional<Profile> last_profile;
-  /// Replication progress as the leader reports it. Leaders that run etcd or an earlier release report none.
+  /// Replication progress as the leader reports it. Leaders that run etcd report none.
   std::optional<Progress> progress;
   /// Only for a member that runs etcd, once the observer has tried to read its metrics.
   std::optional<EtcdFacts> etcd;

@@ -199,8 +199,8 @@ TEST(Verdicts, OfEachProtocol) {
 TEST(ClusterHealth, FollowersThatCannotReachEachOtherNeedTheirLeader) {
   ClusterHealth health = ClusterFromLetters("VVV");
   health.members[1].report->unreached = {MemberId(3)};
-  EXPECT_FALSE(health.MayStop(health.members[0])) << "an earlier release does not tell";
-  health.members[2].report->profile.is_after_0_2 = true;
+  EXPECT_FALSE(health.MayStop(health.members[0])) << "a member without a profile does not tell";
+  health.members[2].report->profile.is_reported = true;
   EXPECT_TRUE(health.MayStop(health.members[0])) << "one side's word may be old";
   health.members[2].report->unreached = {MemberId(2)};
   EXPECT_FALSE(health.MayStop(health.members[0]));

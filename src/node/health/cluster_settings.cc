@@ -14,10 +14,6 @@ using settings::DescriptorOf;
 using settings::Origin;
 using settings::Settings;
 
-bool IsNewerThan1Point0(std::string_view release) {
-  return !release.empty() && !release.starts_with("0.") && !release.starts_with("1.0.");
-}
-
 bool IsFresh(const MemberHealth& member) { return member.answers && !member.is_outdated; }
 
 /// The leader may admit a member long before that member starts.
@@ -35,7 +31,7 @@ settings::Flags OwnFlags(const ClusterHealth& health) {
       .quota_bytes = own.quota_bytes, .retention = own.retention, .auto_maintenance = own.maintains_space};
 }
 
-/// A flag that etcd or an early release does not report is assumed to equal the observer's.
+/// A flag that etcd does not report is assumed to equal the observer's.
 settings::Flags ReportedFlags(const ClusterHealth& health, const MemberHealth& member) {
   settings::Flags flags;
   if (member.versions) flags.peer_encryption = member.versions->abilities.contains(cluster::kPeerEncryption);
@@ -45,14 +41,12 @@ settings::Flags ReportedFlags(const ClusterHealth& health, const MemberHealth& m
   const Profile& profile = member.profile();
   const settings::Flags own = OwnFlags(health);
   flags.auto_maintenance = profile.maintains_space;
-  flags.voters = profile.has_explicit_voters() ? profile.voters : 0;
-  const bool lacks_retention =
-      !profile.is_after_0_2 || (profile.retention == settings::kUnknownRetention && own.retention != 0);
-  flags.retention = lacks_retention ? own.retention : profile.retention;
+  flags.voters = profile.are_voters_given ? profile.voters : 0;
+  flags.retention = profile.is_reported ? profile.retention : own.retention;
   if (profile.quota_bytes != 0) {
     flags.quota_bytes = profile.quota_bytes;
   } else if (member.report && member.report->quota_bytes != 0) {
-    // Releases up to 0.3 report only the quota that they enforce, which is their flag.
+    // etcd's status has only the quota that the member enforces, which is its flag.
     flags.quota_bytes = std::max(member.report->quota_bytes, settings::kUnlimited);
   } else {
     flags.quota_bytes = own.quota_bytes;
@@ -209,12 +203,7 @@ const MemberHealth* FindMemberWithoutSettings(const ClusterHealth& health) {
 
 const MemberHealth* FindMemberWithoutPrefixQuotas(const ClusterHealth& health) {
   const auto found = std::ranges::find_if(health.members, [](const MemberHealth& member) {
-    // A member that waits for its repair reports only its flags.
-    if (member.is_waiting) return false;
-    // A member of 1.0.0 drops the profile's field when relaying a report, but keeps the version.
-    if (member.versions && IsNewerThan1Point0(member.versions->kvorum)) return false;
-    if (member.report || member.last_profile) return !member.profile().enforces_prefix_quotas;
-    return member.versions && member.versions->kvorum.empty();
+    return !member.is_waiting && member.versions && member.versions->kvorum.empty();
   });
   return found == health.members.end() ? nullptr : &*found;
 }

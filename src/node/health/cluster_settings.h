@@ -47,10 +47,10 @@ settings::Settings Reconcile(const ClusterHealth& health);
 /// Null while the outcome depends on members that have not reported.
 std::optional<int64_t> SettingInForce(const ClusterHealth& health, std::string_view name);
 
-/// A member that runs etcd or a release up to 0.3, or may do so. Null if all members follow the settings.
+/// A member that runs etcd, or may do so. Null if all members follow the settings.
 const MemberHealth* FindMemberWithoutSettings(const ClusterHealth& health);
 
-/// A member that is known to run etcd or a release up to 1.0.0, or null.
+/// A member that is known to run etcd, or null.
 const MemberHealth* FindMemberWithoutPrefixQuotas(const ClusterHealth& health);
 
 /// Whether `member` is defragmented automatically: by the setting, or in a mixed cluster by its own flag.

@@ -19,7 +19,9 @@ ClusterHealth WithFlags(std::string_view letters, std::string_view digits) {
     MemberHealth& member = health.members[i];
     member.client_urls = {"http://" + member.name};
     const auto flag = static_cast<uint32_t>(digits[i] - '0');
-    if (member.report) member.report->profile = {.voters = flag, .quota_bytes = flag, .is_after_0_2 = true};
+    if (member.report)
+      member.report->profile = {
+          .voters = flag, .are_voters_given = flag != 3, .quota_bytes = flag, .is_reported = true};
     if (flag != 0) continue;
     member.report.reset();
     member.versions->kvorum.clear();

@@ -40,7 +40,7 @@ ClusterHealth HealthPoller::Current() const {
   absl::MutexLock lock(&mutex_);
   AddAnswers(health);
   AddProgress(health);
-  own.profile.is_after_0_2 = true;
+  own.profile.is_reported = true;
   for (const MemberHealth& other : health.members) {
     if (!other.answers && !other.is_outdated && !other.connected_for) own.unreached.push_back(other.id);
   }

@@ -141,8 +141,8 @@ class ClusterProblems {
         old != nullptr && !is_for_autopilot && in_force != nullptr && in_force->is_by_command &&
         in_force->number != in_force->flag && !in_force->is_from_etcd) {
       Add(Code::kFlagDiffers, Severity::kWarning,
-          fmt::format("{} is {} by command, but {} runs etcd or an earlier release, and follows its own flag",
-                      name, settings::Format(name, in_force->number), LabelIn(health_, *old)),
+          fmt::format("{} is {} by command, but {} runs etcd, and follows its own flag", name,
+                      settings::Format(name, in_force->number), LabelIn(health_, *old)),
           fmt::format("Upgrade that member, or restart the members with this value for {}.",
                       SettingFor(health_, name)),
           old->id);
@@ -253,7 +253,7 @@ class ClusterProblems {
     }
     if (const MemberHealth* const old = FindMemberWithoutPrefixQuotas(health_); has_rules && old != nullptr) {
       Add(Code::kFlagDiffers, Severity::kWarning,
-          fmt::format("the cluster has prefix quotas, but {} runs etcd or an earlier release, and lets its "
+          fmt::format("the cluster has prefix quotas, but {} runs etcd, and lets its "
                       "clients exceed them",
                       LabelIn(health_, *old)),
           "Upgrade that member, or remove the quotas with `kvorumctl quota delete`.", old->id);

@@ -30,7 +30,7 @@ ClusterHealth HealthyCluster(std::string_view letters) {
     report.id = member.id;
     report.log.emplace();
     report.quota_bytes = kQuotaBytes;
-    report.profile = {.voters = 3, .maintains_space = true, .quota_bytes = kQuotaBytes, .is_after_0_2 = true};
+    report.profile = {.voters = 3, .maintains_space = true, .quota_bytes = kQuotaBytes, .is_reported = true};
     report.disks = {.free_bytes = 9 * kQuotaBytes, .wal_free_bytes = 200, .wal_growth_bytes = 100};
     report.vitals = {.mean_sync = 0.002,
                      .open_files = 10,
@@ -203,16 +203,9 @@ std::vector<Row> RowsOfMember() {
       {"VVV", [](auto&, auto& m2) { m2.vitals->fullest_prefix_percent = 79; }, {}},
       {"VVV", [](auto&, auto& m2) { m2.vitals->fullest_prefix_percent = 80; }, {"warning prefix-full 0"}},
       {"VVV",
-       [](auto& all, auto& m2) {
-         for (MemberHealth& member : all.members) member.report->profile.enforces_prefix_quotas = true;
-         all.members[0].report->vitals->prefix_quota_rules = 1;
-         m2.profile.enforces_prefix_quotas = false;
-       },
-       {"warning flag-differs 2"}},
-      {"VVV",
        [](auto& all, auto&) {
-         all.members[0].versions->kvorum = "1.1.0";
          all.members[0].report->vitals->prefix_quota_rules = 1;
+         all.members[1].versions->kvorum = "";
        },
        {"warning flag-differs 2", "note mixed-versions 0"}},
   };

@@ -81,7 +81,7 @@ struct LogReach {
   /// the old log cannot be read.
   bool is_waiting = false;
   bool is_refilling = false;  ///< the member lost its log and has not yet received as much again
-  /// No later entry of the log changes the membership. 0 from releases up to 0.4.
+  /// No later entry of the log changes the membership.
   uint64_t membership_index = 0;
 };
 
@@ -96,14 +96,11 @@ struct Profile {
   static constexpr uint32_t kDefaultVoters = 3;
   bool maintains_space = false;
   bool are_voters_given = false;
-  int64_t retention = 0;    ///< --auto-compaction-retention, as settings::kRetention
-  int64_t quota_bytes = 0;  ///< --quota-backend-bytes; 0 from releases up to 0.3, which ignore the settings
-  /// Releases up to 0.2 report neither `retention` nor Report::unreached, and their compaction ignores
-  /// history holds.
-  bool is_after_0_2 = false;
+  int64_t retention = 0;                    ///< --auto-compaction-retention, as settings::kRetention
+  int64_t quota_bytes = 0;                  ///< --quota-backend-bytes
+  bool is_reported = false;                 ///< by a running Kvorum member; false for etcd
   std::vector<std::string> absent_flags{};  ///< the settings whose value here is only the default
   std::string config_file{};                ///< if set, the member ignores flags
-  bool enforces_prefix_quotas = false;      ///< false from releases up to 1.0.0
   /// For people: the settings that the member was given but ignores, such as unknown keys.
   std::vector<std::string> ignored_settings{};
   bool is_shadow = false;       ///< implies `is_replica`, so that no release promotes the member
@@ -118,9 +115,6 @@ struct Profile {
   bool is_fit_to_vote() const { return !is_shadow; }
   /// The member's flags, quota and release should match those of the other members.
   bool shares_settings() const { return !is_shadow; }
-
-  /// Whether --voters was set. Release 0.2 does not report that, so any non-default value counts as set.
-  bool has_explicit_voters() const { return are_voters_given || voters != kDefaultVoters; }
 };
 
 /// A member's replication progress, as the leader sees it.
@@ -157,7 +151,6 @@ struct Report {
   int64_t database_bytes_in_use = 0;
   int64_t quota_bytes = 0;  ///< the quota that the member enforces
   WallTime started{};
-  /// Earlier releases report neither this field nor the following ones.
   std::optional<LogReach> log;
   Stall stall;
   Repair repair;

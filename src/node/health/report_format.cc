@@ -178,8 +178,7 @@ EtcdFacts Decode(const kvorumpb::EtcdFacts& encoded) {
 }
 
 void AddReport(const kvorumpb::MemberReport& encoded, MemberHealth& member) {
-  // Release 0.1 does not set `answers`.
-  member.answers = encoded.answers() || encoded.error().empty();
+  member.answers = encoded.answers();
   member.error = encoded.error();
   member.is_waiting = encoded.is_waiting();
   if (encoded.error().empty()) member.report = DecodeReport(encoded);
@@ -229,13 +228,12 @@ kvorumpb::Profile EncodeProfile(const Profile& profile) {
   encoded.set_voters(profile.voters);
   encoded.set_maintains_space(profile.maintains_space);
   encoded.set_are_voters_given(profile.are_voters_given);
-  encoded.set_has_retention(profile.retention != 0);
   encoded.set_retention(profile.retention);
   encoded.set_quota_bytes(profile.quota_bytes);
-  encoded.set_is_after_0_2(profile.is_after_0_2);
+  encoded.set_is_after_0_2(profile.is_reported);
+  encoded.set_enforces_prefix_quotas(profile.is_reported);  // Release 1.1.0 reads this field.
   for (const std::string& name : profile.absent_flags) encoded.add_absent_flags(name);
   encoded.set_config_file(ToUtf8(profile.config_file));
-  encoded.set_enforces_prefix_quotas(profile.enforces_prefix_quotas);
   for (const std::string& setting : profile.ignored_settings) encoded.add_ignored_settings(ToUtf8(setting));
   return encoded;
 }
@@ -249,13 +247,11 @@ Profile DecodeProfile(const kvorumpb::Profile& encoded) {
       .voters = encoded.voters(),
       .maintains_space = encoded.maintains_space(),
       .are_voters_given = encoded.are_voters_given(),
-      .retention = encoded.has_retention() && encoded.retention() == 0 ? settings::kUnknownRetention
-                                                                       : encoded.retention(),
+      .retention = encoded.retention(),
       .quota_bytes = encoded.quota_bytes(),
-      .is_after_0_2 = encoded.is_after_0_2(),
+      .is_reported = encoded.is_after_0_2(),
       .absent_flags = {encoded.absent_flags().begin(), encoded.absent_flags().end()},
       .config_file = encoded.config_file(),
-      .enforces_prefix_quotas = encoded.enforces_prefix_quotas(),
       .ignored_settings = Abridged({encoded.ignored_settings().begin(), encoded.ignored_settings().end()}),
       .is_shadow = encoded.is_shadow(),
       .has_force_flag = encoded.has_force_flag()};

@@ -20,14 +20,14 @@ std::string AsKey(std::string_view name, std::string_view value) {
 std::string SettingFor(const Profile& member, std::string_view name, std::string_view value) {
   if (!member.config_file.empty()) return fmt::format("{} {}", AsKey(name, value), member.config_file);
   // A view through etcd has no member's profile.
-  return member.is_after_0_2 ? AsFlag(name, value)
-                             : fmt::format("{} (or {})", AsFlag(name, value), AsKey(name, value));
+  return member.is_reported ? AsFlag(name, value)
+                            : fmt::format("{} (or {})", AsFlag(name, value), AsKey(name, value));
 }
 
 std::string SettingFor(const ClusterHealth& health, std::string_view name, std::string_view value) {
   const auto has_file = [](const MemberHealth& member) { return !member.profile().config_file.empty(); };
   const auto found = std::ranges::find_if(health.members, has_file);
-  const auto has_profile = [](const MemberHealth& member) { return member.profile().is_after_0_2; };
+  const auto has_profile = [](const MemberHealth& member) { return member.profile().is_reported; };
   // etcd does not tell how it was configured, and a view through etcd has no member's profile.
   if (std::ranges::none_of(health.members, has_profile) && found == health.members.end() && value.empty())
     return fmt::format("`{}` (a flag, or a key of the configuration file)", name);

@@ -62,7 +62,6 @@ std::string_view WhyNoLinearizableRead(const ClusterHealth& health) {
 
 std::string WhyNoHealthyEndpoint(const ClusterHealth& health) {
   const LocalProblems own(health);
-  // kvorumctl 0.3 looks for the first words of these texts.
   if (own.Has(Code::kMemberCorrupt))
     return "kvorum: the member is damaged: " + std::string(kUnrepairableMessage);
   if (own.Has(Code::kHashMismatch)) return "kvorum: the member is disputed: hash mismatch with another voter";
@@ -97,14 +96,11 @@ bool MayBeNeededAsVoter(const ClusterHealth& health) {
 
 std::string WhyNoPause(const ClusterHealth& health) {
   for (const MemberHealth& member : health.members) {
-    // Capabilities were introduced in the same release as the pause.
     const bool supports_pause =
-        member.answers && member.versions
-            ? !member.versions->kvorum.empty() && !member.versions->kvorum.starts_with("0.1.")
-            : !member.abilities.empty();
+        member.answers && member.versions ? !member.versions->kvorum.empty() : !member.abilities.empty();
     if (!supports_pause)
       return member.label() +
-             " would ignore a pause: the member runs etcd or Kvorum 0.1, or has not started. Upgrade all "
+             " would ignore a pause: the member runs etcd, or has not started. Upgrade all "
              "members first, then pause autopilot, and only then add " +
              SettingFor(health, "join");
   }

@@ -42,9 +42,9 @@ struct Vitals {
   bool is_archive_failing = false;
   bool awaits_base_backup = false;  ///< the archive is new; `is_archive_failing` is set too
   bool is_archive_cut_short = false;
-  bool lacks_archive = false;  ///< false from earlier releases, which do not report this
-  double archive_lag = 0;      ///< in seconds
-  /// An unexpired CA has signed the member's own peer certificate. False from releases up to 1.0.0.
+  bool lacks_archive = false;
+  double archive_lag = 0;  ///< in seconds
+  /// An unexpired CA has signed the member's own peer certificate.
   bool is_peer_issuer_valid = false;
   double prefix_quota_rules = 0;
   double fullest_prefix_percent = 0;  ///< of that prefix's quota

@@ -35,8 +35,7 @@ absl::Status ShadowError() {
       "kvorum: this member is a shadow and changes nothing; send the request to a voter");
 }
 absl::Status NoReportError() {
-  return absl::UnimplementedError(
-      "kvorum: a member that runs etcd or an earlier Kvorum release does not report its state");
+  return absl::UnimplementedError("kvorum: a member that runs etcd does not report its state");
 }
 
 }  // namespace kvorum::member

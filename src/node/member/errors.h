@@ -24,6 +24,6 @@ absl::Status TooFewStartedError();          ///< "etcdserver: re-configuration f
 absl::Status LearnerNotReadyError();  ///< "etcdserver: can only promote a learner … in sync with leader"
 absl::Status MemberNotFoundError();   ///< "membership: ID not found"
 absl::Status ShadowError();           ///< "kvorum: this member is a shadow …"
-absl::Status NoReportError();         ///< "kvorum: a member that runs etcd or an earlier Kvorum …"
+absl::Status NoReportError();         ///< "kvorum: a member that runs etcd does not …"
 
 }  // namespace kvorum::member

@@ -49,7 +49,7 @@ struct Greeting {
   std::string name{};
   health::Profile profile{};
   cluster::Abilities abilities{};
-  std::optional<Terms> terms{};  ///< missing from release 0.2
+  Terms terms{};
 
   // Only from an empty machine.
   ClusterId proposal{};                       ///< the cluster that the machine has agreed to bootstrap

@@ -91,7 +91,6 @@ health::ClusterHealth Observe(Member& member, const PeerTransport* transport, co
   health.version = cluster.version();
   health.settings = health.local.report.settings = cluster.settings();
   health.local.report.profile.quota_bytes = std::max(member.options().quota_bytes, settings::kUnlimited);
-  health.local.report.profile.enforces_prefix_quotas = true;
   health.local.report.clock = clock.WallNow();
   health.downgrade = cluster.downgrade();
   health.abilities_in_use = cluster.abilities_in_use();

@@ -165,17 +165,10 @@ class CallsHandler final : public http::Handler {
     }
     http::CheckRoot(check_root_, request, back.loop(), [this, id, back](http::RootVerdict verdict) {
       if (verdict == http::RootVerdict::kUnknown) return back.Send(Error(408, Text(member::TimeoutError())));
-      if (verdict != http::RootVerdict::kDenied || HasMemberThatForwards()) return PromoteNow(id, back);
+      if (verdict != http::RootVerdict::kDenied) return PromoteNow(id, back);
       member_.membership().CheckPromotion(MemberId(id), [this, back](const absl::Status& status) {
         back.Send(WithClusterId(status.ok() ? Error(401, kPromotionNeedsRoot) : PromoteError(status)));
       });
-    });
-  }
-
-  /// Members of earlier releases hand promotions on without their caller's credentials.
-  bool HasMemberThatForwards() const {
-    return std::ranges::any_of(member_.cluster().members(), [](const cluster::Member& member) {
-      return member.is_kvorum && member.votes() && !member.abilities.contains(cluster::kOwnPromotion);
     });
   }
 

@@ -27,14 +27,6 @@ constexpr size_t kMinSecretBytes = 16;
 constexpr uint32_t kMoved = 1;
 constexpr uint32_t kNotMoved = 2;
 
-/// The field `epoch` of an encoded handshake, as a message that can be appended to another one.
-std::string EpochIn(const std::string& encoded) {
-  kvorumpb::Greeting whole;
-  kvorumpb::Greeting part;
-  if (whole.ParseFromString(encoded)) part.set_epoch(whole.epoch());
-  return part.SerializeAsString();
-}
-
 std::string ProofBy(const std::string& secret, std::string_view request, std::string_view response) {
   const std::string text = fmt::format("{} {}{}", request.size(), request, response);
   std::array<unsigned char, EVP_MAX_MD_SIZE> mac{};
@@ -65,7 +57,7 @@ class GreetingHandler final : public http::Handler {
     if (!greeting.ok()) return writer.ReplyError(400, "error unmarshalling request");
     const std::optional<Greeting> own = answer_(*greeting);
     if (!own) return writer.ReplyError(503, "the member is starting");
-    const std::string encoded = EncodeGreeting(*own) + EpochIn(body);
+    const std::string encoded = EncodeGreeting(*own);
     writer.Reply(200,
                  {{"content-type", "application/protobuf"},
                   {std::string(kProofHeader), secrets_.Prove(body, encoded)}},
@@ -96,15 +88,13 @@ std::string EncodeGreeting(const Greeting& greeting) {
   encoded.set_objection(ToUtf8(greeting.objection));
   encoded.set_applied_index(greeting.applied_index.value());
   encoded.set_history(identity::Encode(greeting.history));
-  if (greeting.terms) {
-    kvorumpb::Terms& terms = *encoded.mutable_terms();
-    terms.set_token(greeting.terms->token);
-    terms.mutable_list()->Add(greeting.terms->list.begin(), greeting.terms->list.end());
-    terms.set_restore_place(greeting.terms->restore_place);
-    terms.set_restore_goal(greeting.terms->restore_goal);
-    terms.set_restore_digest(greeting.terms->restore_digest);
-    terms.set_restore_unix_seconds(greeting.terms->restore_unix_seconds);
-  }
+  kvorumpb::Terms& terms = *encoded.mutable_terms();
+  terms.set_token(greeting.terms.token);
+  terms.mutable_list()->Add(greeting.terms.list.begin(), greeting.terms.list.end());
+  terms.set_restore_place(greeting.terms.restore_place);
+  terms.set_restore_goal(greeting.terms.restore_goal);
+  terms.set_restore_digest(greeting.terms.restore_digest);
+  terms.set_restore_unix_seconds(greeting.terms.restore_unix_seconds);
   return encoded.SerializeAsString();
 }
 
@@ -134,14 +124,13 @@ absl::StatusOr<Greeting> DecodeGreeting(const std::string& encoded) {
                     .standing = static_cast<Greeting::Standing>(read.standing()),
                     .objection = read.objection()};
   std::ranges::sort(greeting.profile.peer_urls);
-  if (const kvorumpb::Terms& terms = read.terms(); read.has_terms()) {
-    greeting.terms = {.token = terms.token(),
-                      .list = {terms.list().begin(), terms.list().end()},
-                      .restore_place = terms.restore_place(),
-                      .restore_goal = terms.restore_goal(),
-                      .restore_digest = terms.restore_digest(),
-                      .restore_unix_seconds = terms.restore_unix_seconds()};
-  }
+  const kvorumpb::Terms& terms = read.terms();
+  greeting.terms = {.token = terms.token(),
+                    .list = {terms.list().begin(), terms.list().end()},
+                    .restore_place = terms.restore_place(),
+                    .restore_goal = terms.restore_goal(),
+                    .restore_digest = terms.restore_digest(),
+                    .restore_unix_seconds = terms.restore_unix_seconds()};
   return greeting;
 }
 

@@ -60,7 +60,7 @@ void StopTurn::FetchClaim(const cluster::Member& other,
       client_.clock().Now() + kClaimTimeout,
       [answered = std::move(answered)](absl::StatusOr<http::ClientResponse> response) mutable {
         if (!response.ok()) return answered(response.status());
-        // etcd and releases up to 0.3 do not have the route, and never claim the turn.
+        // etcd does not have the route, and never claims the turn.
         answered(response->status != 404 && response->body != "false");
       });
 }

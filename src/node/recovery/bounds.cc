@@ -46,7 +46,7 @@ struct Tally {
 
   std::vector<std::string> running;
   std::vector<std::string> waiting;
-  std::vector<std::string> unsupported;  ///< run etcd or an earlier release
+  std::vector<std::string> unsupported;  ///< run etcd
   std::vector<std::string> unreachable;
   std::string unsupported_leader;
   std::string unreachable_leader;
@@ -79,8 +79,7 @@ absl::StatusOr<Verdict> JudgeRecovery(const health::ClusterHealth& health, std::
   if (tally.others() == 0) return OnlyVoterError();
   // The leader must support being notified of a lost WAL.
   if (!tally.unsupported_leader.empty()) {
-    return absl::FailedPreconditionError(
-        fmt::format("the leader, {}, runs etcd or an earlier Kvorum release", tally.unsupported_leader));
+    return absl::FailedPreconditionError(fmt::format("the leader, {}, runs etcd", tally.unsupported_leader));
   }
   // Never discard a WAL that may have the only copy of a committed entry.
   if (own && own->state == OwnLog::State::kCurrent && tally.best_copy >= own->bounds.min_log_end)
@@ -88,7 +87,7 @@ absl::StatusOr<Verdict> JudgeRecovery(const health::ClusterHealth& health, std::
 
   const size_t half = health.voters() - health.quorum() + 1;  // rounded up
   if (tally.others() - tally.unsupported.size() < half) {
-    return absl::FailedPreconditionError("too many members run etcd or an earlier Kvorum release");
+    return absl::FailedPreconditionError("too many members run etcd");
   }
   if (!tally.unreachable_leader.empty()) {
     return absl::UnavailableError(fmt::format("no response from the leader, {}", tally.unreachable_leader));

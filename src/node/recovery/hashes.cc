@@ -57,7 +57,7 @@ KvVerdict JudgeKvHashes(const health::ClusterHealth& health, const std::map<Memb
 }
 
 bool TakesPartInComparison(const MemberHealth& member) {
-  return member.profile().is_after_0_2 && member.profile().is_data_trusted();
+  return member.profile().is_reported && member.profile().is_data_trusted();
 }
 
 bool RepairsItself(const health::ClusterHealth& health, MemberId id) {

@@ -36,7 +36,7 @@ struct KvVerdict {
 };
 KvVerdict JudgeKvHashes(const health::ClusterHealth& health, const std::map<MemberId, uint32_t>& hashes);
 
-/// False for etcd, for a shadow and for Kvorum up to 0.2, which compute no digests.
+/// False for etcd and for a shadow, which compute no digests.
 bool TakesPartInComparison(const health::MemberHealth& member);
 /// Whether the digests can outvote member `id`, which then resyncs. Otherwise only an alarm protects clients.
 bool RepairsItself(const health::ClusterHealth& health, MemberId id);

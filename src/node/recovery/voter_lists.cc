@@ -56,29 +56,12 @@ absl::Status CheckRememberedVoters(const health::ClusterHealth& health, const Vo
   return absl::OkStatus();
 }
 
-/// Whether a quorum responds, including the member's leader. A leader has at most one unapplied change, so
-/// that quorum intersects every majority that can have committed an entry.
-bool HasLeaderAndQuorum(const health::ClusterHealth& health, const health::MemberHealth& member) {
-  const health::MemberHealth* const leader = health.Find(member.report->leader);
-  return leader != nullptr && HasIntactData(*leader) && leader->report->leader == leader->id &&
-         health.IsQuorum(HasIntactData);
-}
-
 /// The most advanced log has every membership change that the listed voters have committed.
 absl::Status CheckUnappliedChanges(const health::ClusterHealth& health, raft::Index applied,
                                    raft::EntryId best_copy) {
   for (const health::MemberHealth& member : health.members) {
     if (!member.votes() || !HasIntactData(member) || EndOf(member) < best_copy) continue;
-    const health::LogReach& log = *member.report->log;
-    // With releases up to 0.4, any unapplied entry may be a change. A busy cluster always has such entries.
-    if (log.membership_index == 0 && log.last_index > applied.value() &&
-        !HasLeaderAndQuorum(health, member)) {
-      return absl::UnavailableError(fmt::format(
-          "{} runs an earlier Kvorum release, which cannot report whether its last entries change the "
-          "membership; start all other members, and if this persists, upgrade that member",
-          member.label()));
-    }
-    if (log.membership_index <= applied.value()) continue;
+    if (member.report->log->membership_index <= applied.value()) continue;
     return absl::UnavailableError(fmt::format(
         "{} may not have applied the latest membership change yet; start all other members, including new "
         "ones, or if quorum is permanently lost, see {}",

@@ -57,28 +57,6 @@ TEST(VoterLists, AChangeInTheMostAdvancedLogMustHaveBeenApplied) {
       << "a voter was added at 5, and removed at 7";
 }
 
-TEST(VoterLists, AnEarlierReleaseMustHaveAppliedItsLogOrHaveALeaderAndAQuorum) {
-  EXPECT_TRUE(MayResync("dV", {{List(2, 5, "VV")}}, EntryAt(5), 0));
-  EXPECT_FALSE(MayResync("dV", {{List(2, 4, "VV")}}, EntryAt(5), 0));
-
-  const VoterLists busy{{List(2, 4, "VVV"), List(3, 4, "VVV")}};
-  // Member i + 1 names leaders[i] as the leader.
-  const auto may_resync = [&busy](std::string_view letters, std::string_view leaders) {
-    health::ClusterHealth health = health::testing::ClusterFromLetters(letters);
-    for (size_t i = 1; i < letters.size(); ++i) {
-      health.members[i].report = {.leader = MemberId(static_cast<uint64_t>(leaders[i] - '0')),
-                                  .log = health::LogReach{.last_term = 2, .last_index = 5}};
-    }
-    return CheckVoters(health, busy, EntryAt(5)).ok();
-  };
-  EXPECT_TRUE(may_resync("dVV", "-22"));
-  EXPECT_FALSE(may_resync("dVV", "-00"));
-  EXPECT_FALSE(may_resync("dVV", "-11")) << "the leader has lost its WAL";
-  EXPECT_FALSE(may_resync("dVV", "-32")) << "neither member leads";
-  EXPECT_FALSE(may_resync("dVV", "-20")) << "the leader may have been deposed";
-  EXPECT_FALSE(may_resync("dV", "-2")) << "no quorum";
-}
-
 TEST(VoterLists, ARememberedVoterMustRespondUnlessAReportedListIsNewer) {
   const Peers::Peer voter{.urls = {"http://peer"}, .votes = true};
   VoterLists lists{{List(2, 5, "VVL")},

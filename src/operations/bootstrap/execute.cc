@@ -185,7 +185,7 @@ absl::Status RecordMembership(const Options& options, bool is_forced, Prepared& 
     }
     if (!options.join) return;
     record.peer_urls = options.join->self.profile.peer_urls;
-    if (prepared.greeting && prepared.greeting->terms) record.token = prepared.greeting->terms->token;
+    if (prepared.greeting) record.token = prepared.greeting->terms.token;
   });
   // In the other cases the WAL has the same information, and a full disk must not prevent the start.
   return is_forced || options.join ? saved : absl::OkStatus();

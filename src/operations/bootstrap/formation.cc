@@ -36,9 +36,9 @@ constexpr const char* kInitAdvice = "To bootstrap a new cluster, run `kvorumctl 
 /// A machine with a token joins no cluster that has a different token, and joins a cluster without a token
 /// only after being contacted by that cluster.
 bool IsForeign(const StartContext& start, const Greeting& peer) {
-  const std::string token = start.own.terms.value_or(member::Terms()).token;
-  if (token.empty() || !peer.terms || peer.terms->token == token) return false;
-  return !peer.terms->token.empty() ||
+  const std::string& token = start.own.terms.token;
+  if (token.empty() || peer.terms.token == token) return false;
+  return !peer.terms.token.empty() ||
          std::ranges::count(start.heard.calls, peer.cluster, &Greeting::cluster) == 0;
 }
 
@@ -64,7 +64,7 @@ std::optional<Plan> Join(StartContext& start, const Greeting& holder) {
     record.proposal = {};
     record.is_restore_pending = false;
     record.initial_members = member->members;
-    record.token = member->terms.value_or(member::Terms()).token;
+    record.token = member->terms.token;
     record.history = member->history;
     return std::nullopt;
   }
@@ -102,7 +102,7 @@ std::optional<Plan> CollectMachines(const StartContext& start, const std::vector
     }
     const Greeting& peer = *reply->greeting;
     if (IsPlanted(PlantedBug::kFirstFoundsAgain) && peer.stage != Greeting::Stage::kEmpty) continue;
-    if (peer.terms && start.own.terms && peer.terms->token != start.own.terms->token) {
+    if (peer.terms.token != start.own.terms.token) {
       return start.Wait(
           fmt::format("because {} has a different --initial-cluster-token", url),
           "Use the same token on all machines of a cluster, and list only those machines in --join");
@@ -178,8 +178,8 @@ std::optional<Plan> CheckInitialMembers(const StartContext& start, const Machine
                       is_distinct ? "but is not reachable there" : "which another machine also advertises"),
           "Set the correct address on that machine with --initial-advertise-peer-urls");
     }
-    if (!first.terms || !machine.terms || machine.terms->RestoresSameAs(*first.terms)) continue;
-    if (voters.size() == 1 && machine.terms->restore_place.empty()) continue;
+    if (machine.terms.RestoresSameAs(first.terms)) continue;
+    if (voters.size() == 1 && machine.terms.restore_place.empty()) continue;
     return start.Wait(
         fmt::format("because {} and {} differ in --restore-from or in another restore flag", first.url(),
                     machine.url()),
@@ -238,7 +238,7 @@ std::optional<Plan> Bootstrap(StartContext& start) {
   if (voters.empty()) return start.Wait("for a machine that can vote: all machines in --join are replicas");
   if (std::optional<Plan> obstacle = CheckInitialMembers(start, machines, voters)) return obstacle;
   // One member restores the backup, and the others replicate from that member.
-  const bool restores = start.own.terms && !start.own.terms->restore_place.empty();
+  const bool restores = !start.own.terms.restore_place.empty();
   if (restores) voters.resize(1);
   std::string terms = cluster::MembersToJson(voters);
   for (const auto& [id, peer] : machines) terms += fmt::format("{:x} {:x} ", id.value(), peer->incarnation);
@@ -252,11 +252,11 @@ std::optional<Plan> Bootstrap(StartContext& start) {
   }
   for (const auto& [id, peer] : machines) {
     if (id == record.id || peer->proposal == cluster) continue;
-    if (!peer->terms || peer->terms->list == start.flags.list.fixed)
+    if (peer->terms.list == start.flags.list.fixed)
       return start.Wait(fmt::format("for {} to agree on the initial members", peer->url()),
                         "If this persists, check the server log of that machine");
     return start.Wait(fmt::format("for {} to agree on the initial members: that machine has --join {}",
-                                  peer->url(), fmt::join(peer->terms->list, ",")),
+                                  peer->url(), fmt::join(peer->terms.list, ",")),
                       "If this persists, use the same --join on both machines");
   }
   if (!is_initial_member) return start.Wait("for the initial members to start");

@@ -291,15 +291,6 @@ absl::StatusOr<Release> ReleaseFrom(std::string_view text) {
   return *release;
 }
 
-absl::Status DecompressWal(const MigrateOptions& options, Env& env, Logger& logger) {
-  KVORUM_ASSIGN_OR_RETURN(Prepared prepared, PrepareStopped(options, env, logger));
-  KVORUM_ASSIGN_OR_RETURN(
-      const auto backend,
-      backend::OpenLmdbBackend({.directory = prepared.layout.backend_dir, .logger = &logger}));
-  KVORUM_RETURN_IF_ERROR(RewriteWal(prepared, *backend, logger));
-  return backend->Close();
-}
-
 absl::Status Migrate(const MigrateOptions& options, Env& env, Logger& logger) {
   return Migration(options, env, logger).Run();
 }

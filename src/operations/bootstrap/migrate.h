@@ -29,10 +29,6 @@ struct MigrateOptions {
   bool if_needed = false;
 };
 
-/// Converts the WAL of a stopped member to etcd's format, which Kvorum 0.3 and earlier need too, and then
-/// clears the database's mark. Does nothing without that mark. Errors: as Migrate.
-absl::Status DecompressWal(const MigrateOptions& options, Env& env, Logger& logger);
-
 /// Makes of a data directory of a stopped Kvorum one that etcd of the release starts from: a snapshot of
 /// where the database stands, the database beside it in etcd's form, and a note of the snapshot in the log,
 /// in this order, so that Kvorum starts from whatever a crash leaves. Kvorum's own database stays as it is,

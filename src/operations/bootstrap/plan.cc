@@ -31,7 +31,7 @@ bool IsReturning(const StartContext& start) {
 
 std::optional<Plan> RefuseIfInterrupted(StartContext& start) {
   const IdentityRecord& record = start.record;
-  const bool restores = start.flags.self.terms && !start.flags.self.terms->restore_place.empty();
+  const bool restores = !start.flags.self.terms.restore_place.empty();
   if (record.is_restore_pending && record.stage != Stage::kEmpty && !restores) {
     return start.Do(Action::kRefuse,
                     "this cluster was bootstrapped with --restore-from, but the restore has not completed",
@@ -339,10 +339,8 @@ Greeting GreetingOf(const LocalState& local, const Flags& flags, const Heard& he
   own.stage = record.stage == Stage::kEmpty ? Greeting::Stage::kEmpty : Greeting::Stage::kStarting;
   own.proposal = record.proposal;
   if (flags.is_init_requested) own.bootstrap_list = flags.list.machines;
-  if (own.terms) {
-    own.terms->list = flags.list.fixed;
-    if (own.terms->token.empty()) own.terms->token = record.token;
-  }
+  own.terms.list = flags.list.fixed;
+  if (own.terms.token.empty()) own.terms.token = record.token;
   const bool is_known_elsewhere = heard.Find([&own](const Greeting& peer) {
     const cluster::Member* const entry = own.SharesHistoryWith(peer) ? peer.Find(own.id) : nullptr;
     return entry != nullptr && entry->peer_urls != own.profile.peer_urls;

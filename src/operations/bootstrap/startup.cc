@@ -130,11 +130,11 @@ class Iteration {
   /// An age such as "15m" counts from the start of the first machine, however long the others took.
   Place PlaceToRestore(const IdentityRecord& record) const {
     Place place = PlaceIn(record);
-    const member::Terms own = flags_.self.terms.value_or(member::Terms());
+    const member::Terms& own = flags_.self.terms;
     place.restore_unix_seconds = own.restore_unix_seconds;
     for (const Heard::Reply& reply : heard_.replies) {
       if (!reply.greeting.ok()) continue;
-      const member::Terms other = reply.greeting->terms.value_or(member::Terms());
+      const member::Terms& other = reply.greeting->terms;
       if (other.restore_unix_seconds != 0 && other.RestoresSameAs(own))
         place.restore_unix_seconds = std::min(place.restore_unix_seconds, other.restore_unix_seconds);
     }
@@ -143,10 +143,10 @@ class Iteration {
 
   /// The members of a cluster that was just restored still have the restore flags.
   void WarnOfUnusedBackup(const IdentityRecord& record) const {
-    const member::Terms own = flags_.self.terms.value_or(member::Terms());
+    const member::Terms& own = flags_.self.terms;
     const auto has_restored = [&](const member::Greeting& peer) {
       return peer.cluster == record.cluster && peer.stage == member::Greeting::Stage::kRunning &&
-             peer.terms && peer.terms->RestoresSameAs(own);
+             peer.terms.RestoresSameAs(own);
     };
     if (own.restore_place.empty() || heard_.Find(has_restored) != nullptr) return;
     KVORUM_LOG(*options_.wal.logger, kWarn,

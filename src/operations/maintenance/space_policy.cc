@@ -29,7 +29,7 @@ constexpr CompactionLimits kKubernetesLimits{.start = 85, .goal = 75, .rest_divi
 const health::Report* ReportOf(const health::ClusterHealth& health, const health::MemberHealth* member,
                                bool leader_compacts = false) {
   if (member == nullptr || !member->report || member->report->quota_bytes <= 0) return nullptr;
-  return health::MaintainsSpace(health, *member) || (leader_compacts && member->profile().is_after_0_2)
+  return health::MaintainsSpace(health, *member) || (leader_compacts && member->profile().is_reported)
              ? &*member->report
              : nullptr;
 }

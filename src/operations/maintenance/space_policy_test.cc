@@ -121,7 +121,7 @@ TEST(SpacePolicy, SparesWhatIsHeld) {
 
 TEST(SpacePolicy, ClearsTheAlarmOfAMemberThatGoesAlongWithTheOthers) {
   health::ClusterHealth health = health::testing::ClusterFromLetters("VVV");
-  health.members[1].report = {.quota_bytes = 1000, .profile = {.is_after_0_2 = true}};
+  health.members[1].report = {.quota_bytes = 1000, .profile = {.is_reported = true}};
   health.alarms.push_back({.member = MemberId(2), .name = "NOSPACE"});
   EXPECT_TRUE(DecideNoSpaceDisarm(health, {.quota = 1000, .live = 100}));
   EXPECT_FALSE(DecideNoSpaceDisarm(health, {.quota = 1000, .live = 100, .may_compact = false}));

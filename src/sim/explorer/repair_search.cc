@@ -65,7 +65,6 @@ class RepairSearch {
   explicit RepairSearch(const RepairScenario& scenario) : scenario_(scenario), model_(scenario) {
     for (size_t i = 0; i < scenario.releases.size(); ++i) {
       runs_etcd_[i] = scenario.releases[i] == 'e';
-      runs_earlier_release_[i] = scenario.releases[i] == '0';
     }
   }
 
@@ -198,10 +197,9 @@ class RepairSearch {
     member::PeerMembers list{kCluster, ListOf(model_.MembershipAfter(state, own.applied))};
     if (runs_etcd_[i]) return {member::NoReportError(), std::move(list)};
     const uint8_t leader = state.leaders[own.term];
-    const health::LogReach log{
-        .last_term = 1,
-        .last_index = kFirstIndex + own.stored,
-        .membership_index = runs_earlier_release_[i] ? 0 : kFirstIndex + state.LastChange(own.stored)};
+    const health::LogReach log{.last_term = 1,
+                               .last_index = kFirstIndex + own.stored,
+                               .membership_index = kFirstIndex + state.LastChange(own.stored)};
     return {health::Report{.leader = leader == 0 ? MemberId() : MemberId(leader + 1U),
                            .term = own.term + 1U,
                            .applied_index = kFirstIndex + own.applied,
@@ -268,7 +266,6 @@ class RepairSearch {
   const RepairScenario scenario_;
   const RaftModel model_;
   MemberSet runs_etcd_;
-  MemberSet runs_earlier_release_;
   std::deque<Visited> states_;
   absl::flat_hash_set<RaftState> seen_;
   absl::flat_hash_map<std::tuple<RaftState, uint64_t, Contacts, bool>, Decision> decisions_;

@@ -52,25 +52,19 @@ std::vector<RepairScenario> RepairScenarios(bool deeper) {
   if (deeper) {
     return {
         {.name = "repair-three", .roles = "VVVL", .max_changes = 2},
-        {.name = "repair-three-0.4", .roles = "VVVL", .releases = "1000", .max_changes = 2},
-        {.name = "repair-four-0.4", .roles = "VVVV", .releases = "1000", .has_election = true},
+        {.name = "repair-four-voters", .roles = "VVVV", .has_election = true},
         {.name = "repair-four", .roles = "VVVVL"},
-        {.name = "repair-five-mixed", .roles = "VVVVV", .releases = "1010e"},
+        {.name = "repair-five-mixed", .roles = "VVVVV", .releases = "1111e"},
     };
   }
   return {
       {.name = "repair-two", .roles = "VVL", .max_changes = 2, .has_election = true},
-      {.name = "repair-two-0.4", .roles = "VVL", .releases = "100", .max_changes = 2, .has_election = true},
       {.name = "repair-three", .roles = "VVVL", .has_election = true},
-      {.name = "repair-three-0.4", .roles = "VVV", .releases = "100", .max_changes = 2, .has_election = true},
+      {.name = "repair-three-voters", .roles = "VVV", .max_changes = 2, .has_election = true},
       {.name = "repair-three-etcd", .roles = "VVVL", .releases = "11e1"},
       {.name = "repair-promoted", .roles = "LVVV"},
       {.name = "repair-stale", .roles = "VVL", .has_stale_member = true},
-      {.name = "repair-five-mixed",
-       .roles = "VVVVV",
-       .releases = "10101",
-       .max_changes = 0,
-       .has_election = true},
+      {.name = "repair-five", .roles = "VVVVV", .max_changes = 0, .has_election = true},
   };
 }
 

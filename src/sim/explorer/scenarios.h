@@ -52,7 +52,7 @@ std::vector<Scenario> Scenarios(bool deeper);
 struct RepairScenario {
   std::string name;
   std::string roles;       ///< for each machine: V for a voter, L for a learner
-  std::string releases{};  ///< for each machine: 1 for this release, 0 for 0.4, e for etcd; 1 by default
+  std::string releases{};  ///< for each machine: 1 for Kvorum, e for etcd; 1 by default
   uint8_t max_changes = 1;
   bool has_election = false;
   bool has_stale_member = false;  ///< m2 is also rolled back, but m1 keeps its identity file

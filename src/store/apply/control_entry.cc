@@ -8,6 +8,7 @@ namespace {
 
 constexpr uint32_t kAbilityField = 101;
 constexpr uint32_t kFoundAtField = 102;
+// Only entries of releases 0.2 and 0.3 need the next two fields.
 constexpr uint32_t kPauseField = 103;
 constexpr uint32_t kVotersField = 104;
 constexpr uint32_t kHoldField = 105;
@@ -42,12 +43,6 @@ struct Encoder {
     wire::AppendUint(request, kFoundAtField, decision.found_at);
   }
   void operator()(const settings::Settings& change) const {
-    // Releases 0.2 and 0.3 read only these two fields.
-    for (const auto& [field, name] :
-         {std::pair(kPauseField, settings::kPaused), std::pair(kVotersField, settings::kVoters)}) {
-      if (const settings::Value* const value = change.Find(name))
-        wire::AppendUint(request, field, static_cast<uint64_t>(value->number));
-    }
     wire::AppendBytes(request, kSettingsField, settings::Encode(change));
   }
   void operator()(const identity::HistoryId& history) const {

@@ -10,7 +10,7 @@ namespace kvorum::cluster {
 
 // The settings in the database (docs/internals/formats.md, "Cluster settings"). The pause and the number of
 // voters also have the records that releases 0.2 and 0.3 keep. Those records win, because such a release may
-// have run last.
+// have written the database, and because release 1.1.0 reads them in the same way.
 
 /// Errors: DataLoss.
 absl::StatusOr<settings::Settings> ReadSettings(backend::ReadView& view, ClusterId cluster);

@@ -30,8 +30,6 @@ inline constexpr std::string_view kBeganOnEtcd = "began-on-etcd";
 
 inline constexpr int64_t kUnlimited = -1;
 inline constexpr int64_t kAsManyAsFit = UINT32_MAX;
-/// The retention of a member of release 0.3, which reports only that it has one.
-inline constexpr int64_t kUnknownRetention = INT64_MAX;
 /// The memory map of every member has room for this quota. A larger map needs the flag, and a restart.
 inline constexpr int64_t kAlwaysMappedQuota = int64_t{16} << 30;
 

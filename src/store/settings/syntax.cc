@@ -35,7 +35,6 @@ std::optional<int64_t> ParseSize(std::string_view written) {
 
 std::string FormatRetention(int64_t number) {
   if (number == 0) return "off";
-  if (number == kUnknownRetention) return "on";
   if (number < 0) return fmt::format("{} revisions", 0 - static_cast<uint64_t>(number));
   return FormatDuration(std::chrono::nanoseconds(number));
 }

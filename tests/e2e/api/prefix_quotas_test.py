@@ -1,11 +1,10 @@
-"""Prefix quotas: what they refuse, who may see them, and what other releases do with them."""
+"""Prefix quotas: what they refuse, who may see them, and what etcd does with them."""
 
 import base64
 import json
 import os
 import re
 
-import kvorum_release
 import pytest
 from calls import call, login, metric, refusal, request, secure
 from tool import KVORUMCTL, Tool, alone, run
@@ -169,41 +168,6 @@ def test_the_most_rules_leave_the_members_reports_readable(new_cluster):
         call(leader, "console/quotas", rule | {"pattern": f"{number:x<128}"})
     wait_until(lambda: not set(problems(tool)) - {"disk-slow"}, "all members report")
     assert not [one for one in call(leader, "console/members")["members"] if "error" in one]
-
-
-@pytest.mark.part("releases")
-@pytest.mark.needs("kvorum_release_1.0.0")
-def test_release_1_0_0_keeps_the_quotas_and_does_not_enforce_them(new_cluster):
-    old = kvorum_release.program("1.0.0")
-    members = new_cluster(["kvorum"] * 3).start()
-    first, second, third = members.members
-    tool = Tool([first], members.folder)
-    for pattern in ("/t/*/", "/unwanted/"):
-        tool.run("quota", "set", pattern, "--keys=1")
-    first.client().put("/t/a/1", "v")
-
-    restart(members, third, old)
-    third.client().put("/t/a/2", "v")
-    assert EXCEEDED in refusal(first, "kv/put", put("/t/a/3"))
-    wait_until(lambda: "prefix quotas" in problems(tool).get("flag-differs", ""), "the member is reported")
-    assert "m3 runs etcd or Kvorum 1.0.0" in tool.run("quota", "list")
-    assert "upgrade all members" in tool.run("quota", "set", "/new/", "--keys=1", status=1)
-    assert "no prefix quotas" in Tool([third], members.folder).run("quota", "list", status=1)
-    tool.run("quota", "set", "/t/*/", "--keys=3")
-    tool.run("quota", "delete", "/unwanted/")
-    members.check_same()
-
-    for member in (first, second):
-        restart(members, member, old)
-    for key in ("/t/a/3", "/t/a/4"):
-        first.client().put(key, "v")
-    wait_until(lambda: "3GiB" in tool.run("settings", "set", "quota", "3GiB", status=None), "1.0.0 rewrites the settings")
-    for member in members.members:
-        restart(members, member)
-    assert {pattern: one["max_keys"] for pattern, one in quotas(tool).items()} == {"/t/*/": 3}
-    for member in members.members:
-        assert EXCEEDED in refusal(member, "kv/put", put("/t/a/5"))
-    members.check_same()
 
 
 @pytest.mark.etcd("3.7")

@@ -1,14 +1,14 @@
-"""Releases of the earlier Helm charts, with those releases' own programs, are upgraded under a client's writes."""
+"""A release of the last Helm chart, with that release's own programs, is upgraded under a client's writes."""
 
 import re
 from pathlib import Path
 
 import kvorum_release
 import pytest
-from chart import Client, RenderedRelease, Witness, helm, kubectl
+from chart import RenderedRelease, Witness, helm, kubectl
 from containers import run
 from helm_test import release_on, shell
-from kubernetes import program, with_nodes
+from kubernetes import with_nodes
 from node import image_of
 
 pytestmark = [
@@ -22,22 +22,19 @@ pytestmark = [
 SECRETS = ("kvorum-tls", "kvorum-root", "kvorum-server", "kvorum-peer")
 
 
-def install_old(folder, version, programs, *values, rendered=False):
+def install_old(folder, version, programs, *values):
     run("sh", "-ec", f"git -C {kvorum_release.ROOT} archive {kvorum_release.COMMITS[version]} packaging/helm | tar -xC {folder}")
     tag = re.search(r'^appVersion: "?([\w.-]+)', (folder / "packaging/helm/kvorum/Chart.yaml").read_text(), re.MULTILINE)[1]
     image = image_of(folder / "old.tar", f"localhost/old:{tag}", {f"/usr/bin/{name}": kvorum_release.program(version, name) for name in programs})
     release = release_on(folder, *values, more_images=[image])
     arguments = ["kvorum", folder / "packaging/helm/kvorum", *(f"--set={value}" for value in ("image.repository=localhost/old", *values))]
-    if rendered:
-        run(program("kubectl"), "apply", "--filename=-", text=run(program("helm"), "template", *arguments))
-    else:
-        assert not helm("install", *arguments)
+    assert not helm("install", *arguments)
     release.settles()
     return release
 
 
-def run_from_manual(beginning, page="guide/helm.md"):
-    manual = Path(kvorum_release.ROOT, "docs", page).read_text(encoding="utf-8")
+def run_from_manual(beginning):
+    manual = Path(kvorum_release.ROOT, "docs/guide/helm.md").read_text(encoding="utf-8")
     return shell(re.search(f"^{beginning} .*?(?=^```)", manual, re.MULTILINE | re.DOTALL)[0].replace("NAMESPACE", "default"))
 
 
@@ -47,46 +44,19 @@ def upgrade_with_old_values(release):
     release.settles()
 
 
-def test_a_release_of_0_2_is_upgraded_and_gets_new_secrets():
-    def test(folder):
-        release = install_old(folder, "0.2", ["kvorum"])
-        secrets = [release.secret(name) for name in SECRETS[:2]]
-        with Witness(release):
-            assert "do not trust CA 1 yet" in release.upgrade("tls.authorities={1}")
-            assert "cannot sign for tls.extraNames" in release.upgrade("tls.extraNames={a.example.com}")
-            upgrade_with_old_values(release)
-            assert secrets == [release.secret(name) for name in SECRETS[:2]]
-            release.roll_back(1)
-            release.settles()
-            assert not release.upgrade("tls.authorities={0,1}") and not release.secrets_job()
-            release.settles()
-            assert "upgrade with {1}" in run(program("helm"), "get", "notes", "kvorum")
-            assert not release.upgrade("tls.authorities={1}") and not release.secrets_job()
-            release.settles()
-            assert list(release.secret("kvorum-tls")) == ["ca.crt"]
-            assert secrets[0]["ca.crt"] not in release.secret("kvorum-peer")["ca.crt"] + release.secret("kvorum-tls")["ca.crt"]
-            Client(release).log_in()
-
-    with_nodes(test)
-
-
-def test_a_release_of_0_3_keeps_its_secrets_and_moves_to_rendered_manifests():
+def test_a_release_keeps_its_secrets_and_moves_to_rendered_manifests():
     def test(folder):
         values = ("tls.extraNames={etcd.example.com}", "tls.days=90", "commonLabels.team=a", "podAnnotations.a=b")
-        release = install_old(folder, "0.3", ["kvorum", "kvorumctl"], *values, "tls.authorities={3}")
+        release = install_old(folder, "1.1.0", ["kvorum", "kvorumctl"], *values, "tls.authorities={3}")
         secrets = [release.secret(name) for name in SECRETS]
         with Witness(release):
             upgrade_with_old_values(release)
             release.roll_back(1)
             release.settles()
-            # The chart of 0.3 works with today's programs too.
-            assert not helm("upgrade", "kvorum", folder / "packaging/helm/kvorum", "--reuse-values", "--set=image.repository=kvorum-etcd",
-                            f"--set=image.tag={release.chart.stem.removeprefix('kvorum-')}")
-            release.settles()
-            release.roll_back(4)  # runs the rollback job of 0.3
             rendered = RenderedRelease(release.kubernetes, release.chart, *values)
             assert not rendered.upgrade() and not rendered.secrets_job()
             rendered.settles()
+            assert 'job.batch "secrets-now" deleted' in run_from_manual("kubectl create job")
             assert secrets == [release.secret(name) for name in SECRETS]
             kubectl("annotate", "--overwrite", "secret", "kvorum-server", "kvorum/day=1")
             assert not rendered.secrets_job(rendered.start_secrets_job())
@@ -94,34 +64,5 @@ def test_a_release_of_0_3_keeps_its_secrets_and_moves_to_rendered_manifests():
                 (folder / name).write_text(content)
             assert (folder / "tls.crt").read_text() != secrets[2]["tls.crt"] and (folder / "ca.crt").read_text() == secrets[0]["ca.crt"]
             run("openssl", "verify", "-x509_strict", "-verify_hostname", "etcd.example.com", "-CAfile", folder / "ca.crt", folder / "tls.crt")
-
-    with_nodes(test)
-
-
-def test_applied_manifests_of_0_3_keep_their_secrets():
-    def test(folder):
-        release = install_old(folder, "0.3", ["kvorum", "kvorumctl"], rendered=True)
-        secrets = [release.secret(name) for name in SECRETS]
-        with Witness(release):
-            run_from_manual("kubectl annotate secret", "reference/earlier-releases.md")
-            rendered = RenderedRelease(release.kubernetes, release.chart)
-            assert not rendered.upgrade() and not rendered.secrets_job()
-            rendered.settles()
-            assert 'job.batch "secrets-now" deleted' in run_from_manual("kubectl create job")
-            assert secrets == [release.secret(name) for name in SECRETS]
-
-    with_nodes(test)
-
-
-def test_a_release_of_0_4_keeps_its_secrets_and_its_memory_budget():
-    def test(folder):
-        release = install_old(folder, "0.4", ["kvorum", "kvorumctl"])
-        secrets = [release.secret(name) for name in SECRETS]
-        with Witness(release):
-            upgrade_with_old_values(release)
-            assert "--memory-budget-bytes" not in str(release.group()["spec"])
-            release.roll_back(1)
-            release.settles()
-            assert secrets == [release.secret(name) for name in SECRETS]
 
     with_nodes(test)

@@ -8,7 +8,6 @@ import subprocess
 from pathlib import Path
 
 import etcd_release
-import kvorum_release
 import pytest
 from autopilot_test import Fleet, logs
 from history_test import await_history, history_of
@@ -315,29 +314,6 @@ def test_the_original_members_stay_out_after_two_recoveries(new_cluster):
     for member in old:
         member.start()
     assert all(is_forced_out(member) for member in old)
-
-
-@pytest.mark.part("releases")
-@pytest.mark.needs("kvorum_release_1.0.0-rc.1")
-def test_the_release_candidate_serves_a_twice_forced_member_and_drops_its_ancestors(new_cluster):
-    members = new_cluster(["kvorum"] * 3, flags=cluster.STABLE_LEADER).start()
-    survivor = members.members[0]
-    recover_twice(members, survivor)
-    members.members = [survivor]
-
-    def restart_as(program):
-        survivor.terminate()
-        survivor.program = program
-        survivor.start()
-        members.wait_ready()
-        assert survivor.client().get("k") == "forced"
-
-    restart_as(cluster.KVORUM)
-    assert has_ancestors(survivor)
-    history = history_of(survivor)
-    restart_as(kvorum_release.program("1.0.0-rc.1"))
-    restart_as(cluster.KVORUM)
-    assert history_of(survivor) == history and not has_ancestors(survivor)
 
 
 def test_a_mistaken_forced_start_is_undone_as_the_message_says(new_cluster):

@@ -95,7 +95,6 @@ COMMANDS = {
     "ctl options": local("", b"--endpoints"),
     "ctl pause": Row("", b"paused"),
     "ctl pod await-stop": local("service", needs_pod=True),
-    "ctl pod check-rollback": local("host", needs_pod=True, extra=EXTRA),
     "ctl pod make-secrets": local("set service", needs_pod=True),
     "ctl pod note-founding": local("set map", needs_pod=True),
     "ctl put": Row("b", b"OK", data=b"first line\nsecond line\n"),

@@ -119,7 +119,6 @@ def test_candidates_are_what_the_command_takes():
         assert complete("del", "a", "") == [], "that would be the end of a range"
         assert os.path.commonprefix(complete("get", "a/")) == "a/", "not all of them are listed"
         assert complete("member", "remove", "") == ["m1"]
-        assert tool.run("__complete", "get", "config/").split() == ["config/color", "config/deep/"], "for old scripts"
 
 
 def test_the_settings_of_a_new_member_can_be_pasted():

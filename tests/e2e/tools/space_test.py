@@ -6,12 +6,10 @@ import json
 import os
 import random
 import re
-import tempfile
 
 import calls
-import kvorum_release
 import pytest
-from tool import Tool, alone
+from tool import alone
 
 import cluster
 from cluster import text64, wait_until
@@ -114,22 +112,6 @@ def test_du_shows_text_and_only_what_the_caller_may_read():
 def test_du_says_that_etcd_cannot_measure():
     with alone("etcd") as tool:
         assert "cannot measure history" in tool.run("du", status=1)
-
-
-@pytest.mark.part("releases")
-@pytest.mark.needs("kvorum_release_1.0.0")
-def test_1_0_0_cannot_measure_history_but_gets_a_diagnosis():
-    with tempfile.TemporaryDirectory() as folder:
-        member = cluster.Member("kvorum", "m1", os.path.join(folder, "data"), [QUOTA], program=kvorum_release.program("1.0.0"))
-        member.start()
-        try:
-            wait_until(member.serves, "the member serves")
-            tool = Tool([member], folder)
-            fill(member.client(), lambda _: HOT)
-            assert "cannot measure history" in tool.run("du", status=1)
-            wait_until(lambda: "history fills the quota" in tool.run("doctor", status=1), "doctor finds the history")
-        finally:
-            member.kill()
 
 
 @pytest.mark.parametrize("kind", ["kvorum", "etcd"], ids=["top_names_the_keys_of_kvorum", "top_names_the_keys_of_etcd"])

@@ -304,33 +304,9 @@ groups:
           docs: problem-codes
           manual: See "Problem codes" in share/doc/kvorum/manual/guide/troubleshooting.md
 
-  # The same alerts for etcd and for Kvorum up to 0.3, which have no kvorum_problem_severity.
+  # The same alerts for etcd members, which have no kvorum_problem_severity.
   - name: kvorum-older-members
     rules:
-      - alert: KvorumNoFailureTolerated
-        expr: >
-          (max by (job) (kvorum_cluster_failure_tolerance) == 0 and max by (job) (kvorum_cluster_voters) > 2)
-          unless on (job) kvorum_problem_severity
-        for: 10m
-        labels: { severity: critical }
-        annotations:
-          summary: "{{ $labels.job }} tolerates 0 failures: the next voter failure can stop writes"
-          description: "`kvorumctl status` shows which voters are unhealthy, and what autopilot is waiting for."
-          docs: a-member-does-not-answer
-          manual: See "A member does not answer" in share/doc/kvorum/manual/guide/troubleshooting.md
-
-      - alert: KvorumPausedForLong
-        expr: >
-          (max by (job) (kvorum_cluster_paused) == 1)
-          unless on (job) kvorum_problem_severity
-        for: 2h
-        labels: { severity: warning }
-        annotations:
-          summary: "The autopilot of {{ $labels.job }} has been paused for two hours"
-          description: "Failed voters are not replaced, and no space is reclaimed, until you run `kvorumctl resume`."
-          docs: the-cluster-is-paused
-          manual: See "The cluster is paused" in share/doc/kvorum/manual/guide/troubleshooting.md
-
       - alert: KvorumDiskSlow
         expr: >
           (histogram_quantile(0.99, sum by (job, instance, le) (rate(etcd_disk_wal_fsync_duration_seconds_bucket[5m])))
@@ -357,19 +333,6 @@ groups:
           docs: a-member-falls-behind
           manual: See "A member falls behind" in share/doc/kvorum/manual/guide/troubleshooting.md
 
-      # A single burst keeps the rate up for only 5 minutes, and does not fire.
-      - alert: KvorumRequestsRefused
-        expr: >
-          (rate(kvorum_requests_refused_total[5m]) > 0.1)
-          unless on (job, instance) kvorum_problem_severity
-        for: 10m
-        labels: { severity: warning }
-        annotations:
-          summary: "{{ $labels.instance }} is overloaded, and refuses {{ $value | humanize }} requests per second"
-          description: "Clients get the error `too many requests`. `kvorumctl top` shows the refused and the heaviest clients."
-          docs: errors-that-clients-get
-          manual: See "Errors that clients get" in share/doc/kvorum/manual/guide/troubleshooting.md
-
       - alert: KvorumDatabaseAlmostFull
         expr: >
           (etcd_mvcc_db_total_size_in_bytes / etcd_server_quota_backend_bytes > 0.8)
@@ -382,30 +345,6 @@ groups:
           docs: database-space-exceeded
           manual: See "Database space exceeded" in share/doc/kvorum/manual/guide/troubleshooting.md
 
-      - alert: KvorumMemberStalled
-        expr: >
-          (kvorum_server_stalled > 0)
-          unless on (job, instance) kvorum_problem_severity
-        for: 1m
-        labels: { severity: critical }
-        annotations:
-          summary: "{{ $labels.instance }} is stalled"
-          description: "The disk or a thread of this member hangs. The other members continue without this member."
-          docs: writes-are-slow
-          manual: See "Writes are slow" in share/doc/kvorum/manual/guide/troubleshooting.md
-
-      - alert: KvorumHistoryConflict
-        expr: >
-          (kvorum_history_conflicts > 0)
-          unless on (job, instance) kvorum_problem_severity
-        for: 1m
-        labels: { severity: critical }
-        annotations:
-          summary: "{{ $labels.instance }} is in contact with a member of another history"
-          description: "Two clusters may be accepting writes. `kvorumctl status` describes both sides."
-          docs: history-conflict
-          manual: See "History conflict" in share/doc/kvorum/manual/guide/troubleshooting.md
-
       - alert: KvorumFileDescriptorsAlmostUsed
         expr: >
           (process_open_fds{job=~".*(kvorum|etcd).*"} / process_max_fds{job=~".*(kvorum|etcd).*"} > 0.8)
@@ -417,39 +356,3 @@ groups:
           description: "At the limit, the member cannot accept connections. Raise LimitNOFILE, or find the client that leaks connections."
           docs: too-many-open-files
           manual: See "Too many open files" in share/doc/kvorum/manual/guide/troubleshooting.md
-
-      - alert: KvorumCertificateExpires
-        expr: >
-          (kvorum_certificate_expiry_timestamp_seconds - time() < 14 * 86400)
-          unless on (job, instance) kvorum_problem_severity
-        for: 10m
-        labels: { severity: warning }
-        annotations:
-          summary: "The {{ $labels.certificate }} certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
-          description: "After that, connections fail. Renew the certificate without a restart. A CA must be rotated in three steps."
-          docs: a-certificate-expires
-          manual: See "A certificate expires" in share/doc/kvorum/manual/guide/troubleshooting.md
-
-      - alert: KvorumArchiveBehind
-        expr: >
-          (kvorum_archive_lag_seconds > 300)
-          unless on (job, instance) kvorum_problem_severity
-        for: 5m
-        labels: { severity: warning }
-        annotations:
-          summary: "The archive of {{ $labels.job }} is {{ $value | humanizeDuration }} behind"
-          description: "If all members were lost now, the changes of this period could not be restored."
-          docs: the-archive-is-behind
-          manual: See "The archive is behind" in share/doc/kvorum/manual/guide/troubleshooting.md
-
-      - alert: KvorumArchiveFailing
-        expr: >
-          (kvorum_archive_failing == 1)
-          unless on (job, instance) kvorum_problem_severity
-        for: 15m
-        labels: { severity: warning }
-        annotations:
-          summary: "The archive of {{ $labels.instance }} is failing"
-          description: "The member cannot read or write the archive, or the archive has no usable base backup. `kvorumctl doctor` says why."
-          docs: the-archive-is-behind
-          manual: See "The archive is behind" in share/doc/kvorum/manual/guide/troubleshooting.md

@@ -27,8 +27,7 @@ spec:
     matchLabels: {{ include "kvorum.selector" . }}
   policyTypes: [Ingress]
   ingress:
-    # Pods of release 0.3 need the last port to stop during an upgrade.
-    - ports: [{port: 2379, protocol: TCP}, {port: 2380, protocol: TCP}, {port: 2381, protocol: TCP}, {port: 2382, protocol: TCP}]
+    - ports: [{port: 2379, protocol: TCP}, {port: 2380, protocol: TCP}, {port: 2381, protocol: TCP}]
       from:
         - podSelector:
             matchLabels: {{ include "kvorum.selector" . }}

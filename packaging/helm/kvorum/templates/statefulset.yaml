@@ -8,10 +8,7 @@
 {{- include "kvorum.checkPeerSecret" $step }}
 {{- include "kvorum.checkMajority" $step }}
 
-{{- $join := list }}
-{{- range until (int .Values.members) }}
-  {{- $join = append $join (printf "https://%s-%d.%s:2380" $name . (include "kvorum.members" $)) }}
-{{- end }}
+{{- $members := int .Values.members }}
 # Read at each start. A cluster is founded only if all of these are empty.
 apiVersion: v1
 kind: Secret
@@ -20,10 +17,9 @@ metadata:
   {{ include "kvorum.metadata" (list . (dict "kvorum/budgets-request" (include "kvorum.budgetsRequest" .))) }}
 data:
   {{- range until 7 }}
-  pod-{{ . }}: {{ printf "%s-%d" $name (min . (sub (len $join) 1)) | b64enc }}
+  pod-{{ . }}: {{ printf "%s-%d" $name (min . (sub $members 1)) | b64enc }}
   {{- end }}
-  join: {{ join "," $join | b64enc }}  # for pods of release 0.3, until an upgrade has replaced them
-  voters: {{ eq (len $join) 1 | ternary "1" "0" | b64enc }}
+  voters: {{ eq $members 1 | ternary "1" "0" | b64enc }}
 ---
 apiVersion: apps/v1
 kind: StatefulSet
@@ -31,7 +27,7 @@ metadata:
   name: {{ $name }}
   {{ include "kvorum.metadata" (list . (dict "kvorum/pod" $step.sum)) }}
 spec:
-  replicas: {{ len $join }}
+  replicas: {{ $members }}
   serviceName: {{ $name }}-members
   podManagementPolicy: Parallel
   minReadySeconds: 3
