@@ -37,6 +37,7 @@ kvorum_library(base
     resident.cc
     shell_word.cc
     standard_streams.cc
+    text.cc
     thread_executor.cc
     utf8.cc
     wire.cc
@@ -60,6 +61,7 @@ kvorum_library(base
     resident_test.cc
     standard_streams_test.cc
     strong_int_test.cc
+    text_test.cc
     thread_executor_test.cc
     utf8_test.cc
     wire_test.cc

@@ -7,7 +7,7 @@
 #include "base/env.h"
 #include "base/piped_input.h"
 #include "base/random.h"
-#include "base/utf8.h"
+#include "base/text.h"
 #include "fmt/format.h"
 #include "node/member/old_password.h"
 #include "proto/rpc.pb.h"
@@ -18,22 +18,22 @@ namespace kvorum::server {
 
 absl::StatusOr<std::string> ReadRootPassword(const config::Config& config) {
   constexpr size_t kMaxPasswordBytes = 72;  // bcrypt reads no more
-  constexpr std::string_view kByteOrderMark = "\xef\xbb\xbf";
   if (config.root_password_file.empty()) return "";
   const auto invalid = [&config](std::string_view why) {
     return absl::InvalidArgumentError(
         fmt::format("--root-password-file {}: {}", config.root_password_file, why));
   };
-  std::string text;
-  if (const absl::Status read = PosixEnv().ReadRange(Rereadable(config.root_password_file), 0, 4096, &text);
+  std::string content;
+  if (const absl::Status read =
+          PosixEnv().ReadRange(Rereadable(config.root_password_file), 0, 4096, &content);
       !read.ok())
     return invalid(std::string(read.message()));
-  if (text.starts_with(kByteOrderMark)) text.erase(0, kByteOrderMark.size());
-  text.erase(text.find_last_not_of("\r\n") + 1);
+  const absl::StatusOr<std::string_view> decoded = DecodeText(content);
+  if (!decoded.ok()) return invalid(std::string(decoded.status().message()));
+  std::string text(decoded->substr(0, decoded->find_last_not_of("\r\n") + 1));
   if (text.empty() || text.size() > kMaxPasswordBytes)
     return invalid("the password must be 1 to 72 bytes long");
-  if (!IsUtf8(text) || text.find_first_of(std::string_view("\0\r\n", 3)) != std::string::npos)
-    return invalid("the password must be one line of UTF-8");
+  if (text.find_first_of("\r\n") != std::string::npos) return invalid("the password must be one line");
   return text;
 }
 

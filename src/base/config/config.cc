@@ -16,6 +16,7 @@
 #include "base/config/suggestion.h"
 #include "base/go_json_reader.h"
 #include "base/status.h"
+#include "base/text.h"
 #include "boost/json/parse.hpp"
 #include "boost/json/value_to.hpp"
 #include "fmt/ranges.h"
@@ -309,6 +310,8 @@ void Derive(const Sources& sources, Config* config, std::vector<Note>* notes) {
 absl::Status ReadFile(const std::string& path, const Sources& sources, Settings* settings, Loaded* out) {
   absl::StatusOr<std::string> content = sources.read_file(path);
   if (!content.ok()) return Invalid(std::string(content.status().message()));
+  if (const absl::Status text = DecodeText(*content).status(); !text.ok())
+    return Invalid(fmt::format("{}: {}", path, std::string(text.message())));
   KVORUM_ASSIGN_OR_RETURN(ConfigFile file, ParseConfigFile(*content, &out->errors));
   for (auto& [flag, value] : file.settings) settings->insert_or_assign(flag, std::move(value));
   for (Note& note : file.notes) {

@@ -106,12 +106,7 @@ TEST(ConfigFile, RefusesWithLineAndKey) {
 
 TEST(ConfigFile, SaysWhatIsMeantWhereItCanBeTold) {
   EXPECT_THAT(ErrorOf("initial-cluster-token: 767704"), HasSubstr("write it in quotes"));
-  EXPECT_THAT(
-      ErrorOf("max-wals: 5\nname: caf\xe9\n"),
-      HasSubstr(
-          "line 2: incomplete UTF-8 octet sequence: the file is in another encoding (such as Latin-1 or "
-          "Windows-1252); save it as UTF-8 (name)"));
-  EXPECT_THAT(ErrorOf(std::string("n\0a\0m\0e\0", 8)), HasSubstr("UTF-16 without a byte order mark"));
+  EXPECT_THAT(ErrorOf("max-wals: 5\nname: caf\xe9\n"), HasSubstr("line 2: the file is not UTF-8 text"));
   EXPECT_THAT(ErrorOf("name = a"), HasSubstr("a key ends with a colon and a space"));
 }
 

@@ -171,8 +171,6 @@ TEST(ConfigRows, FilesCountAsEditorsAndSystemsSaveThem) {
         {"old Macs' line ends", absl::StrReplaceAll(plain, {{"\n", "\r"}})},
         {"a byte order mark", kMark + plain},
         {"a byte order mark and Windows' line ends", kMark + absl::StrReplaceAll(plain, {{"\n", "\r\n"}})},
-        {"UTF-16, little end first", Encode(kMark + plain, "utf-16-le")},
-        {"UTF-16, big end first", Encode(kMark + plain, "utf-16-be")},
         {"no line end at the end", plain.substr(0, plain.size() - 1)},
         {"spaces at the ends of lines", absl::StrReplaceAll(plain, {{"\n", "  \n"}})},
         {"tabs at the ends of lines", OnEachLine(plain, "([^\n])\n", "$1\t\n")},

@@ -324,8 +324,7 @@ TEST_F(ConfigLoad, ADiscoveryServiceNeedsTheV2Api) {
 }
 
 TEST_F(ConfigLoad, TakesNoTextThatNobodyCouldReadInTheLog) {
-  const std::string advice =
-      "not UTF-8 at byte 4 (\\xe9): the text is in another encoding, such as Latin-1 or Windows-1252";
+  const std::string advice = "the value is not UTF-8";
   for (const std::string name :
        {"name", "initial-cluster-token", "advertise-client-urls", "initial-cluster"}) {
     const auto flags = ParseCommandLine(std::vector<std::string>{"--" + name + "=caf\xe9"});

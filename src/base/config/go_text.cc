@@ -132,18 +132,7 @@ std::string Quoted(std::string_view text) {
 }
 
 absl::Status CheckUtf8(std::string_view text) {
-  for (size_t i = 0; i < text.size();) {
-    const auto byte = static_cast<unsigned char>(text[i]);
-    const size_t length = byte < 0x80 ? 1 : Utf8SequenceLength(text.substr(i));
-    if (length == 0) {
-      return absl::InvalidArgumentError(
-          fmt::format("not UTF-8 at byte {} (\\x{:02x}): the text is in another encoding, such as Latin-1 or "
-                      "Windows-1252",
-                      i + 1, byte));
-    }
-    i += length;
-  }
-  return absl::OkStatus();
+  return IsUtf8(text) ? absl::OkStatus() : absl::InvalidArgumentError("the value is not UTF-8");
 }
 
 std::optional<bool> ParseBool(std::string_view text) {

@@ -15,7 +15,7 @@ namespace kvorum::config {
 /// Text in double quotes with Go's escapes (%q).
 std::string Quoted(std::string_view text);
 
-/// InvalidArgument where the text is not UTF-8, with the place and the likely cause: such a text may go into
+/// InvalidArgument where the text is not UTF-8: such a text may go into
 /// the cluster's log, where nobody could read it.
 absl::Status CheckUtf8(std::string_view text);
 

@@ -15,6 +15,7 @@
 #include "base/check.h"
 #include "base/config/go_text.h"
 #include "base/status.h"
+#include "base/text.h"
 #include "fmt/format.h"
 
 namespace kvorum::config {
@@ -46,19 +47,6 @@ struct Node {
   std::string text;                   ///< of a scalar; the name of an alias
   std::vector<const Node*> children;  ///< items, alternating keys and values, or an alias's target
 };
-
-/// The parser's error, with a hint for encoding problems.
-std::string Explained(const yaml_parser_t& parser) {
-  std::string problem = parser.problem == nullptr ? "unknown problem" : parser.problem;
-  if (problem.find("UTF-8") != std::string::npos) {
-    return problem + ": the file is in another encoding (such as Latin-1 or Windows-1252); save it as UTF-8";
-  }
-  if (parser.error == YAML_READER_ERROR && parser.problem_value == 0) {
-    return problem +
-           ": the file has NUL bytes, so it may be UTF-16 without a byte order mark; save it as UTF-8";
-  }
-  return problem;
-}
 
 /// Builds nodes from libyaml's events.
 class Parser {
@@ -107,7 +95,8 @@ class Parser {
     const int line = parser_.error == YAML_READER_ERROR ? LineOf(parser_.problem_offset)
                                                         : static_cast<int>(parser_.problem_mark.line) + 1;
     const std::string key = KeyOn(line);
-    return ErrorAt(line, key.empty() ? Explained(parser_) : fmt::format("{} ({})", Explained(parser_), key));
+    const std::string problem = parser_.problem == nullptr ? "unknown problem" : parser_.problem;
+    return ErrorAt(line, key.empty() ? problem : fmt::format("{} ({})", problem, key));
   }
 
   /// REQUIRES: the current event is a document's start
@@ -424,7 +413,8 @@ class Converter {
 }  // namespace
 
 absl::StatusOr<YamlFile> ReadYaml(std::string_view content) {
-  Parser parser(content);
+  KVORUM_ASSIGN_OR_RETURN(const std::string_view text, DecodeText(content));
+  Parser parser(text);
   YamlFile file;
   KVORUM_ASSIGN_OR_RETURN(const Node* root, parser.ReadDocument());
   if (root == nullptr) return file;

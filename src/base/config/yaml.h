@@ -35,9 +35,9 @@ struct YamlFile {
   std::vector<YamlValue> rest{};  ///< the later documents, up to the first error
 };
 
-/// Reads the first document of a file by YAML 1.1's rules, as etcd does: UTF-8, or UTF-16 with a byte order
-/// mark; any line ends; the last of several values of a key counts. Errors: InvalidArgument with line and
-/// cause, also for a file beyond the bounds of docs/reference/limits.md, "Size limits".
+/// Reads the first document of a file by YAML 1.1's rules, as etcd does: text as DecodeText
+/// accepts it; any line ends; the last of several values of a key counts. Errors: InvalidArgument with line
+/// and cause, also for a file beyond the bounds of docs/reference/limits.md, "Size limits".
 absl::StatusOr<YamlFile> ReadYaml(std::string_view content);
 
 }  // namespace kvorum::config

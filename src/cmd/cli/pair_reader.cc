@@ -12,6 +12,7 @@
 #include "absl/strings/escaping.h"
 #include "base/check.h"
 #include "base/status.h"
+#include "base/text.h"
 #include "cmd/cli/output.h"
 #include "cmd/cli/pair_builder.h"
 #include "fmt/format.h"
@@ -19,13 +20,13 @@
 namespace kvorum::cli {
 namespace {
 
-constexpr std::string_view kByteOrderMark = "\xef\xbb\xbf";
-
 /// Supplies the text, and fails if too many bytes pass without a complete pair.
 class PairSource {
  public:
   PairSource(ReadBytes read, const PairOptions& options, OnPair on_pair)
-      : text(read), builder(options, on_pair), max_bytes_(6 * options.max_bytes + (1 << 20)) {}
+      : text(read, options.file_name),
+        builder(options, on_pair),
+        max_bytes_(6 * options.max_bytes + (1 << 20)) {}
 
   absl::StatusOr<std::string_view> Next() {
     KVORUM_ASSIGN_OR_RETURN(const std::string_view piece, text.Next());
@@ -114,8 +115,7 @@ absl::Status ReadJson(PairSource& source) {
     if (piece.empty()) break;
     while (true) {
       if (begun == 0) {
-        if (piece.starts_with(kByteOrderMark))
-          piece.remove_prefix(kByteOrderMark.size());  // files were joined
+        piece = WithoutByteOrderMark(piece);  // files were joined
         piece.remove_prefix(std::min(piece.find_first_not_of(" \t\r\n"), piece.size()));
         if (!piece.empty()) begun = source.text.line();
       }

@@ -16,6 +16,7 @@ struct PairOptions {
   bool ignore_leases = false;
   bool ignore_flags = false;
   size_t max_bytes = size_t{2} << 20;  ///< for a key and value together
+  std::string_view file_name = "standard input";
 };
 
 using OnPair = absl::FunctionRef<absl::Status(Pair pair, int64_t line)>;

@@ -32,14 +32,6 @@ absl::StatusOr<Pairs> Read(std::string_view text, size_t step = 3, const PairOpt
   return pairs;
 }
 
-std::string InUtf16(std::u16string_view text, bool is_big) {
-  std::string bytes;
-  for (const char16_t unit : text) {
-    for (const int shift : {8, 0}) bytes += static_cast<char>(unit >> (is_big ? shift : 8 - shift));
-  }
-  return bytes;
-}
-
 rc::Gen<std::string> AnyBytes() {
   const auto piece =
       rc::gen::element<std::string>("a", " ", "\n", "\r", "\t", "\0"s, "\x7f", "\"", "\\", "'", "#", ": ",
@@ -66,17 +58,12 @@ RC_GTEST_PROP(PairText, ComesBackWhole, ()) {
 }
 
 TEST(PairText, TakesWhatPeopleHave) {
-  const std::u16string wide = u"{\"key\":\"a\",\"value\":\"1\"}\r\n{\"key\":\"b\",\"value\":\"ä😀\"}\r\n";
   for (
       const std::string& text : {
           "\r\n{\"value\": \"1\", \"key\":\"a\", \"version\": 3}\r\r{\"Key\":\"b\",\"VALUE\":\"ä😀\"}"s,
           "{\n  \"key\": \"a\",\n  \"value\": \"1\"\n}\n{\n  \"key\": \"b\",\n  \"value\": \"ä\\ud83d\\ude00\"\n}\n"s,
           R"([{"key":"a","value":"1"},{"key":"b","value":"ä😀"},])"s,
           "\ufeff{\"key\":\"a\",\"value\":\"1\"}\n\ufeff{\"key\":\"b\",\"value\":\"ä😀\"}\n"s,
-          InUtf16(wide, false),
-          InUtf16(wide, true),
-          InUtf16(u"\ufeff" + wide, false),
-          InUtf16(u"\ufeff" + wide, true),
           "# keys\n---\n- key: a\n  value: 1\n---\n---\nkey: b\nvalue: ä😀\n...\n"s,
           "[{key: a, value: '1'}, {key: b, value: !!binary w6Twn5iA}]"s,
           "- &first {key: a, value: &one '1'}\n- <<: *first\n  key: b\n  value: ä😀\n"s,
@@ -117,10 +104,10 @@ TEST(PairText, NamesTheLineOfAnError) {
       {first + R"({"key":"a","value":"","ttl":0})", "line 2: \"ttl\" is not a positive number"},
       {first + R"({"key":"a","value":"\ud800"})", "line 2: invalid JSON"},
       {first + R"({"key":"a","flags":7,"value":""})", "line 2: \"flags\" from Consul"},
-      {first + "{\"key\":\"a\",\"value\":\"caf\xe9\"}", "line 2: invalid UTF-8"},
+      {first + "{\"key\":\"a\",\"value\":\"caf\xe9\"}", "line 2: the file is not UTF-8 text"},
       {first + "{\"key\":\"a\",\n\"val", "line 2: unexpected end of file"},
       {first + "wrote 1 keys", "line 2: invalid JSON"},
-      {first + "\0"s, "line 2: found a NUL byte"},
+      {first + "\0"s, "line 2: the file is not UTF-8 text"},
       {R"({"header":{},"kvs":[{"key":"YQ=="}]})", "--keys-only"},
       {"- key: a\n  value:\n", "line 2: \"value\" is not a string"},
       {"- key: a\n  value: b\n  value: c\n", "line 3: \"value\" is given twice"},
@@ -128,7 +115,7 @@ TEST(PairText, NamesTheLineOfAnError) {
       {"- key: a\n  value: *b\n", "line 2: unknown anchor b"},
       {"- key: a\n  value: b\n oops: c\n", "line 3: invalid YAML"},
       {"just words", "neither JSON objects nor a YAML list"},
-      {"\x1f\x8b\x08\0"s, "gunzip"},
+      {"\x1f\x8b\x08\0"s, "standard input: line 1: the file is not UTF-8 text"},
   };
   for (const auto& [text, error] : rows) {
     const absl::Status status = Read(text).status();

@@ -15,14 +15,14 @@ using ReadBytes = absl::FunctionRef<absl::StatusOr<std::string_view>()>;
 /// kExitInvalidInput, "line 3: CAUSE".
 absl::Status InvalidLine(int64_t line, std::string_view cause);
 
-/// Reads a file in UTF-8 or UTF-16, with or without a byte order mark and with any line ends, as UTF-8.
+/// Reads a file piece by piece, by the rules of DecodeText, and with any line ends.
 class TextReader {
  public:
-  /// `read` is borrowed.
-  explicit TextReader(ReadBytes read) : read_(read) {}
+  /// Both arguments are borrowed.
+  TextReader(ReadBytes read, std::string_view file_name) : read_(read), file_name_(file_name) {}
 
   /// Returns a line with the line end, or a part of a long line, valid until the next call. Empty at the end.
-  /// Errors: InvalidLine for binary or undecodable input; those of `read`.
+  /// Errors: kExitInvalidInput if the input is not text; those of `read`.
   absl::StatusOr<std::string_view> Next();
   /// Returns at least `bytes` of upcoming text, unless the file ends first.
   absl::StatusOr<std::string_view> Peek(size_t bytes);
@@ -30,17 +30,11 @@ class TextReader {
   int64_t line() const { return line_; }
 
  private:
-  enum class Encoding : uint8_t { kUnknown, kUtf8, kUtf16Little, kUtf16Big };
-
-  absl::Status Detect();
-  void DecodeUtf8();
-  void DecodeUtf16();
-
   const ReadBytes read_;
-  Encoding encoding_ = Encoding::kUnknown;
+  const std::string_view file_name_;
+  bool has_begun_ = false;
   bool has_ended_ = false;
-  std::string raw_;   // not decoded yet
-  std::string text_;  // ends between two characters
+  std::string text_;
   size_t at_ = 0;
   int64_t line_ = 1;
   char last_ = 0;  // the last character that Next returned

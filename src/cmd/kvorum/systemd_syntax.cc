@@ -6,6 +6,7 @@
 
 #include "absl/strings/ascii.h"
 #include "base/status.h"
+#include "base/text.h"
 #include "base/utf8.h"
 
 namespace kvorum::cmd {
@@ -38,7 +39,7 @@ std::string_view TakeLine(std::string_view& text) {
 
 /// Joins the lines that end with a backslash, and drops comments, even between such lines.
 std::vector<std::string> LogicalLines(std::string_view text) {
-  if (text.starts_with("\xEF\xBB\xBF")) text.remove_prefix(3);
+  text = WithoutByteOrderMark(text);
   std::vector<std::string> lines(1);
   while (!text.empty()) {
     const std::string_view line = TakeLine(text);

@@ -85,7 +85,8 @@ absl::Status Import(Session& session) {
   if (session.words().size() != 1) return BadArguments("import takes one file, or - for standard input");
   KVORUM_ASSIGN_OR_RETURN(const size_t max_ops, CountOf(session.arguments(), "max-txn-ops"));
   KVORUM_ASSIGN_OR_RETURN(cli::InputFile file, cli::InputFile::Open(session.words()[0]));
-  KVORUM_ASSIGN_OR_RETURN(const cli::PairOptions options, PairOptionsOf(session));
+  KVORUM_ASSIGN_OR_RETURN(cli::PairOptions options, PairOptionsOf(session));
+  if (session.words()[0] != "-") options.file_name = session.words()[0];
   KVORUM_ASSIGN_OR_RETURN(cli::Connection * connection, session.Connect());
   const bool dry_run = session.IsOn("dry-run");
   Importer importer(session, *connection, {.max_ops = max_ops, .dry_run = dry_run});

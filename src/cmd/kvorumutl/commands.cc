@@ -140,9 +140,7 @@ int RestoreFrom(restore::RestoreOptions options, const Arguments& arguments, con
   }
   options.name = arguments.Text("name");
   if (!IsUtf8(options.name)) {
-    return Fail(with,
-                "--name is not valid UTF-8; it may be in another encoding, such as Latin-1 or Windows-1252",
-                cli::kExitBadArguments);
+    return Fail(with, "--name is not valid UTF-8", cli::kExitBadArguments);
   }
   options.data_dir = arguments.Text("data-dir");
   if (options.data_dir.empty()) options.data_dir = options.all_members ? "." : options.name + ".etcd";

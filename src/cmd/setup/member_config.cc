@@ -72,9 +72,7 @@ absl::StatusOr<std::vector<std::string>> MachinesIn(const std::string& join) {
 absl::StatusOr<config::YamlValue::Map> SettingsIn(const std::string& text) {
   KVORUM_ASSIGN_OR_RETURN(config::YamlFile file, config::ReadYaml(text));
   auto* const settings = std::get_if<config::YamlValue::Map>(&file.root.data);
-  // The installation script cannot carry the null bytes of UTF-16.
-  if (settings == nullptr || text.find('\0') != std::string::npos)
-    return absl::InvalidArgumentError("expected a YAML map of settings in UTF-8");
+  if (settings == nullptr) return absl::InvalidArgumentError("expected a YAML map of settings");
   return std::move(*settings);
 }
 

@@ -6,6 +6,7 @@
 #include "absl/strings/str_split.h"
 #include "base/manual.h"
 #include "base/status.h"
+#include "base/text.h"
 #include "cmd/cli/ca.h"
 #include "cmd/setup/certificates.h"
 #include "cmd/setup/embedded.h"
@@ -167,13 +168,14 @@ absl::Status CreateSecrets(const Folder& folder) {
 
 /// Reads a file that the members get. Only an optional file may be empty.
 absl::StatusOr<std::string> ReadText(const Folder& folder, std::string_view name) {
-  KVORUM_ASSIGN_OR_RETURN(std::string text, folder.Read(name));
-  if (text.starts_with("\xef\xbb\xbf")) text.erase(0, 3);
-  if (text.find('\0') != std::string::npos)
-    return absl::FailedPreconditionError(fmt::format("{} must be text in UTF-8", folder.PathOf(name)));
-  if (text.find_first_not_of(" \t\r\n") == std::string::npos && std::ranges::count(kOptionalFiles, name) == 0)
+  KVORUM_ASSIGN_OR_RETURN(const std::string content, folder.Read(name));
+  const absl::StatusOr<std::string_view> text = DecodeText(content);
+  if (!text.ok())
+    return absl::FailedPreconditionError(
+        fmt::format("{}: {}", folder.PathOf(name), std::string(text.status().message())));
+  if (StripWhitespace(*text).empty() && std::ranges::count(kOptionalFiles, name) == 0)
     return absl::FailedPreconditionError(fmt::format("{} is empty", folder.PathOf(name)));
-  return text;
+  return std::string(*text);
 }
 
 /// What all machines get.

@@ -11,6 +11,7 @@
 #include "absl/strings/strip.h"
 #include "base/ca_bundles.h"
 #include "base/status.h"
+#include "base/text.h"
 #include "fmt/format.h"
 
 namespace kvorum::s3 {
@@ -25,12 +26,12 @@ std::string FirstOf(std::initializer_list<std::string> texts) {
 
 /// "[name]" before lines of "key = value". A key without a value has its own keys on indented lines. Returns
 /// whether there is such a section.
-bool ReadSection(absl::string_view content, const std::string& section, Profile& profile) {
+bool ReadSection(std::string_view content, const std::string& section, Profile& profile) {
   bool has_section = false;
   bool inside = false;
   std::string parent;
   size_t parent_indent = 0;
-  for (const absl::string_view whole : absl::StrSplit(absl::StripPrefix(content, "\xef\xbb\xbf"), '\n')) {
+  for (const absl::string_view whole : absl::StrSplit(std::string(WithoutByteOrderMark(content)), '\n')) {
     const std::string line(absl::StripAsciiWhitespace(whole));
     if (line.starts_with('[')) {
       const std::string name = line.substr(1, line.find(']') - 1);
@@ -135,8 +136,8 @@ absl::Status Settings::CheckProfile() const {
     if (!env_->Exists(file).value_or(false)) continue;
     const absl::StatusOr<std::string> content = env_->ReadFile(file);
     if (!content.ok()) return absl::FailedPreconditionError(content.status().message());
-    if (content->starts_with("\xff\xfe") || content->starts_with("\xfe\xff"))
-      return absl::FailedPreconditionError(fmt::format("{} is saved as UTF-16; save it as UTF-8", file));
+    if (const absl::Status text = DecodeText(*content).status(); !text.ok())
+      return absl::FailedPreconditionError(fmt::format("{}: {}", file, std::string(text.message())));
     Profile unused;
     has_section = ReadSection(*content, section, unused) || has_section;
   }

@@ -10,6 +10,8 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_split.h"
 #include "base/check.h"
+#include "base/status.h"
+#include "base/text.h"
 #include "base/utf8.h"
 #include "fmt/format.h"
 #include "node/health/report_format.h"
@@ -135,13 +137,11 @@ absl::StatusOr<Greeting> DecodeGreeting(const std::string& encoded) {
 }
 
 absl::StatusOr<JoinSecrets> JoinSecrets::Parse(std::string_view content) {
-  if (content.starts_with("\xef\xbb\xbf")) content.remove_prefix(3);
-  if (!IsUtf8(content) || content.find('\0') != std::string_view::npos)
-    return absl::InvalidArgumentError("the file is not UTF-8 text");
+  KVORUM_ASSIGN_OR_RETURN(const std::string_view text, DecodeText(content));
   JoinSecrets parsed;
   size_t number = 0;
   for (absl::string_view line :
-       absl::StrSplit(absl::string_view(content.data(), content.size()), absl::ByAnyChar("\r\n"))) {
+       absl::StrSplit(absl::string_view(text.data(), text.size()), absl::ByAnyChar("\r\n"))) {
     line = absl::StripAsciiWhitespace(line);
     if (line.empty() || line[0] == '#') continue;
     ++number;

@@ -65,7 +65,7 @@ def test_an_error_stands_whole_in_the_last_line() -> None:
         cases: list[tuple[list[str], int, str]] = [
             ([KVORUM, "--nope"], 2, "flag provided but not defined: -nope"),
             ([KVORUM, "--listen-client-urls=127.0.0.1:1"], 2, "a URL begins with http:// or https://"),
-            ([KVORUM, f"--config-file={file}"], 1, "yaml: line 2: incomplete UTF-8 octet sequence"),
+            ([KVORUM, f"--config-file={file}"], 1, f"{file}: line 2: the file is not UTF-8 text"),
             ([KVORUM, f"--log-outputs={folder}"], 1, f"open {folder}: Is a directory"),
             ([KVORUM, "gateway", "start", "--endpoints=x"], 1, 'error parsing endpoint "x"'),
             ([KVORUM, "grpc-proxy", "start", "--nope"], 1, "unknown flag: --nope"),

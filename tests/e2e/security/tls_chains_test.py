@@ -343,7 +343,7 @@ def files_of_a_server(forge: Forge) -> list[Files]:
         Files("line ends of old Macs", False, cert.replace(b"\n", b"\r"), key, trusted, "its lines end with CR alone"),
         Files("no line ends", False, cert.replace(b"\n", b"\\n"), key, trusted, "it is all one line"),
         Files("a byte order mark", False, mark + cert, key, trusted, "it begins with a byte order mark"),
-        Files("UTF-16", False, cert, key.decode().encode("utf-16"), trusted, "it is saved as UTF-16"),
+        Files("UTF-16", False, cert, key.decode().encode("utf-16"), trusted, "it is not UTF-8 text"),
         Files("text before the certificate", True, b"subject=x\n" + cert, b"a key:\n" + key, trusted),
         Files("text before BEGIN", False, b"x " + cert, key, trusted, "there is text before BEGIN on the same line"),
         Files("indented", False, indented(cert), key, trusted, "there is text before BEGIN on the same line"),

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/escaping.h"
+#include "base/text.h"
 
 namespace kvorum::http {
 
@@ -71,17 +72,16 @@ std::vector<PemBlock> ReadPem(std::string_view text) {
 
 std::string WhyNoPem(std::string_view content) {
   if (content.find_first_not_of(kWhitespace) == std::string_view::npos) return "it is empty";
-  if (content.starts_with("\xff\xfe") || content.starts_with("\xfe\xff")) return "it is saved as UTF-16";
   // DER starts with a SEQUENCE tag ('0'), followed by a length in short or long form.
   const size_t length = content.size() < 2 ? 0 : static_cast<unsigned char>(content[1]);
   if (content[0] == '0' && (length > 0x80 || length + 2 == content.size())) return "it is DER, and not PEM";
+  if (!Has(content, kBegin) && !IsUtf8Text(content)) return "it is not UTF-8 text";
   if (!Has(content, kBegin))
     return Has(content, "BEGIN") ? "its BEGIN line is malformed" : "it has no BEGIN line";
   if (!Has(content, "\n")) {
     return Has(content, "\r") ? "its lines end with CR alone" : "it is all one line, without line ends";
   }
-  if (content.starts_with("\xef\xbb\xbf"
-                          "-----BEGIN "))
+  if (!content.starts_with(kBegin) && WithoutByteOrderMark(content).starts_with(kBegin))
     return "it begins with a byte order mark";
   if (!content.starts_with(kBegin) && !Has(content, "\n-----BEGIN ")) {
     return "there is text before BEGIN on the same line";

@@ -50,7 +50,7 @@ TEST(TlsPemTest, SaysWhyThereIsNone) {
   const std::string good = Block("A", "b25l\n");
   const std::pair<std::string, std::string_view> rows[] = {
       {" \n", "it is empty"},
-      {std::string("\xff\xfe-\0", 4), "it is saved as UTF-16"},
+      {std::string("\xff\xfe-\0", 4), "it is not UTF-8 text"},
       {"\x30\x82\x01\x02\x30", "it is DER, and not PEM"},
       {"hello", "it has no BEGIN line"},
       {"--BEGIN A--\n", "its BEGIN line is malformed"},

@@ -14,6 +14,7 @@
 #include "absl/strings/str_split.h"
 #include "base/crc32c.h"
 #include "base/status.h"
+#include "base/text.h"
 #include "fmt/format.h"
 #include "operations/archive/format/pack.h"
 #include "operations/archive/target/target.h"
@@ -115,13 +116,10 @@ class EncryptedTarget final : public Target {
 }  // namespace
 
 absl::StatusOr<std::vector<std::string>> ParseKeys(std::string_view content) {
-  constexpr std::string_view kUtf8Mark = "\xef\xbb\xbf";
   if (content.size() > kMaxKeyFileBytes) return absl::InvalidArgumentError("the file is larger than 64 KiB");
-  if (content.starts_with("\xff\xfe") || content.starts_with("\xfe\xff"))
-    return absl::InvalidArgumentError("the file is saved as UTF-16; save it as UTF-8");
-  if (content.starts_with(kUtf8Mark)) content.remove_prefix(kUtf8Mark.size());
+  KVORUM_ASSIGN_OR_RETURN(const std::string_view text, DecodeText(content));
   std::vector<std::string> keys;
-  const std::vector<std::string> lines = absl::StrSplit(std::string(content), '\n');
+  const std::vector<std::string> lines = absl::StrSplit(std::string(text), '\n');
   for (size_t i = 0; i < lines.size(); ++i) {
     for (std::string key : std::vector<std::string>(absl::StrSplit(lines[i], '\r'))) {
       absl::StripAsciiWhitespace(&key);

@@ -51,7 +51,7 @@ TEST(KeyFile, NamesWhatIsWrongButNoKey) {
   EXPECT_THAT(error("# none\n"), HasSubstr("the file contains no key"));
   EXPECT_THAT(error("\xff\xfe"
                     "a"),
-              HasSubstr("UTF-16"));
+              HasSubstr("not UTF-8"));
   EXPECT_THAT(error(std::string(kKey) + "\nhunter2"), HasSubstr("line 2"));
   EXPECT_THAT(error("hunter2"), ::testing::Not(HasSubstr("hunter2")));
   EXPECT_THAT(error(std::string(32, '\x80')), HasSubstr("line 1"));
