@@ -29,6 +29,7 @@ kvorum_library(base
     memory_budget.cc
     memory_limit.cc
     metrics.cc
+    percent.cc
     planted_bug.cc
     piped_input.cc
     posix_env.cc
@@ -39,6 +40,7 @@ kvorum_library(base
     standard_streams.cc
     text.cc
     thread_executor.cc
+    url_parts.cc
     utf8.cc
     wire.cc
   LIBS Boost::headers isal ZLIB::ZLIB

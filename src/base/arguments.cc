@@ -4,6 +4,7 @@
 #include <charconv>
 #include <utility>
 
+#include "absl/strings/str_split.h"
 #include "base/check.h"
 #include "base/status.h"
 #include "fmt/format.h"
@@ -93,10 +94,7 @@ absl::Status Arguments::Take(std::span<const CommandFlag> flags, std::span<const
 absl::Status Arguments::Set(const CommandFlag& flag, std::string_view text) {
   const std::string_view boolean = flag.is_switch ? BooleanFrom(text) : "";
   if (flag.is_switch && boolean.empty()) {
-    return Bad(
-        fmt::format("invalid argument \"{}\" for \"--{}\" flag: strconv.ParseBool: parsing \"{}\": "
-                    "invalid syntax",
-                    text, flag.name, text));
+    return Bad(fmt::format("invalid argument \"{}\" for \"--{}\" flag: not true or false", text, flag.name));
   }
   if (flag.is_switch) text = boolean;
   Value& value = values_.find(flag.name)->second;
@@ -123,18 +121,14 @@ absl::StatusOr<uint64_t> Arguments::Number(std::string_view name) const {
   uint64_t number = 0;
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
   if (error == std::errc() && end == text.data() + text.size()) return number;
-  return Bad(fmt::format("invalid argument \"{}\" for \"--{}\" flag: strconv.ParseUint: parsing \"{}\": {}",
-                         text, name, text,
-                         error == std::errc::result_out_of_range ? "value out of range" : "invalid syntax"));
+  return Bad(
+      fmt::format("invalid argument \"{}\" for \"--{}\" flag: {}", text, name,
+                  error == std::errc::result_out_of_range ? "value out of range" : "not a valid number"));
 }
 
 std::vector<std::string> SplitList(std::string_view text) {
-  std::vector<std::string> parts;
-  while (!text.empty()) {
-    const size_t comma = std::min(text.find(','), text.size());
-    parts.emplace_back(text.substr(0, comma));
-    text.remove_prefix(std::min(comma + 1, text.size()));
-  }
+  std::vector<std::string> parts = absl::StrSplit(std::string(text), ',');
+  if (parts.back().empty()) parts.pop_back();
   return parts;
 }
 

@@ -201,10 +201,10 @@ def each_mistake_is_one_line():
         assert refused("--discovery", f"{keys}{REGISTRY}/sizeless").startswith("100: Key not found")
         assert refused("--discovery", f"{keys}{REGISTRY}/values") == "discovery: invalid URL"
         assert refused("--discovery", f"http://{service.member.endpoint}/version") == "discovery: bad discovery endpoint"
-        assert "unsupported protocol scheme" in refused("--discovery", "ftp://127.0.0.1/token")
-        assert "missing protocol scheme" in refused("--discovery", "token")
+        assert "URL scheme must be" in refused("--discovery", "ftp://127.0.0.1/token")
+        assert "URL scheme must be" in refused("--discovery", "token")
         assert refused("--discovery", f"{keys}{REGISTRY}/urls", "--discovery-proxy", "::bad") == \
-            'invalid proxy address "::bad": parse "::bad": missing protocol scheme'
+            'invalid proxy address "::bad": URL scheme must be http, https, unix, or unixs: ::bad'
         page = PageServer(200, b"<html>Hello</html>")
         assert refused("--discovery", f"http://127.0.0.1:{page.port}/token") == "discovery: bad discovery endpoint"
         page.close()

@@ -325,7 +325,7 @@ def the_command_line_is_etcds():
                             (["start", "--retry-delay=x"],
                              'invalid argument "x" for "--retry-delay" flag: time: invalid duration "x"'),
                             (["start", "--insecure-discovery=x"], 'invalid argument "x" for "--insecure-discovery" '
-                             'flag: strconv.ParseBool: parsing "x": invalid syntax')):
+                             'flag: not true or false')):
         code, out, error = run(*arguments)
         assert code == 1 and not out and error.startswith(f"Error: {text}\nUsage:\n"), (arguments, out, error)
         assert error.endswith(f"\n{text}\n"), error

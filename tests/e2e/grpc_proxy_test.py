@@ -315,7 +315,7 @@ def wrong_inputs_are_refused():
             (["--resolver-prefix=x", "--resolver-ttl=5", "--advertise-client-url="], 'invalid advertise-client-url ""'),
             (["--nothing"], "unknown flag: --nothing"),
             (["--max-send-bytes=x"],
-             'invalid argument "x" for "--max-send-bytes" flag: strconv.ParseInt: parsing "x": invalid syntax'),
+             'invalid argument "x" for "--max-send-bytes" flag: not a valid number'),
             (["--dial-keepalive-time=1"], 'invalid argument "1" for "--dial-keepalive-time" flag: time: invalid duration'),
             (["--self-signed-cert-validity=-1"], 'invalid argument "-1" for "--self-signed-cert-validity" flag'),
             (["--endpoints="], "etcdclient: no available endpoints"),

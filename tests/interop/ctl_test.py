@@ -39,6 +39,8 @@ RULES = [
     (r" {2,}", " "),
     # The programs have different usage texts.
     (r"(Error: (unknown|invalid argument|accepts).*\n)[^$=]*(?:[^=\n].*\n)*?(?== )", r"\1"),
+    # docs/reference/etcd-differences.md: the wording of parse errors.
+    (r'strconv\.Parse\w+: parsing "[^"]*": invalid syntax|("[^"]*" is )?not (a valid (number|ID)|true or false)', "MALFORMED"),
     # docs/reference/kvorumctl.md has these differences.
     (r"^(Warning: as in etcdctl, |The members are ).*\n", ""),
     (r"^Error: (.* trying to send message larger than max|standard input has more than) .*", "Error: too large"),

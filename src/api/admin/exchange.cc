@@ -2,31 +2,12 @@
 
 #include <optional>
 
-#include "base/hex.h"
+#include "base/percent.h"
 #include "boost/json/serialize.hpp"
 #include "boost/json/string.hpp"
 #include "fmt/format.h"
 
 namespace kvorum::api_admin {
-namespace {
-
-std::optional<std::string> Unescape(std::string_view text) {
-  std::string out;
-  for (size_t i = 0; i < text.size(); ++i) {
-    if (text[i] == '+') {
-      out.push_back(' ');
-    } else if (text[i] != '%') {
-      out.push_back(text[i]);
-    } else {
-      if (text.size() - i < 3 || HexDigit(text[i + 1]) < 0 || HexDigit(text[i + 2]) < 0) return std::nullopt;
-      out.push_back(static_cast<char>(HexDigit(text[i + 1]) << 4 | HexDigit(text[i + 2])));
-      i += 2;
-    }
-  }
-  return out;
-}
-
-}  // namespace
 
 void ReplyMethodNotAllowed(http::ResponseWriter& writer, std::string_view allowed) {
   writer.Reply(405,
@@ -51,8 +32,9 @@ std::vector<std::pair<std::string, std::string>> ParseQuery(std::string_view que
     query.remove_prefix(std::min(end + 1, query.size()));
     if (pair.empty() || pair.find(';') != std::string_view::npos) continue;
     const size_t equals = std::min(pair.find('='), pair.size());
-    std::optional<std::string> name = Unescape(pair.substr(0, equals));
-    std::optional<std::string> value = Unescape(pair.substr(std::min(equals + 1, pair.size())));
+    std::optional<std::string> name = PercentDecode(pair.substr(0, equals), Plus::kSpace);
+    std::optional<std::string> value =
+        PercentDecode(pair.substr(std::min(equals + 1, pair.size())), Plus::kSpace);
     if (name.has_value() && value.has_value()) parameters.emplace_back(*std::move(name), *std::move(value));
   }
   return parameters;

@@ -12,6 +12,7 @@
 #include "boost/json/parse.hpp"
 #include "fmt/format.h"
 #include "fmt/ranges.h"
+#include "net/http/text.h"
 #include "store/cluster/version.h"
 
 namespace kvorum::api_admin {
@@ -29,18 +30,12 @@ std::string JsonStrings(const std::vector<std::string>& texts) {
   return fmt::format("[{}]", fmt::join(quoted, ","));
 }
 
-std::string ToLower(std::string_view text) {
-  std::string lower(text);
-  for (char& c : lower) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
-  return lower;
-}
-
 std::optional<LogLevel> ParseLevel(std::string_view text) {
   static constexpr std::pair<std::string_view, LogLevel> kLevels[] = {
       {"debug", LogLevel::kDebug},  {"info", LogLevel::kInfo},   {"warn", LogLevel::kWarn},
       {"warning", LogLevel::kWarn}, {"error", LogLevel::kError}, {"panic", LogLevel::kPanic},
       {"fatal", LogLevel::kFatal}};
-  const std::string lower = ToLower(text);
+  const std::string lower = http::LowerCase(text);
   for (const auto& [name, level] : kLevels) {
     if (name == lower) return level;
   }
@@ -53,7 +48,7 @@ std::optional<std::string> LevelOf(std::string_view body) {
   const boost::json::value value = boost::json::parse({body.data(), body.size()}, error);
   if (error || !value.is_object()) return std::nullopt;
   for (const auto& member : value.get_object()) {
-    if (ToLower(std::string_view(member.key().data(), member.key().size())) != "level") continue;
+    if (http::LowerCase({member.key().data(), member.key().size()}) != "level") continue;
     if (!member.value().is_string()) return std::nullopt;
     return std::string(member.value().get_string());
   }
@@ -190,7 +185,7 @@ class LogLevelSink final : public http::RequestSink {
     const std::optional<LogLevel> level = ParseLevel(*text);
     if (!level.has_value()) return ReplyJsonError(writer_, 400, fmt::format("Invalid log level {}", *text));
     options_.set_log_level(*level);
-    KVORUM_LOG(*options_.logger, kInfo, "changed the log level", {"level", ToLower(*text)});
+    KVORUM_LOG(*options_.logger, kInfo, "changed the log level", {"level", http::LowerCase(*text)});
     writer_.SendOnlyHead(204, {});
   }
 

@@ -109,7 +109,7 @@ TEST(V2KeyRequest, RefusesBadValuesWithEveryMethod) {
       {"refresh=true&value=1&ttl=5", 211, "A value was provided on a refresh"},
       {"refresh=true", 212, "No TTL value set"},
       {"refresh=true&value=&ttl=", 212, "No TTL value set"},
-      {"x=%zz", 210, R"(invalid URL escape "%zz")"},
+      {"x=%zz", 210, "malformed percent escape"},
   };
   for (const auto& [query, code, cause] : cases) {
     for (const KeyMethod method : {KeyMethod::kHead, KeyMethod::kGet, KeyMethod::kPut, KeyMethod::kDelete}) {
@@ -149,9 +149,9 @@ TEST(V2KeyRequest, TheFirstErrorInEtcdsOrderCounts) {
 }
 
 TEST(V2KeyRequest, TheFormsErrorComesBeforeTheQuerys) {
-  EXPECT_EQ(ErrorOf(KeyMethod::kPut, "x=%1", "x=%2").second, R"(invalid URL escape "%2")");
-  const auto parsed = Parse(KeyMethod::kPut, "x=%1", "x=%2", "mime: no media type");
-  EXPECT_EQ(std::get<Error>(parsed).cause, "mime: no media type");
+  EXPECT_EQ(ErrorOf(KeyMethod::kPut, "a;b", "x=%2").second, "malformed percent escape");
+  const auto parsed = Parse(KeyMethod::kPut, "x=%1", "x=%2", "malformed Content-Type");
+  EXPECT_EQ(std::get<Error>(parsed).cause, "malformed Content-Type");
 }
 
 TEST(V2KeyRequest, TimesWrapAroundAsInEtcd) {

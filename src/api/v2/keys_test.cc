@@ -174,7 +174,7 @@ TEST_F(V2Keys, OnlyFormsAreRead) {
           .body,
       HasSubstr(R"("value":"1")"));
   EXPECT_THAT(served_.Ask("PUT", "/v2/keys/foo", "Content-Type: foo bar\r\n", "value=1").body,
-              HasSubstr(R"("errorCode":210,"message":"Invalid POST form","cause":"mime: expected slash)"));
+              HasSubstr(R"("errorCode":210,"message":"Invalid POST form","cause":"malformed Content-Type)"));
   const char* form = "Content-Type: application/x-www-form-urlencoded\r\n";
   EXPECT_EQ(served_.Ask("DELETE", "/v2/keys/foo", form, "prevValue=none").status, 200);
 }

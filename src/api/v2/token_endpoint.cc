@@ -10,7 +10,6 @@
 #include "api/v2/form.h"
 #include "api/v2/http_status.h"
 #include "base/check.h"
-#include "base/config/go_text.h"
 #include "base/random.h"
 #include "base/status.h"
 #include "fmt/format.h"
@@ -176,15 +175,7 @@ class TokenCall final : public http::RequestSink {
     if (!text || text->empty()) return kDefaultClusterSize;
     int64_t size = 0;
     const auto [end, error] = std::from_chars(text->data(), text->data() + text->size(), size);
-    if (error == std::errc::result_out_of_range) {
-      return absl::InvalidArgumentError(
-          fmt::format("strconv.Atoi: parsing {}: value out of range", config::Quoted(*text)));
-    }
-    if (error != std::errc() || end != text->data() + text->size()) {
-      return absl::InvalidArgumentError(
-          fmt::format("strconv.Atoi: parsing {}: invalid syntax", config::Quoted(*text)));
-    }
-    if (size < 1 || size > kMaxClusterSize) {
+    if (error != std::errc() || end != text->data() + text->size() || size < 1 || size > kMaxClusterSize) {
       return absl::InvalidArgumentError(fmt::format("size must be between 1 and {}", kMaxClusterSize));
     }
     return size;

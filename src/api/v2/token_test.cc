@@ -55,9 +55,9 @@ TEST_F(V2Tokens, AreMadeByPutAndPostToo) {
 
 TEST_F(V2Tokens, AreForClustersOfASensibleSize) {
   for (const auto& [size, text] : std::vector<std::pair<std::string, std::string>>{
-           {"x", "strconv.Atoi: parsing \"x\": invalid syntax\n"},
-           {"3x", "strconv.Atoi: parsing \"3x\": invalid syntax\n"},
-           {"99999999999999999999", "strconv.Atoi: parsing \"99999999999999999999\": value out of range\n"},
+           {"x", "size must be between 1 and 100\n"},
+           {"3x", "size must be between 1 and 100\n"},
+           {"99999999999999999999", "size must be between 1 and 100\n"},
            {"0", "size must be between 1 and 100\n"},
            {"-3", "size must be between 1 and 100\n"},
            {"101", "size must be between 1 and 100\n"}}) {

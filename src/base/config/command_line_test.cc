@@ -77,12 +77,10 @@ TEST(ConfigCommandLine, RefusesInGosWords) {
   EXPECT_EQ(ErrorOf({"--grpc-keepalive-timeout=1"}),
             "invalid value \"1\" for flag -grpc-keepalive-timeout: parse error");
   EXPECT_EQ(ErrorOf({"--max-concurrent-streams=x"}),
-            "invalid value \"x\" for flag -max-concurrent-streams: strconv.ParseUint: parsing \"x\": invalid "
-            "syntax");
-  EXPECT_EQ(
-      ErrorOf({"--listen-client-urls=127.0.0.1:1"}),
-      "invalid value \"127.0.0.1:1\" for flag -listen-client-urls: parse \"127.0.0.1:1\": first path segment "
-      "in URL cannot contain colon; a URL begins with http:// or https://");
+            "invalid value \"x\" for flag -max-concurrent-streams: parse error");
+  EXPECT_EQ(ErrorOf({"--listen-client-urls=127.0.0.1:1"}),
+            "invalid value \"127.0.0.1:1\" for flag -listen-client-urls: URL scheme must be http, https, "
+            "unix, or unixs: 127.0.0.1:1; a URL begins with http:// or https://");
   EXPECT_EQ(ErrorOf({"--v2-deprecation=soon"}),
             "invalid value \"soon\" for flag -v2-deprecation: invalid value \"soon\"");
   EXPECT_EQ(ErrorOf({"--feature-gates=Nope=true"}),

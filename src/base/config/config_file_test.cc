@@ -92,10 +92,9 @@ TEST(ConfigFile, RefusesWithLineAndKey) {
       ErrorOf("\nheartbeat-interval: soon"),
       "error unmarshaling JSON: while decoding JSON: json: cannot unmarshal string into Go struct field "
       "configYAML.heartbeat-interval of type uint (line 2)");
-  EXPECT_EQ(
-      ErrorOf("name: a\nlisten-peer-urls: 1.2.3.4:5"),
-      "unexpected error setting up listen-peer-urls: parse \"1.2.3.4:5\": first path segment in URL cannot "
-      "contain colon; a URL begins with http:// or https:// (line 2)");
+  EXPECT_EQ(ErrorOf("name: a\nlisten-peer-urls: 1.2.3.4:5"),
+            "unexpected error setting up listen-peer-urls: URL scheme must be http, https, unix, or unixs: "
+            "1.2.3.4:5; a URL begins with http:// or https:// (line 2)");
   EXPECT_EQ(ErrorOf("name: a\n\tmax-wals: 7"),
             "error converting YAML to JSON: yaml: line 2: found a tab character that violates indentation "
             "(max-wals)");

@@ -23,24 +23,24 @@ TEST(ConfigUrl, TakesSocketsAndIpv6) {
   EXPECT_EQ(url.Port(), "2379");
 }
 
-// What etcd prints: the causes are Go's.
-TEST(ConfigUrl, RefusesInEtcdsWords) {
-  EXPECT_EQ(ErrorOf("127.0.0.1:2379"),
-            "parse \"127.0.0.1:2379\": first path segment in URL cannot contain colon");
+TEST(ConfigUrl, KeepsTheTextFromWhichMemberIdsAreComputed) {
+  for (const char* url : {"http://[fe80::1%25eth0]:2380", "unix:///a b/%41#c", "https://A.example:02380"})
+    EXPECT_EQ(ParseUrl(url).value().Text(), url);
+  EXPECT_EQ(ParseUrl("http://u:p@a:1?x").value().Text(), "http://a:1");
+  EXPECT_EQ(ParseUrl("unix:/a").value().Text(), "unix:///a");
+}
+
+TEST(ConfigUrl, RefusesWhatEtcdRefuses) {
   EXPECT_EQ(ErrorOf("localhost:2379"), "URL scheme must be http, https, unix, or unixs: localhost:2379");
   EXPECT_EQ(ErrorOf("127.0.0.1"), "URL scheme must be http, https, unix, or unixs: 127.0.0.1");
   EXPECT_EQ(ErrorOf(""), "URL scheme must be http, https, unix, or unixs: ");
-  EXPECT_EQ(ErrorOf(":2379"), "parse \":2379\": missing protocol scheme");
   EXPECT_EQ(ErrorOf("http://a"), "URL address does not have the form \"host:port\": http://a");
   EXPECT_EQ(ErrorOf("http://a:1/"), "URL must not contain a path: http://a:1/");
-  EXPECT_EQ(ErrorOf("http://a:b"), "parse \"http://a:b\": invalid port \":b\" after host");
-  EXPECT_EQ(ErrorOf("http://::1:1"), "parse \"http://::1:1\": invalid port \"::1:1\" after host");
-  EXPECT_EQ(ErrorOf("http://[::1"), "parse \"http://[::1\": missing ']' in host");
-  EXPECT_EQ(ErrorOf("http://a b:1"), "parse \"http://a b:1\": invalid character \" \" in host name");
-  EXPECT_EQ(ErrorOf("http://%zz:1"), "parse \"http://%zz:1\": invalid URL escape \"%zz\"");
-  EXPECT_EQ(ErrorOf("http://a%41:1"), "parse \"http://a%41:1\": invalid URL escape \"%41\"");
-  EXPECT_EQ(ErrorOf("http://a\x01:1"),
-            "parse \"http://a\\x01:1\": net/url: invalid control character in URL");
+  EXPECT_EQ(ErrorOf("http://u:secret@a:b"), "invalid URL \"http://u:***@a:b\": the port is not a number");
+  for (const char* url : {":2379", "http://::1:1", "http://[::1", "http://[::1]x:1", "http://a b:1",
+                          "http://%zz:1", "http://a%41:1", "http://[fe80::1%eth0]:1", "http://a\x01:1",
+                          "http://a:1#b", "unix://a:b", "unix:///100%"})
+    EXPECT_FALSE(ParseUrl(url).ok()) << url;
   EXPECT_EQ(ErrorOf("ftp://a:1"), "URL scheme must be http, https, unix, or unixs: ftp://a:1");
 }
 

@@ -3,6 +3,7 @@
 #include <set>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/str_split.h"
 #include "base/check.h"
 #include "base/config/flag_table.h"
 #include "base/config/go_text.h"
@@ -30,36 +31,21 @@ absl::StatusOr<Value> ParseNumber(Kind kind, std::string_view text) {
     return Value(value);
   }
   uint64_t value = 0;
-  if (kind == Kind::kUint) {
-    const NumberError error = ParseUint(text, std::numeric_limits<uint64_t>::max(), &value);
-    if (error != NumberError::kNone) return NumberStatus(error);
-    return Value(value);
-  }
-  const NumberError error = ParseUint(text, std::numeric_limits<uint32_t>::max(), &value);
-  if (error != NumberError::kNone) {
-    return absl::InvalidArgumentError(
-        fmt::format("strconv.ParseUint: parsing {}: {}", Quoted(text),
-                    error == NumberError::kRange ? "value out of range" : "invalid syntax"));
-  }
+  const NumberError error = ParseUint(text, kind == Kind::kUint ? UINT64_MAX : UINT32_MAX, &value);
+  if (error != NumberError::kNone) return NumberStatus(error);
   return Value(value);
 }
 
-std::vector<std::string> SplitList(std::string_view text) {
-  std::set<std::string> parts;
+std::vector<std::string> SortedItems(std::string_view text) {
   if (text.empty()) return {};
-  while (true) {
-    const size_t comma = text.find(',');
-    parts.emplace(text.substr(0, comma));
-    if (comma == std::string_view::npos) break;
-    text.remove_prefix(comma + 1);
-  }
+  const std::set<std::string> parts = absl::StrSplit(std::string(text), ',');
   return {parts.begin(), parts.end()};
 }
 
 absl::StatusOr<Value> ParseOrigins(std::string_view text) {
   if (text.empty()) return Value(std::vector<std::string>{});
   if (text == "*") return Value(std::vector<std::string>{"*"});
-  std::vector<std::string> origins = SplitList(text);
+  std::vector<std::string> origins = SortedItems(text);
   for (std::string& origin : origins) {
     // Browsers leave out a default port.
     const absl::StatusOr<Url> url = ParseUrl(origin);
@@ -86,9 +72,7 @@ absl::StatusOr<Value> ParseGates(std::string_view text) {
     const std::string_view word = part.substr(equals + 1);
     const std::optional<bool> value = ParseBool(word);
     if (!value.has_value()) {
-      return absl::InvalidArgumentError(
-          fmt::format("invalid value of {}={}, err: strconv.ParseBool: parsing {}: invalid syntax", name,
-                      word, Quoted(word)));
+      return absl::InvalidArgumentError(fmt::format("invalid value of {}={}: not true or false", name, word));
     }
     if (!DefaultGates().contains(name)) {
       return absl::InvalidArgumentError(fmt::format("unrecognized feature gate: {}", name));
@@ -164,7 +148,7 @@ absl::StatusOr<Value> ParseValue(const Flag& flag, std::string_view text) {
       return ParseOrigins(text);
     case Kind::kList:
     case Kind::kPaths:
-      return Value(SplitList(text));
+      return Value(SortedItems(text));
     case Kind::kGates:
       return ParseGates(text);
     case Kind::kIgnored:

@@ -97,11 +97,8 @@ class Values {
     });
     if (number) return *number;
     const std::string& text = arguments_.Text(flag);
-    return ExitWith(
-        kExitError,
-        fmt::format("invalid argument \"{}\" for \"--{}\" flag: strconv.ParseInt: parsing \"{}\": "
-                    "invalid syntax",
-                    text, flag, text));
+    return ExitWith(kExitError,
+                    fmt::format("invalid argument \"{}\" for \"--{}\" flag: not a valid number", text, flag));
   }
   absl::StatusOr<std::string> File(std::string_view flag) {
     if (arguments_.IsGiven(flag) && arguments_.Text(flag).empty()) {

@@ -55,21 +55,20 @@ class FlagReader {
   }
   int64_t Int(std::string_view name) {
     int64_t value = 0;
-    Check(name, "ParseInt", config::ParseInt(Text(name), &value));
+    Check(name, config::ParseInt(Text(name), &value));
     return value;
   }
   uint64_t Uint(std::string_view name, uint64_t max) {
     uint64_t value = 0;
-    Check(name, "ParseUint", config::ParseUint(Text(name), max, &value));
+    Check(name, config::ParseUint(Text(name), max, &value));
     return value;
   }
   const std::string& error() const { return error_; }
 
  private:
-  void Check(std::string_view name, std::string_view function, config::NumberError error) {
+  void Check(std::string_view name, config::NumberError error) {
     if (error == config::NumberError::kNone) return;
-    Bad(name, fmt::format("strconv.{}: parsing \"{}\": {}", function, Text(name),
-                          error == config::NumberError::kRange ? "value out of range" : "invalid syntax"));
+    Bad(name, error == config::NumberError::kRange ? "value out of range" : "not a valid number");
   }
   void Bad(std::string_view name, std::string_view why) {
     if (error_.empty())

@@ -162,8 +162,7 @@ absl::Status Compact(Session& session) {
                             session.Read<etcdserverpb::RangeResponse>("/etcdserverpb.KV/Range", range));
     revision = now.header().revision();
   } else if (!revision) {
-    return cli::ExitWith(cli::kExitError,
-                         fmt::format("strconv.ParseInt: parsing {}: invalid syntax", Quoted(text)));
+    return cli::ExitWith(cli::kExitError, fmt::format("{} is not a valid number", Quoted(text)));
   }
   request.set_revision(*revision);
   request.set_physical(session.IsOn("physical"));

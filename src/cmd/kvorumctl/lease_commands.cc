@@ -36,7 +36,7 @@ absl::Status Grant(Session& session) {
   const std::string& text = session.words()[0];
   const std::optional<int64_t> ttl = ParseDecimal(text);
   if (!ttl) {
-    return BadArguments(fmt::format("bad TTL (strconv.ParseInt: parsing {}: invalid syntax)", Quoted(text)));
+    return BadArguments(fmt::format("bad TTL ({} is not a valid number)", Quoted(text)));
   }
   etcdserverpb::LeaseGrantRequest request;
   request.set_ttl(*ttl);

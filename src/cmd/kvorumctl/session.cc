@@ -41,9 +41,9 @@ absl::StatusOr<int64_t> IntegerOf(const Arguments& arguments, std::string_view f
   int64_t value = 0;
   const config::NumberError error = config::ParseInt(text, &value);
   if (error == config::NumberError::kNone) return value;
-  return absl::InvalidArgumentError(fmt::format(
-      "invalid argument \"{}\" for \"--{}\" flag: strconv.ParseInt: parsing \"{}\": {}", text, flag, text,
-      error == config::NumberError::kRange ? "value out of range" : "invalid syntax"));
+  return absl::InvalidArgumentError(
+      fmt::format("invalid argument \"{}\" for \"--{}\" flag: {}", text, flag,
+                  error == config::NumberError::kRange ? "value out of range" : "not a valid number"));
 }
 
 absl::StatusOr<size_t> CountOf(const Arguments& arguments, std::string_view flag) {
@@ -72,9 +72,7 @@ absl::StatusOr<uint64_t> IdFrom(IdKind kind, const std::string& text, std::strin
   const std::optional<uint64_t> id = ParseHex(text);
   const bool fits = id && (kind == IdKind::kMember || *id <= INT64_MAX);
   if (fits) return *id;
-  const std::string cause =
-      fmt::format("strconv.{}: parsing {}: {}", kind == IdKind::kMember ? "ParseUint" : "ParseInt",
-                  Quoted(text), id ? "value out of range" : "invalid syntax");
+  const std::string cause = fmt::format("{} is not a valid ID", Quoted(text));
   return BadArguments(fmt::format(fmt::runtime(error), cause));
 }
 

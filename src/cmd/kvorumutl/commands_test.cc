@@ -92,7 +92,7 @@ TEST(KvorumutlCommands, SayWhatIsWrongWithEtcdutlsTextsAndStatuses) {
       {{"snapshot", "restore", "f", "--bump-revision", "5"},
        cli::kExitBadArguments,
        "--mark-compacted required if --revision-bump > 0"},
-      {{"snapshot", "restore", "f", "--bump-revision", "x"}, cli::kExitError, "invalid syntax"},
+      {{"snapshot", "restore", "f", "--bump-revision", "x"}, cli::kExitError, "not a valid number"},
       {{"snapshot", "save", archive}, cli::kExitBadArguments, "is a directory"},
       {{"restore", archive, "--data-dir", nothing},
        cli::kExitError,

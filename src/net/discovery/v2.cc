@@ -7,6 +7,7 @@
 #include "absl/synchronization/notification.h"
 #include "base/check.h"
 #include "base/clock.h"
+#include "base/percent.h"
 #include "base/status.h"
 #include "base/url_password.h"
 #include "fmt/format.h"
@@ -199,24 +200,10 @@ class Session {
     http::ClientRequest request{.method = "PUT",
                                 .url = fmt::format("{}{}/{}?prevExist=false", server_, token_, own_name_),
                                 .headers = {{"content-type", "application/x-www-form-urlencoded"}},
-                                .body = "value=" + FormText(self_->Text())};
+                                .body = "value=" + PercentEncode(self_->Text())};
     KVORUM_ASSIGN_OR_RETURN(const KeysAnswer answer, Ask(std::move(request), kRequestTimeout));
     if (!answer.error) return answer.node.created_index;
     return answer.error->code == kKeyExists ? DuplicateIdError() : ErrorOf(answer);
-  }
-
-  static std::string FormText(std::string_view text) {
-    std::string out;
-    for (const char c : text) {
-      const bool plain = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
-                         c == '-' || c == '_' || c == '.' || c == '~';
-      if (plain) {
-        out.push_back(c);
-      } else {
-        out += fmt::format("%{:02X}", static_cast<unsigned char>(c));
-      }
-    }
-    return out;
   }
 
   /// Until the server that answers has the own key.

@@ -255,7 +255,7 @@ TEST_F(V2Test, AProxyLooksWithoutRegistering) {
 
 TEST_F(V2Test, RefusesAProxyThatIsNone) {
   options_.proxy = "::bad";
-  EXPECT_THAT(Join(), HasSubstr("invalid proxy address \"::bad\": parse \"::bad\": missing protocol scheme"));
+  EXPECT_THAT(Join(), HasSubstr("invalid proxy address \"::bad\": URL scheme must be"));
 }
 
 }  // namespace

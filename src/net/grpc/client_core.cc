@@ -209,7 +209,7 @@ absl::Status ClientCore::ClientCall::Result(uint32_t http2_error) const {
   if (http::ParseDecimal(grpc_status, &code)) {
     if (code == 0 && !is_stream && !has_response && !pieces.complete())
       return absl::InternalError("a response without a message");
-    return MakeStatus(static_cast<absl::StatusCode>(code), PercentDecode(grpc_message));
+    return MakeStatus(static_cast<absl::StatusCode>(code), DecodeStatusMessage(grpc_message));
   }
   if (http2_error != NGHTTP2_NO_ERROR) {
     absl::Status reset = MakeStatus(CodeOfReset(http2_error),

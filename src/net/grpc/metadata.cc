@@ -1,10 +1,10 @@
 #include "net/grpc/metadata.h"
 
 #include <algorithm>
-#include <array>
 #include <cstdlib>
 
-#include "base/hex.h"
+#include "absl/strings/escaping.h"
+#include "base/percent.h"
 #include "fmt/format.h"
 #include "net/http/text.h"
 
@@ -13,26 +13,6 @@ namespace kvorum::grpc {
 namespace {
 
 bool IsPlain(char c) { return c >= ' ' && c <= '~' && c != '%'; }
-
-constexpr std::string_view kBase64 = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-constexpr std::string_view kUrlSafeBase64 =
-    "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
-
-using Base64Values = std::array<int8_t, 256>;
-
-constexpr Base64Values ValuesOf(std::string_view alphabet) {
-  Base64Values values{};
-  for (int8_t& v : values) v = -1;
-  for (size_t i = 0; i < alphabet.size(); ++i) {
-    values[static_cast<unsigned char>(alphabet[i])] = static_cast<int8_t>(i);
-  }
-  return values;
-}
-
-constexpr Base64Values kBase64Values = ValuesOf(kBase64);
-constexpr Base64Values kUrlSafeValues = ValuesOf(kUrlSafeBase64);
-
-bool IsLineEnd(char c) { return c == '\r' || c == '\n'; }
 
 struct Unit {
   char name;
@@ -47,31 +27,10 @@ constexpr Unit kUnits[] = {{'n', 1},
 
 }  // namespace
 
-std::string PercentEncode(std::string_view text) {
-  std::string out;
-  out.reserve(text.size());
-  for (const char c : text) {
-    if (IsPlain(c)) {
-      out.push_back(c);
-    } else {
-      out += fmt::format("%{:02X}", static_cast<unsigned char>(c));
-    }
-  }
-  return out;
-}
+std::string EncodeStatusMessage(std::string_view text) { return PercentEncode(text, &IsPlain); }
 
-std::string PercentDecode(std::string_view text) {
-  std::string out;
-  out.reserve(text.size());
-  for (size_t i = 0; i < text.size(); ++i) {
-    if (text[i] == '%' && i + 2 < text.size() && HexDigit(text[i + 1]) >= 0 && HexDigit(text[i + 2]) >= 0) {
-      out.push_back(static_cast<char>(HexDigit(text[i + 1]) * 16 + HexDigit(text[i + 2])));
-      i += 2;
-    } else {
-      out.push_back(text[i]);
-    }
-  }
-  return out;
+std::string DecodeStatusMessage(std::string_view text) {
+  return PercentDecode(text).value_or(std::string(text));
 }
 
 std::optional<std::chrono::nanoseconds> ParseTimeout(std::string_view text) {
@@ -88,19 +47,7 @@ std::optional<std::chrono::nanoseconds> ParseTimeout(std::string_view text) {
 }
 
 absl::Status TimeoutError(std::string_view text) {
-  const bool has_unit = std::any_of(std::begin(kUnits), std::end(kUnits),
-                                    [text](const Unit& unit) { return text.ends_with(unit.name); });
-  std::string why;
-  if (text.size() < 2) {
-    why = fmt::format("transport: timeout string is too short: \"{}\"", text);
-  } else if (text.size() > 9) {
-    why = fmt::format("transport: timeout string is too long: \"{}\"", text);
-  } else if (!has_unit) {
-    why = fmt::format("transport: timeout unit is not recognized: \"{}\"", text);
-  } else {
-    why = fmt::format("strconv.ParseUint: parsing \"{}\": invalid syntax", text.substr(0, text.size() - 1));
-  }
-  return absl::InternalError("malformed grpc-timeout: " + why);
+  return absl::InternalError(fmt::format("malformed grpc-timeout: \"{}\"", text));
 }
 
 std::string FormatTimeout(std::chrono::nanoseconds timeout) {
@@ -114,56 +61,21 @@ std::string FormatTimeout(std::chrono::nanoseconds timeout) {
 }
 
 std::optional<std::string> DecodeBase64(std::string_view text, Base64 alphabet) {
-  const Base64Values& values = alphabet == Base64::kUrlSafe ? kUrlSafeValues : kBase64Values;
-  const bool padded = text.size() % 4 == 0;  // line ends count
+  // Abseil also accepts spaces, '.' as padding, and padding that does not fit the length.
+  const auto is_foreign = [](char c) { return c == '.' || (c <= ' ' && c != '\r' && c != '\n'); };
+  if (std::ranges::any_of(text, is_foreign)) return std::nullopt;
+  const absl::string_view encoded(text.data(), text.size());
   std::string out;
-  out.reserve(text.size() * 3 / 4);
-  uint32_t bits = 0;
-  size_t digits = 0;
-  size_t at = 0;
-  for (; at < text.size() && text[at] != '='; ++at) {
-    const int8_t value = values[static_cast<unsigned char>(text[at])];
-    if (value < 0) {
-      if (IsLineEnd(text[at])) continue;
-      return std::nullopt;
-    }
-    bits = bits << 6 | static_cast<uint32_t>(value);
-    if (++digits % 4 != 0) continue;
-    const char group[] = {static_cast<char>(bits >> 16), static_cast<char>(bits >> 8),
-                          static_cast<char>(bits)};
-    out.append(group, sizeof group);
-    bits = 0;
-  }
-  const size_t rest = digits % 4;
-  size_t padding = 0;
-  for (; at < text.size(); ++at) {
-    if (text[at] == '=') {
-      ++padding;
-    } else if (!IsLineEnd(text[at])) {
-      return std::nullopt;
-    }
-  }
-  if (rest == 1 || padding != (padded && rest != 0 ? 4 - rest : 0)) return std::nullopt;
-  if (rest > 1) out.push_back(static_cast<char>(bits >> (6 * rest - 8)));
-  if (rest > 2) out.push_back(static_cast<char>(bits >> 2));
+  const bool is_valid = alphabet == Base64::kUrlSafe ? absl::WebSafeBase64Unescape(encoded, &out)
+                                                     : absl::Base64Unescape(encoded, &out);
+  const bool needs_padding = text.size() % 4 == 0 && out.size() % 3 != 0;
+  if (!is_valid || needs_padding != (text.find('=') != std::string_view::npos)) return std::nullopt;
   return out;
 }
 
 std::string EncodeBase64(std::string_view data) {
-  std::string out;
-  out.reserve((data.size() * 4 + 2) / 3);
-  uint32_t bits = 0;
-  int count = 0;
-  for (const char c : data) {
-    bits = bits << 8 | static_cast<unsigned char>(c);
-    count += 8;
-    while (count >= 6) {
-      count -= 6;
-      out.push_back(kBase64[bits >> count & 63]);
-    }
-    bits &= (1U << count) - 1;
-  }
-  if (count > 0) out.push_back(kBase64[bits << (6 - count) & 63]);
+  std::string out = absl::Base64Escape(absl::string_view(data.data(), data.size()));
+  out.erase(out.find_last_not_of('=') + 1);
   return out;
 }
 
@@ -173,7 +85,7 @@ bool IsReserved(std::string_view name) {
 
 http::Headers StatusTrailers(const absl::Status& status) {
   http::Headers trailers{{"grpc-status", fmt::format_int(static_cast<int>(status.code())).str()}};
-  if (!status.message().empty()) trailers.emplace_back("grpc-message", PercentEncode(Message(status)));
+  if (!status.message().empty()) trailers.emplace_back("grpc-message", EncodeStatusMessage(Message(status)));
   return trailers;
 }
 
@@ -182,7 +94,7 @@ absl::Status StatusOf(const http::Headers& headers) {
   std::string message;
   for (const auto& [name, value] : headers) {
     if (name == "grpc-status") code = std::atoi(value.c_str());
-    if (name == "grpc-message") message = PercentDecode(value);
+    if (name == "grpc-message") message = DecodeStatusMessage(value);
   }
   return MakeStatus(static_cast<absl::StatusCode>(code), message);
 }

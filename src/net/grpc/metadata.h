@@ -13,13 +13,13 @@
 namespace kvorum::grpc {
 
 /// Escapes a status message for `grpc-message`: '%' and what is not printable ASCII become %XX.
-std::string PercentEncode(std::string_view text);
-/// The reverse; what is no valid escape stays as it is.
-std::string PercentDecode(std::string_view text);
+std::string EncodeStatusMessage(std::string_view text);
+/// The reverse; a text with a malformed escape stays as it is.
+std::string DecodeStatusMessage(std::string_view text);
 
 /// "100m" is 100 ms; nullopt where `text` is no valid timeout. More than 292 years counts as that.
 std::optional<std::chrono::nanoseconds> ParseTimeout(std::string_view text);
-/// The error for a text that is no valid timeout, as grpc-go has it.
+/// The error for a text that is no valid timeout.
 absl::Status TimeoutError(std::string_view text);
 /// Rounded up to five digits, and a unit.
 std::string FormatTimeout(std::chrono::nanoseconds timeout);

@@ -9,14 +9,16 @@ namespace {
 using std::chrono::nanoseconds;
 
 TEST(GrpcMetadata, PercentEncodesWhatIsNotPrintable) {
-  EXPECT_EQ(PercentEncode("plain text, even ~"), "plain text, even ~");
-  EXPECT_EQ(PercentEncode("100%\n\xc3\xa9"), "100%25%0A%C3%A9");
+  EXPECT_EQ(EncodeStatusMessage("plain text, even ~"), "plain text, even ~");
+  EXPECT_EQ(EncodeStatusMessage("100%\n\xc3\xa9"), "100%25%0A%C3%A9");
 }
 
-TEST(GrpcMetadata, LeavesBrokenEscapesAlone) { EXPECT_EQ(PercentDecode("50% of %zz %4"), "50% of %zz %4"); }
+TEST(GrpcMetadata, LeavesBrokenEscapesAlone) {
+  EXPECT_EQ(DecodeStatusMessage("50% of %zz %4"), "50% of %zz %4");
+}
 
 RC_GTEST_PROP(GrpcMetadata, PercentDecodingReversesEncoding, (const std::string& text)) {
-  RC_ASSERT(PercentDecode(PercentEncode(text)) == text);
+  RC_ASSERT(DecodeStatusMessage(EncodeStatusMessage(text)) == text);
 }
 
 RC_GTEST_PROP(GrpcMetadata, Base64DecodingReversesEncoding, (const std::string& data)) {
@@ -30,6 +32,8 @@ TEST(GrpcMetadata, Base64TakesPaddingAndRefusesGarbage) {
   EXPECT_EQ(DecodeBase64("Y*Q="), std::nullopt);
   EXPECT_EQ(DecodeBase64("YQ="), std::nullopt);
   EXPECT_EQ(DecodeBase64("YWJj,YWJj"), std::nullopt);
+  for (const char* text : {"YQ..", "YW J", "YW\tJj", "YQ==\n", "YQ\r\n", "YQ==YQ=="})
+    EXPECT_EQ(DecodeBase64(text), std::nullopt) << text;
   EXPECT_EQ(DecodeBase64("-_-_"), std::nullopt);
   EXPECT_EQ(DecodeBase64("-_-_", Base64::kUrlSafe), "\xfb\xff\xbf");
   EXPECT_EQ(DecodeBase64("YW\r\nJj"), "abc");

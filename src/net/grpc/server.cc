@@ -17,12 +17,6 @@ const std::string_view* CallInfo::Find(std::string_view name) const {
   return nullptr;
 }
 
-std::optional<std::string> CallInfo::FindBinary(std::string_view name) const {
-  const std::string_view* value = Find(name);
-  if (value == nullptr) return std::nullopt;
-  return DecodeBase64(*value);
-}
-
 namespace {
 
 /// For a request that is answered before its body.

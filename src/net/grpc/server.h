@@ -21,7 +21,7 @@ struct CallInfo {
   std::string_view method;  ///< "/etcdserverpb.KV/Range"
   std::string_view remote;
   /// Without the headers that are the protocol's own (te, content-type, grpc-*). Names are lower case; values
-  /// of `-bin` names are still in base64: see FindBinary.
+  /// of `-bin` names are still in base64.
   http::HeaderViews metadata;
   std::optional<MonotonicTime> deadline;
   std::shared_ptr<const http::Request> request;  ///< shared with the connection; holds the texts
@@ -30,9 +30,6 @@ struct CallInfo {
   admission::Client* client() const { return request == nullptr ? nullptr : request->client.get(); }
   /// The first metadata value of that name, or nullptr.
   const std::string_view* Find(std::string_view name) const;
-  /// The first value of a name that ends with `-bin`, decoded; nullopt where there is none or it is no
-  /// base64.
-  std::optional<std::string> FindBinary(std::string_view name) const;
 };
 
 /// A message to send: `head`, then the shared buffers, joined.

@@ -255,10 +255,8 @@ TEST(GrpcServer, TakesMetadataAsGrpcGoDoes) {
     EXPECT_TRUE(ask(name, value).ok()) << name << ": " << value;
   }
   EXPECT_EQ(ask("connection", "close").code(), absl::StatusCode::kInternal);
-  EXPECT_EQ(ask("grpc-timeout", "1s"),
-            absl::InternalError("malformed grpc-timeout: transport: timeout unit is not recognized: \"1s\""));
-  EXPECT_EQ(ask("grpc-timeout", "-1S"),
-            absl::InternalError("malformed grpc-timeout: strconv.ParseUint: parsing \"-1\": invalid syntax"));
+  EXPECT_EQ(ask("grpc-timeout", "1s"), absl::InternalError("malformed grpc-timeout: \"1s\""));
+  EXPECT_EQ(ask("grpc-timeout", "-1S"), absl::InternalError("malformed grpc-timeout: \"-1S\""));
   EXPECT_EQ(ask("grpc-timeout", "0S"), absl::DeadlineExceededError("context deadline exceeded"));
 }
 

@@ -44,8 +44,9 @@ class TestService {
     server->AddUnary("/test.Echo/Drop", [](std::unique_ptr<UnaryCall>) {});
     server->AddUnary("/test.Echo/Meta", [](std::unique_ptr<UnaryCall> call) {
       const std::string_view* token = call->info().Find("token");
+      const std::string_view* blob = call->info().Find("blob-bin");
       call->Reply({fmt::format("{} {} {} {}", call->info().method, token == nullptr ? "none" : *token,
-                               call->info().FindBinary("blob-bin").value_or("none"),
+                               blob == nullptr ? "none" : DecodeBase64(*blob).value_or("none"),
                                call->info().Find("grpc-timeout") == nullptr),
                    {}});
     });

@@ -1,10 +1,9 @@
 #include "net/http/path.h"
 
 #include <algorithm>
-#include <cstring>
 #include <vector>
 
-#include "base/hex.h"
+#include "base/percent.h"
 #include "fmt/format.h"
 
 namespace kvorum::http {
@@ -12,29 +11,20 @@ namespace {
 
 bool IsControl(char c) { return static_cast<unsigned char>(c) < ' ' || c == 0x7f; }
 
-bool IsUnreserved(char c) {
-  return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
-         (c != 0 && std::strchr("-_.~$&+,/:;=@", c) != nullptr);
+bool IsPlainInPath(char c) {
+  return IsUnreserved(c) || std::string_view("$&+,/:;=@").find(c) != std::string_view::npos;
 }
 
 }  // namespace
 
 std::optional<std::string_view> DecodePath(std::string_view path, std::string* buffer) {
   if (std::none_of(path.begin(), path.end(), [](char c) { return IsControl(c) || c == '%'; })) return path;
-  std::string& out = *buffer;
-  out.clear();
-  out.reserve(path.size());
-  for (size_t i = 0; i < path.size(); ++i) {
-    if (IsControl(path[i])) return std::nullopt;
-    if (path[i] != '%') {
-      out.push_back(path[i]);
-      continue;
-    }
-    if (path.size() - i < 3 || HexDigit(path[i + 1]) < 0 || HexDigit(path[i + 2]) < 0) return std::nullopt;
-    out.push_back(static_cast<char>(HexDigit(path[i + 1]) << 4 | HexDigit(path[i + 2])));
-    i += 2;
-  }
-  return out;
+  if (std::ranges::any_of(path, IsControl)) return std::nullopt;
+  *buffer = path;
+  const std::optional<std::string_view> decoded = PercentDecodeInPlace(*buffer, Plus::kPlus);
+  if (!decoded) return std::nullopt;
+  buffer->resize(decoded->size());
+  return *buffer;
 }
 
 bool IsCleanPath(std::string_view path) {
@@ -68,17 +58,7 @@ std::string CleanPath(std::string_view path) {
   return clean;
 }
 
-std::string EncodePath(std::string_view path) {
-  std::string out;
-  for (const char c : path) {
-    if (IsUnreserved(c)) {
-      out.push_back(c);
-    } else {
-      out += fmt::format("%{:02X}", static_cast<unsigned char>(c));
-    }
-  }
-  return out;
-}
+std::string EncodePath(std::string_view path) { return PercentEncode(path, &IsPlainInPath); }
 
 std::string RedirectTarget(std::string_view clean_path, std::string_view query) {
   std::string target = EncodePath(clean_path);
@@ -87,15 +67,7 @@ std::string RedirectTarget(std::string_view clean_path, std::string_view query) 
 }
 
 std::string LocationHeader(std::string_view location) {
-  std::string out;
-  for (const char c : location) {
-    if (static_cast<unsigned char>(c) < 0x80) {
-      out.push_back(c);
-    } else {
-      out += fmt::format("%{:02x}", static_cast<unsigned char>(c));
-    }
-  }
-  return out;
+  return PercentEncode(location, [](char c) { return static_cast<unsigned char>(c) < 0x80; });
 }
 
 std::string RedirectPage(std::string_view location, std::string_view text) {

@@ -38,7 +38,7 @@ TEST(HttpPath, IsCleaned) {
 
 TEST(HttpPath, IsEncodedForARedirect) {
   EXPECT_EQ(RedirectTarget("/v2/keys/a b?(!)\xc3\xa9~", "x=<1>"), "/v2/keys/a%20b%3F%28%21%29%C3%A9~?x=<1>");
-  EXPECT_EQ(LocationHeader("/a?\xc3\xa9"), "/a?%c3%a9");
+  EXPECT_EQ(LocationHeader("/a?\xc3\xa9"), "/a?%C3%A9");
   EXPECT_EQ(RedirectPage("/a?b&c<'\">", "Moved Permanently"),
             "<a href=\"/a?b&amp;c&lt;&#39;&#34;&gt;\">Moved Permanently</a>.\n\n");
 }

@@ -9,6 +9,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_replace.h"
 #include "absl/time/clock.h"
+#include "base/percent.h"
 #include "base/status.h"
 #include "fmt/format.h"
 #include "net/s3/errors.h"
@@ -31,7 +32,7 @@ std::string Digest(std::string_view data, const EVP_MD* method) {
   return digest.substr(0, size);
 }
 
-std::string PathOf(const std::string& key) { return absl::StrReplaceAll(Escaped(key), {{"%2F", "/"}}); }
+std::string PathOf(const std::string& key) { return absl::StrReplaceAll(PercentEncode(key), {{"%2F", "/"}}); }
 
 }  // namespace
 
@@ -92,9 +93,10 @@ absl::Status Bucket::Retry(absl::FunctionRef<absl::Status()> attempt) {
 
 absl::StatusOr<Page> Bucket::ListPage(const std::string& prefix, const std::string& token) {
   // libcurl signs the parameters in the given order, so they are sorted here.
-  const std::string query = fmt::format(
-      "?{}encoding-type=url&list-type=2&prefix={}",
-      token.empty() ? "" : fmt::format("continuation-token={}&", Escaped(token)), Escaped(prefix));
+  const std::string query =
+      fmt::format("?{}encoding-type=url&list-type=2&prefix={}",
+                  token.empty() ? "" : fmt::format("continuation-token={}&", PercentEncode(token)),
+                  PercentEncode(prefix));
   KVORUM_ASSIGN_OR_RETURN(const std::string body, Send({.url = query}));
   absl::StatusOr<Page> page = ParseListing(body, prefix);
   if (page.ok()) return page;

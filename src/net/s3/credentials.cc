@@ -6,6 +6,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/time/time.h"
+#include "base/percent.h"
 #include "base/status.h"
 #include "fmt/format.h"
 #include "net/s3/credential_process.h"
@@ -56,8 +57,8 @@ absl::StatusOr<Keys> KeysIn(Profile& profile) {
 }
 
 std::string RoleForm(std::string_view action, const std::string& role, const std::string& session) {
-  return fmt::format("Action={}&Version=2011-06-15&RoleArn={}&RoleSessionName={}", action, Escaped(role),
-                     session.empty() ? "kvorum" : Escaped(session));
+  return fmt::format("Action={}&Version=2011-06-15&RoleArn={}&RoleSessionName={}", action,
+                     PercentEncode(role), session.empty() ? "kvorum" : PercentEncode(session));
 }
 
 /// Keys travel in plain text only from this machine, or from the agents of ECS and EKS.
@@ -201,17 +202,18 @@ absl::StatusOr<Keys> Credentials::AssumeRole(const std::string& name, int depth)
   }
   KVORUM_RETURN_IF_ERROR(keys.status());
   std::string form = RoleForm("AssumeRole", profile["role_arn"], profile["role_session_name"]);
-  if (!profile["external_id"].empty()) form += "&ExternalId=" + Escaped(profile["external_id"]);
+  if (!profile["external_id"].empty()) form += "&ExternalId=" + PercentEncode(profile["external_id"]);
   if (!profile["duration_seconds"].empty())
-    form += "&DurationSeconds=" + Escaped(profile["duration_seconds"]);
+    form += "&DurationSeconds=" + PercentEncode(profile["duration_seconds"]);
   return CallSts(form, &*keys);
 }
 
 absl::StatusOr<Keys> Credentials::FromWebIdentity(const std::string& role, const std::string& session,
                                                   const std::string& file) {
   KVORUM_ASSIGN_OR_RETURN(const std::string token, ReadToken(file));
-  return CallSts(RoleForm("AssumeRoleWithWebIdentity", role, session) + "&WebIdentityToken=" + Escaped(token),
-                 nullptr);
+  return CallSts(
+      RoleForm("AssumeRoleWithWebIdentity", role, session) + "&WebIdentityToken=" + PercentEncode(token),
+      nullptr);
 }
 
 absl::StatusOr<Keys> Credentials::CallSts(const std::string& form, const Keys* keys) {

@@ -101,17 +101,6 @@ absl::StatusOr<const Https::Library*> Https::Load() {
   return loaded;
 }
 
-std::string Escaped(std::string_view text) {
-  std::string result;
-  for (const char c : text) {
-    const auto byte = static_cast<unsigned char>(c);
-    const bool stays =
-        absl::ascii_isalnum(byte) || std::string_view("-._~").find(c) != std::string_view::npos;
-    result += stays ? std::string(1, c) : fmt::format("%{:02X}", byte);
-  }
-  return result;
-}
-
 Https::~Https() {
   if (handle_ != nullptr) curl_->cleanup(handle_);
 }

@@ -39,9 +39,6 @@ struct Response {
 /// The timeout for connecting, and for a stalled transfer.
 inline constexpr std::chrono::seconds kStallTimeout(10);
 
-/// All but letters, digits and "-._~" as %XX.
-std::string Escaped(std::string_view text);
-
 /// A client of HTTP and HTTPS that keeps its connections. Blocks; only GiveUpAt is thread-safe.
 class Https {
  public:

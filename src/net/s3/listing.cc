@@ -3,7 +3,7 @@
 #include <optional>
 
 #include "absl/strings/numbers.h"
-#include "base/hex.h"
+#include "base/percent.h"
 #include "base/status.h"
 #include "fmt/format.h"
 #include "net/s3/xml.h"
@@ -13,18 +13,7 @@ namespace {
 
 /// S3 escapes as HTML forms do, with a plus for a space.
 std::string Unescaped(std::string_view text) {
-  std::string result;
-  for (size_t i = 0; i < text.size(); ++i) {
-    const std::optional<uint64_t> byte =
-        text[i] == '%' && i + 2 < text.size() ? ParseHex(text.substr(i + 1, 2)) : std::nullopt;
-    if (byte) {
-      result += static_cast<char>(*byte);
-      i += 2;
-    } else {
-      result += text[i] == '+' ? ' ' : text[i];
-    }
-  }
-  return result;
+  return PercentDecode(text, Plus::kSpace).value_or(std::string(text));
 }
 
 }  // namespace

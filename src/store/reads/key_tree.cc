@@ -5,6 +5,7 @@
 #include <deque>
 #include <iterator>
 
+#include "absl/strings/ascii.h"
 #include "base/status.h"
 
 namespace kvorum::reads {
@@ -40,12 +41,10 @@ std::string_view Earlier(std::string_view a, std::string_view b) {
   return std::min(a, b);
 }
 
-char ToLower(char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c + ('a' - 'A')) : c; }
-
 /// Whether `name` contains `lower`, ignoring case. Takes linear time, unlike std::search.
 bool Contains(std::string_view name, std::string_view lower, std::string* scratch) {
   scratch->resize(name.size());
-  std::transform(name.begin(), name.end(), scratch->begin(), &ToLower);
+  std::transform(name.begin(), name.end(), scratch->begin(), &absl::ascii_tolower);
   return ::memmem(scratch->data(), scratch->size(), lower.data(), lower.size()) != nullptr;
 }
 
@@ -201,7 +200,7 @@ absl::StatusOr<KeyTree::Changes> KeyTree::Recent(int64_t after, size_t limit, st
 absl::StatusOr<KeyTree::Page> KeyTree::Search(std::string_view text, std::string_view from,
                                               size_t limit) const {
   std::string lower(text);
-  std::transform(lower.begin(), lower.end(), lower.begin(), &ToLower);
+  std::transform(lower.begin(), lower.end(), lower.begin(), &absl::ascii_tolower);
   Page page;
   size_t bytes = 0;
   std::vector<Entry> copied;

@@ -17,6 +17,7 @@ kvorum_library(v2store
     tree.cc
     watch_hub.cc
   USES base
+  LIBS absl::time
   TESTS
     event_test.cc
     listing_test.cc

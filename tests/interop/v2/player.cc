@@ -1,4 +1,5 @@
 #include "v2/player.h"
+#include "absl/strings/ascii.h"
 
 #include <poll.h>
 
@@ -142,10 +143,16 @@ std::string Essence(const Answer& answer, const Step& step, const Server& server
   std::string text = fmt::format("{}\n", answer.status);
   for (const auto& [name, value] : answer.headers) {
     const bool free = std::regex_match(name, may_differ);
-    if (!free) text += fmt::format("{}: {}\n", name, value);
+    // Percent escapes are equal in either case.
+    if (!free)
+      text += fmt::format("{}: {}\n", name, name == "location" ? absl::AsciiStrToLower(value) : value);
     if (free && name.starts_with("x-")) text += fmt::format("{}: …\n", name);
   }
   std::string body = WithoutIdentity(answer.body, server);
+  // Only the wording of a parse error differs (docs/reference/etcd-differences.md).
+  static const std::regex parse_error(
+      R"re("cause":"(invalid URL escape|invalid semicolon|mime:|malformed ).*","index")re");
+  if (answer.status == 400) body = std::regex_replace(body, parse_error, "MALFORMED");
   static const std::regex counter(":-?[0-9.e+]+");
   if (step.target.starts_with("/v2/stats")) body = std::regex_replace(body, counter, ":N");
   lifetimes = TakeLifetimes(body);

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <vector>
 
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_split.h"
 #include "net/http/text.h"
 
 namespace kvorum::proxy_http {
@@ -21,20 +23,11 @@ bool IsOfOneHop(std::string_view name) {
 
 bool IsCors(std::string_view name) { return name.starts_with("access-control-allow-"); }
 
-std::string_view Trimmed(std::string_view text) {
-  const size_t begin = std::min(text.find_first_not_of(" \t"), text.size());
-  return text.substr(begin, text.find_last_not_of(" \t") + 1 - begin);
-}
-
 /// What a Connection header says of others: the names that are not the usual ones.
 std::vector<std::string> NamedByConnection(std::string_view value) {
   std::vector<std::string> names;
-  while (!value.empty()) {
-    const size_t comma = std::min(value.find(','), value.size());
-    const std::string_view name = Trimmed(value.substr(0, comma));
-    value.remove_prefix(std::min(comma + 1, value.size()));
-    if (!name.empty()) names.push_back(http::LowerCase(name));
-  }
+  for (const absl::string_view name : absl::StrSplit(http::LowerCase(value), ',', absl::SkipWhitespace()))
+    names.emplace_back(absl::StripAsciiWhitespace(name));
   return names;
 }
 

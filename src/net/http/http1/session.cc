@@ -7,6 +7,7 @@
 #include <cctype>
 
 #include "base/check.h"
+#include "base/percent.h"
 #include "boost/asio/buffer.hpp"
 #include "boost/beast/http/basic_parser.hpp"
 #include "boost/beast/http/status.hpp"
@@ -80,13 +81,7 @@ class HeadText {
 
 /// Whether two hexadecimal digits follow each '%'.
 bool EscapesAreWhole(std::string_view path) {
-  const auto is_digit = [path](size_t i) {
-    return i < path.size() && std::isxdigit(static_cast<unsigned char>(path[i])) != 0;
-  };
-  for (size_t i = path.find('%'); i != std::string_view::npos; i = path.find('%', i + 1)) {
-    if (!is_digit(i + 1) || !is_digit(i + 2)) return false;
-  }
-  return true;
+  return path.find('%') == std::string_view::npos || PercentDecode(path);
 }
 
 /// What Go's server lets stand in a Host header.
