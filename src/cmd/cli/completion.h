@@ -15,10 +15,11 @@ namespace kvorum::cli {
 absl::StatusOr<std::string> CompletionScript(std::string_view program, std::string_view shell);
 
 /// Returns completions for the word after `before`. Candidates that do not begin with `typed` are dropped.
+/// Candidates must have no control characters.
 using FindCandidates =
     absl::FunctionRef<std::vector<std::string>(std::vector<std::string> before, const std::string& typed)>;
 
-/// Answers `PROGRAM __complete ARGUMENTS…` with a line for each candidate that the shell can insert safely.
+/// Answers `PROGRAM __complete ARGUMENTS…` with a line for each candidate.
 void AnswerCompletion(std::span<const std::string> arguments, FindCandidates find, std::ostream& out);
 
 }  // namespace kvorum::cli

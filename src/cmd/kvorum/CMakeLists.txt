@@ -17,6 +17,7 @@ kvorum_library(cmd_kvorum COLD
     bus_errors.cc
     check_config.cc
     command_errors.cc
+    complete_command.cc
     gardener_volume.cc
     gateway_command.cc
     grpc_proxy_command.cc
@@ -32,7 +33,7 @@ kvorum_library(cmd_kvorum COLD
     systemd_syntax.cc
     watchdog.cc
   USES base config wal snap backend bbolt cluster health http grpc apply bootstrap dns discovery proxy_tcp proxy_grpc proxy_http server
-       archive restore
+       archive restore cmd_completion
   TESTS
     adopt_service_test.cc
     process_test.cc

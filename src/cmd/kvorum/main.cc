@@ -10,6 +10,7 @@
 #include "cmd/kvorum/adopt_command.h"
 #include "cmd/kvorum/check_config.h"
 #include "cmd/kvorum/command_errors.h"
+#include "cmd/kvorum/complete_command.h"
 #include "cmd/kvorum/gateway_command.h"
 #include "cmd/kvorum/grpc_proxy_command.h"
 #include "cmd/kvorum/name_service.h"
@@ -76,6 +77,7 @@ int Run(const std::vector<std::string>& arguments) {
   if (arguments.size() > 1 && arguments[1] == "adopt") return RunAdoptCommand(arguments);
   if (arguments.size() > 1 && arguments[1] == "gateway") return RunGatewayCommand(arguments);
   if (arguments.size() > 1 && arguments[1] == "grpc-proxy") return RunGrpcProxyCommand(arguments);
+  if (arguments.size() > 1 && arguments[1] == "__complete") return RunCompleteCommand(arguments);
   const Restart restart(arguments);
   const std::span<const std::string> flags = std::span(arguments).subspan(arguments.empty() ? 0 : 1);
   const absl::StatusOr<config::CommandLine> command_line = config::ParseCommandLine(flags);

@@ -14,6 +14,7 @@
 #include "cmd/cli/command_name.h"
 #include "cmd/cli/completion.h"
 #include "cmd/cli/extra_words.h"
+#include "cmd/cli/readable.h"
 #include "cmd/cli/terminal.h"
 #include "cmd/kvorumctl/completion.h"
 #include "cmd/kvorumctl/help.h"
@@ -181,7 +182,12 @@ absl::Status RunCommand(Words words, std::ostream& out, Logger& logger) {
   const std::string program = words.empty() ? "kvorumctl" : words[0].substr(words[0].rfind('/') + 1);
   std::vector<std::string> rest(words.begin() + (words.empty() ? 0 : 1), words.end());
   if (!rest.empty() && rest[0] == "__complete") {
-    cli::AnswerCompletion(std::span(rest).subspan(1), std::bind_front(&Complete, std::ref(logger)), out);
+    const auto find = [&logger](std::vector<std::string> before, const std::string& typed) {
+      std::vector<std::string> candidates = Complete(logger, std::move(before), typed);
+      std::erase_if(candidates, [](const std::string& word) { return cli::ReadableKey(word) != word; });
+      return candidates;
+    };
+    cli::AnswerCompletion(std::span(rest).subspan(1), find, out);
     return absl::OkStatus();
   }
   if (program == "etcdctl") KVORUM_RETURN_IF_ERROR(RunIfMoved(words[0], rest));

@@ -1,3 +1,3 @@
 kvorum_program(kvorum_manual
-  SRCS completions.cc main.cc man_page.cc pages.cc
+  SRCS main.cc man_page.cc pages.cc
   LIBS kvorum_config kvorum_cmd_kvorumctl kvorum_cmd_kvorumutl UNSANITIZED)

@@ -4,7 +4,6 @@
 
 #include "base/status.h"
 #include "cmd/cli/completion.h"
-#include "cmd/manual/completions.h"
 #include "cmd/manual/pages.h"
 #include "fmt/format.h"
 
@@ -17,9 +16,9 @@ void Write(const std::filesystem::path& path, std::string_view text) {
 }
 
 /// zsh autoloads the script at the first completion, and expects that same run to complete the word.
-std::string KvorumctlZshScript() {
-  return *cli::CompletionScript("kvorumctl", "zsh") +
-         "[[ $funcstack[1] != _kvorumctl ]] || _kvorumctl_complete \"$@\"\n";
+std::string ZshScript(std::string_view program) {
+  return *cli::CompletionScript(program, "zsh") +
+         fmt::format("[[ $funcstack[1] != _{0} ]] || _{0}_complete \"$@\"\n", program);
 }
 
 void WriteAll(const std::filesystem::path& folder) {
@@ -28,18 +27,12 @@ void WriteAll(const std::filesystem::path& folder) {
   Write(folder / "man/man1/kvorumutl.1", KvorumutlPage());
   Write(folder / "man/man5/kvorum.yaml.5", ConfigFilePage());
 
-  const std::filesystem::path bash = folder / "bash-completion/completions";
-  const std::filesystem::path zsh = folder / "zsh/site-functions";
-  const std::filesystem::path fish = folder / "fish/vendor_completions.d";
-  Write(bash / "kvorum", BashScript("kvorum", KvorumCommands()));
-  Write(bash / "kvorumutl", BashScript("kvorumutl", KvorumutlCommands()));
-  Write(bash / "kvorumctl", *cli::CompletionScript("kvorumctl", "bash"));
-  Write(zsh / "_kvorum", ZshScript("kvorum", KvorumCommands()));
-  Write(zsh / "_kvorumutl", ZshScript("kvorumutl", KvorumutlCommands()));
-  Write(zsh / "_kvorumctl", KvorumctlZshScript());
-  Write(fish / "kvorum.fish", FishScript("kvorum", KvorumCommands()));
-  Write(fish / "kvorumutl.fish", FishScript("kvorumutl", KvorumutlCommands()));
-  Write(fish / "kvorumctl.fish", *cli::CompletionScript("kvorumctl", "fish"));
+  for (const std::string program : {"kvorum", "kvorumctl", "kvorumutl"}) {
+    Write(folder / "bash-completion/completions" / program, *cli::CompletionScript(program, "bash"));
+    Write(folder / "zsh/site-functions" / ("_" + program), ZshScript(program));
+    Write(folder / "fish/vendor_completions.d" / (program + ".fish"),
+          *cli::CompletionScript(program, "fish"));
+  }
 }
 
 }  // namespace

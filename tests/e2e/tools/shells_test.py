@@ -72,6 +72,15 @@ def in_terminal(shell, setup):
             process.wait()
 
 
+def test_the_server_completes_commands_flags_and_choices():
+    def complete(*words):
+        return subprocess.check_output([cluster.KVORUM, "__complete", "@words", *words], text=True).split()
+
+    assert complete("g") == ["gateway", "grpc-proxy"] and complete("gateway", "") == ["start"]
+    assert complete("--name", "a", "--data-d") == ["--data-dir"] and complete("--data-dir", "") == []
+    assert complete("--role", "sh") == ["shadow"] and complete("--role=sh") == ["--role=shadow"]
+
+
 def test_bash_completes_any_key():
     in_terminal(["bash", "--norc"], "source <(kvorumctl completion bash); source <(kvorumutl completion bash)")
 
