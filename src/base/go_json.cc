@@ -36,6 +36,22 @@ size_t PlainLength(std::string_view text) {
   return i;
 }
 
+bool IsLineSeparator(std::string_view text) {
+  return text.size() >= 3 && text[0] == '\xe2' && text[1] == '\x80' &&
+         (text[2] == '\xa8' || text[2] == '\xa9');
+}
+
+/// PlainLength, for characters beyond ASCII.
+size_t PlainUnicodeLength(std::string_view text) {
+  std::string_view rest = text;
+  while (!rest.empty() && static_cast<uint8_t>(rest.front()) >= 0x80 && !IsLineSeparator(rest)) {
+    const size_t length = Utf8SequenceLength(rest);
+    if (length == 0) break;
+    rest.remove_prefix(length);
+  }
+  return text.size() - rest.size();
+}
+
 void AppendEscaped(std::string& out, char c) {
   switch (c) {
     case '"':
@@ -77,19 +93,15 @@ void AppendJsonText(std::string& out, std::string_view text) {
       text.remove_prefix(1);
       continue;
     }
-    const size_t length = Utf8SequenceLength(text);
-    if (length == 0) {
-      out += "\\ufffd";
-      text.remove_prefix(1);
-      continue;
-    }
-    const std::string_view sequence = text.substr(0, length);
-    if (sequence == "\xe2\x80\xa8") {
-      out += "\\u2028";
-    } else if (sequence == "\xe2\x80\xa9") {
-      out += "\\u2029";
+    size_t length = PlainUnicodeLength(text);
+    if (length > 0) {
+      out += text.substr(0, length);
+    } else if (IsLineSeparator(text)) {
+      out += text[2] == '\xa8' ? "\\u2028" : "\\u2029";
+      length = 3;
     } else {
-      out += sequence;
+      out += "\\ufffd";
+      length = 1;
     }
     text.remove_prefix(length);
   }
