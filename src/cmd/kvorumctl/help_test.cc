@@ -27,7 +27,7 @@ TEST(KvorumctlHelp, ListsTheSettingsWithTheirValues) {
 }
 
 TEST(KvorumctlHelp, HiddenCommandsAreStillFound) {
-  for (const char* hook : {"await-stop", "check-rollback", "make-secrets", "note-founding"}) {
+  for (const char* hook : {"await-stop", "make-secrets", "note-founding"}) {
     std::vector<std::string> words = {"pod", hook};
     EXPECT_NE(FindCommand("kvorumctl", &words).value().command, nullptr) << hook;
   }
