@@ -3,28 +3,13 @@
 
 #include <nss.h>
 #include <openssl/crypto.h>
-#include <unistd.h>
 
 #include <cstdlib>
 #include <initializer_list>
 
-#include "base/ca_bundles.h"
-
 /// The linker redirects dlopen here (cmake/Static.cmake). OpenSSL would load providers and engines with it.
 extern "C" void* __wrap_dlopen(const char* /*path*/, int /*flags*/) {  // NOLINT: the linker's name
   return nullptr;
-}
-
-extern "C" const char* __real_X509_get_default_cert_file();  // NOLINT: the linker's name
-
-/// The file with the system's CAs, unless SSL_CERT_FILE names another.
-extern "C" const char* __wrap_X509_get_default_cert_file() {  // NOLINT: the linker's name
-  const char* const of_debian = __real_X509_get_default_cert_file();
-  if (access(of_debian, F_OK) == 0) return of_debian;
-  for (const char* path : kvorum::kCaBundles) {
-    if (access(path, F_OK) == 0) return path;
-  }
-  return of_debian;
 }
 
 namespace {

@@ -9,6 +9,7 @@
 #include "base/config/url.h"
 #include "base/status.h"
 #include "fmt/format.h"
+#include "net/dns/hosts_file.h"
 #include "net/http/io/dialer.h"
 #include "net/http/io/host_lookup.h"
 #include "net/http/io/system_loop.h"
@@ -104,10 +105,24 @@ std::vector<SrvEndpoint> Trusted(const std::vector<SrvEndpoint>& endpoints,
 
 absl::StatusOr<dns::Resolver> UseNameServer(const std::string& server) {
   KVORUM_ASSIGN_OR_RETURN(dns::Resolver resolver, dns::Resolver::Create({.server = server}));
-  if (!server.empty()) {
-    http::SetHostLookup([resolver](const std::string& host) { return resolver.LookupHost(host); },
-                        [resolver](const std::string& address) { return resolver.LookupAddress(address); });
-  }
+  using Found = absl::StatusOr<std::vector<std::string>>;
+  const bool uses_system = server.empty();
+  http::SetHostLookup(
+      [resolver, uses_system](const std::string& host) -> Found {
+        if (host.ends_with('.')) {
+          std::vector<std::string> addresses = dns::HostsFile::OfSystem().AddressesOf(host);
+          if (!addresses.empty()) return addresses;
+        }
+        return uses_system ? http::SystemLookup(host) : resolver.LookupHost(host);
+      },
+      // etcd accepts a peer if any name of its address matches, and the C library returns only the first.
+      [resolver, uses_system](const std::string& address) -> Found {
+        std::vector<std::string> names = dns::HostsFile::OfSystem().NamesOf(address);
+        if (!names.empty()) return names;
+        Found records = resolver.LookupAddress(address);
+        // nsswitch.conf may name further sources.
+        return records.ok() || !uses_system ? records : http::SystemAddressLookup(address);
+      });
   return resolver;
 }
 

@@ -12,8 +12,8 @@ namespace kvorum::cmd {
 
 /// How names become addresses and endpoints, for the member and for the proxies.
 
-/// A resolver that asks `server` (--dns-server), or the system's servers where that is empty. With a server
-/// the whole process looks its host names up there from now on, peers' and endpoints' too. Called once,
+/// A resolver that asks `server` (--dns-server), or the system's servers where that is empty. The whole
+/// process looks up names there from now on, and in /etc/hosts as etcd does. Called once,
 /// before the first connection. Errors: InvalidArgument for an address that is none.
 absl::StatusOr<dns::Resolver> UseNameServer(const std::string& server);
 

@@ -1,9 +1,11 @@
 kvorum_library(dns COLD
   SRCS
+    hosts_file.cc
     resolver.cc
   USES base
   LIBS PkgConfig::CARES
   TESTS
+    hosts_file_test.cc
     resolver_test.cc
   TEST_LIBS kvorum_dns_testing
 )

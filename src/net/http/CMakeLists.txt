@@ -10,7 +10,7 @@ kvorum_library(http
     io/listener.cc io/loop.cc io/output_queue.cc io/poller.cc io/proxy_tunnel.cc io/system_loop.cc
     io/tcp_address.cc
     tls/certificate.cc tls/chain.cc tls/constraints.cc tls/context.cc tls/error.cc tls/expiry.cc tls/files.cc
-    tls/issuer.cc tls/names.cc tls/pem.cc tls/secret.cc tls/stream.cc tls/tickets.cc
+    tls/issuer.cc tls/names.cc tls/pem.cc tls/secret.cc tls/stream.cc tls/system_cas.cc tls/tickets.cc
   USES base admission
   LIBS Boost::headers PkgConfig::NGHTTP2 OpenSSL::SSL
   TESTS

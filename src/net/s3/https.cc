@@ -12,6 +12,7 @@
 #include "base/check.h"
 #include "base/status.h"
 #include "fmt/format.h"
+#include "net/http/tls/system_cas.h"
 
 // Null, except in the static programs.
 #pragma weak curl_easy_init
@@ -110,6 +111,13 @@ void Https::Set(Option option, Value value) {
   curl_->setopt(handle_, option, value);
 }
 
+void Https::SetCas() {
+  if (!ca_file_.empty()) return Set(CURLOPT_CAINFO, ca_file_.c_str());
+  if (!system_cas_) system_cas_ = http::ReadSystemCasAsPem();
+  curl_blob cas{.data = system_cas_->data(), .len = system_cas_->size(), .flags = CURL_BLOB_NOCOPY};
+  if (cas.len > 0) Set(CURLOPT_CAINFO_BLOB, &cas);
+}
+
 void Https::SetLimits(bool is_local) {
   Set(CURLOPT_NOSIGNAL, 1L);
   Set(CURLOPT_EXPECT_100_TIMEOUT_MS, 1L);  // an empty Expect header would be signed, but not sent
@@ -120,7 +128,6 @@ void Https::SetLimits(bool is_local) {
   Set(CURLOPT_NOPROGRESS, 0L);
   Set(CURLOPT_XFERINFOFUNCTION, &ShouldAbort);
   Set(CURLOPT_XFERINFODATA, this);
-  if (!ca_file_.empty()) Set(CURLOPT_CAINFO, ca_file_.c_str());
   if (!is_local) return;
   Set(CURLOPT_NOPROXY, "*");
   Set(CURLOPT_TIMEOUT, kLocalSeconds);
@@ -135,6 +142,7 @@ absl::StatusOr<Response> Https::Send(const Request& request) {
   std::vector<std::string> lines = request.headers;
   curl_->reset(handle_);
   SetLimits(request.is_local);
+  if (!request.url.starts_with("http://")) SetCas();
   if (const Keys* keys = request.keys) {
     Set(CURLOPT_AWS_SIGV4, ("aws:amz:" + request.scope).c_str());  // libcurl copies strings
     Set(CURLOPT_USERNAME, keys->id.c_str());

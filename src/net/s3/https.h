@@ -2,6 +2,7 @@
 
 #include <atomic>
 #include <chrono>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -42,7 +43,7 @@ inline constexpr std::chrono::seconds kStallTimeout(10);
 /// A client of HTTP and HTTPS that keeps its connections. Blocks; only GiveUpAt is thread-safe.
 class Https {
  public:
-  /// `ca_file` may be empty.
+  /// An empty `ca_file` stands for the system's CAs.
   explicit Https(std::string ca_file) : ca_file_(std::move(ca_file)) {}
   ~Https();
   Https(const Https&) = delete;
@@ -58,12 +59,14 @@ class Https {
  private:
   struct Library;
   static absl::StatusOr<const Library*> Load();
+  void SetCas();
   void SetLimits(bool is_local);
   template <typename Option, typename Value>
   void Set(Option option, Value value);
 
   const std::string ca_file_;
-  const Library* curl_ = nullptr;  ///< from the first request on
+  std::optional<std::string> system_cas_;  ///< in PEM; read for the first request
+  const Library* curl_ = nullptr;          ///< from the first request on
   void* handle_ = nullptr;
   std::atomic<MonotonicTime> give_up_at_{MonotonicTime::max()};
 };

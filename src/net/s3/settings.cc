@@ -9,7 +9,6 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
-#include "base/ca_bundles.h"
 #include "base/status.h"
 #include "base/text.h"
 #include "fmt/format.h"
@@ -201,13 +200,8 @@ absl::StatusOr<std::string> Settings::UrlOfBucket(const std::string& bucket,
 }
 
 std::string Settings::CaFile() const {
-  std::string chosen =
-      Expanded(FirstOf({Get("AWS_CA_BUNDLE", "ca_bundle"), Variable({"SSL_CERT_FILE", "CURL_CA_BUNDLE"})}));
-  if (!chosen.empty()) return chosen;
-  for (const char* path : kCaBundles) {
-    if (env_->Exists(path).value_or(false)) return path;
-  }
-  return "";
+  return Expanded(
+      FirstOf({Get("AWS_CA_BUNDLE", "ca_bundle"), Variable({"SSL_CERT_FILE", "CURL_CA_BUNDLE"})}));
 }
 
 }  // namespace kvorum::s3

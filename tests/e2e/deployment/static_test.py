@@ -113,7 +113,8 @@ def test_names_come_from_the_hosts_file_and_dns_whatever_nsswitch_says(release, 
         assert "no such host" in root.run("/etcdctl", f"--endpoints=missing.test:{member.client_port}", "put", "k", "v")
 
 
-@pytest.mark.parametrize("ca_file", ["etc/ssl/certs/ca-certificates.crt", "etc/pki/tls/certs/ca-bundle.crt"])
+@pytest.mark.parametrize("ca_file", ["etc/ssl/certs/ca-certificates.crt", "etc/pki/tls/certs/ca-bundle.crt",
+                                     "etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem"])
 def test_a_bucket_is_reached_over_tls_with_the_cas_of_the_system(release, tmp_path, new_cluster, ca_file):
     root, authority = Root(tmp_path, release, "etcd", "etcdutl"), Authority(str(tmp_path))
     authority.make("bucket", "DNS:s3.test")

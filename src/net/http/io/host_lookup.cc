@@ -28,6 +28,8 @@ using Question = std::pair<std::string, bool>;
 /// A server that does not answer holds a thread for seconds.
 constexpr int kMaxThreads = 8;
 
+}  // namespace
+
 Addresses SystemLookup(const std::string& host) {
   addrinfo hints{};
   hints.ai_socktype = SOCK_STREAM;
@@ -65,6 +67,8 @@ Addresses SystemAddressLookup(const std::string& address) {
   if (error != 0) return absl::UnavailableError(fmt::format("lookup {}: {}", address, gai_strerror(error)));
   return std::vector<std::string>{name};
 }
+
+namespace {
 
 /// Lives as long as the process: its threads are never joined.
 class LookupThreads {

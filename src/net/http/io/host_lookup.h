@@ -17,6 +17,10 @@ using HostLookup = std::function<absl::StatusOr<std::vector<std::string>>(const 
 /// (getaddrinfo, getnameinfo). Called by several threads at a time. REQUIRES: before the first lookup.
 void SetHostLookup(HostLookup hosts, HostLookup addresses);
 
+/// The system's lookups, whatever was set. The second returns only one name.
+absl::StatusOr<std::vector<std::string>> SystemLookup(const std::string& host);
+absl::StatusOr<std::vector<std::string>> SystemAddressLookup(const std::string& address);
+
 /// The addresses of a name; an address stands for itself. Blocks. Errors, in the words of Go's net package
 /// ("lookup x.example: no such host"): those of the lookup that was set; NotFound and Unavailable by the
 /// system's.

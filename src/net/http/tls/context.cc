@@ -15,6 +15,7 @@
 #include "net/http/tls/chain.h"
 #include "net/http/tls/error.h"
 #include "net/http/tls/files.h"
+#include "net/http/tls/system_cas.h"
 #include "net/http/tls/tickets.h"
 
 namespace kvorum::http {
@@ -195,6 +196,16 @@ bool IsRevokedByIssuer(X509* ca, const std::vector<CrlPtr>& lists) {
     return X509_NAME_cmp(issuer, X509_CRL_get_issuer(list.get())) == 0 &&
            X509_CRL_get0_by_cert(list.get(), &entry, ca) != 0;
   });
+}
+
+void TrustSystemCas(SSL_CTX* context) {
+  const std::vector<X509Ptr> cas = ReadSystemCas();
+  // OpenSSL may have been built for another place.
+  if (cas.empty()) SSL_CTX_set_default_verify_paths(context);
+  for (const X509Ptr& ca : cas) {
+    X509_get_extension_flags(ca.get());  // see LoadCas
+    X509_STORE_add_cert(SSL_CTX_get_cert_store(context), ca.get());
+  }
 }
 
 /// Chooses the first of the server's protocols that the client offers. `argument` is the SslContext.
@@ -414,7 +425,7 @@ absl::Status SslContext::LoadCertificate(SSL_CTX* context) const {
 absl::Status SslContext::LoadCas(SSL_CTX* context, const std::vector<CrlPtr>& lists) const {
   if (options_.trusted_ca_file.empty()) {
     const bool wanted = side_ == Side::kServer ? options_.client_cert_auth : !options_.skip_verify;
-    if (wanted) SSL_CTX_set_default_verify_paths(context);
+    if (wanted) TrustSystemCas(context);
     ERR_clear_error();
     return absl::OkStatus();
   }
@@ -438,6 +449,27 @@ absl::Status SslContext::LoadCas(SSL_CTX* context, const std::vector<CrlPtr>& li
     }
   }
   return absl::OkStatus();
+}
+
+Refusal SslContext::Judge(const SslContext& other, const std::string& host) const {
+  if (side_ == Side::kServer ? !options_.client_cert_auth && options_.trusted_ca_file.empty()
+                             : options_.skip_verify)
+    return {};
+  const Loaded presented = other.Current();
+  X509* const leaf = SSL_CTX_get0_certificate(presented.context.get());
+  if (leaf == nullptr) return {.error = X509_V_ERR_UNSPECIFIED, .why = "tls: there is no certificate"};
+  STACK_OF(X509)* intermediates = nullptr;
+  SSL_CTX_get0_chain_certs(presented.context.get(), &intermediates);
+  const auto free_list = [](STACK_OF(X509) * list) { sk_X509_free(list); };
+  const std::unique_ptr<STACK_OF(X509), decltype(free_list)> sent(sk_X509_dup(intermediates), free_list);
+  sk_X509_unshift(sent.get(), leaf);
+  Verification verification;
+  const std::unique_ptr<SSL, FreeWith<SSL_free>> connection(NewConnection(host, {}, &verification));
+  const std::unique_ptr<X509_STORE_CTX, FreeWith<X509_STORE_CTX_free>> store(X509_STORE_CTX_new());
+  const int initialized = X509_STORE_CTX_init(
+      store.get(), SSL_CTX_get_cert_store(SSL_get_SSL_CTX(connection.get())), leaf, sent.get());
+  KVORUM_CHECK(initialized == 1, "OpenSSL: {}", LibraryErrorText());
+  return VerifyPeer(store.get(), verification);
 }
 
 SSL* SslContext::NewConnection(const std::string& host, const std::vector<std::string>& protocols,

@@ -9,6 +9,7 @@
 
 #include "absl/container/flat_hash_set.h"
 #include "absl/synchronization/mutex.h"
+#include "net/http/tls/chain.h"
 #include "net/http/tls/expiry.h"
 #include "net/http/tls/files.h"
 #include "net/http/tls/secret.h"
@@ -43,6 +44,9 @@ class SslContext final : public TlsContext {
   /// and must outlive the connection.
   SSL* NewConnection(const std::string& host, const std::vector<std::string>& protocols,
                      Verification* verification) const;
+  /// The verdict that a handshake would give on the certificate of `other`, a context of the opposite side.
+  /// `host` is as for NewConnection.
+  Refusal Judge(const SslContext& other, const std::string& host) const;
   bool has_secret() const override { return !keys_.empty(); }
   bool allows_plain() const override {
     return options_.is_required == nullptr || !options_.is_required->load();
