@@ -18,6 +18,7 @@ kvorum_library(base
     cpu_limit.cc
     crc32c.cc
     direct_reader.cc
+    etcd_release.cc
     go_json.cc
     go_json_reader.cc
     hex.cc

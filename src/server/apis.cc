@@ -114,11 +114,11 @@ void Apis::AddHttp() {
   admin.command_line = parts_.arguments;
   if (config_.enable_grpc_gateway) {
     // Twice the message limit allows for JSON's base64 and field names.
-    gateway_ =
-        api_gateway::NewGateway({.grpc = grpc_.get(),
-                                 .max_request_bytes = 2 * services_->ServerOptions().max_receive_bytes,
-                                 .error_fields = config_.older_clients ? api_gateway::ErrorFields::kAlsoOlder
-                                                                       : api_gateway::ErrorFields::kCurrent});
+    gateway_ = api_gateway::NewGateway({.grpc = grpc_.get(),
+                                        .max_request_bytes = 2 * services_->ServerOptions().max_receive_bytes,
+                                        .error_fields = config_.json_error_field
+                                                            ? api_gateway::ErrorFields::kAlsoOlder
+                                                            : api_gateway::ErrorFields::kCurrent});
     admin.gateway = gateway_.get();
     if (config_.console) {
       console_pages_ = console::NewPages(

@@ -112,8 +112,8 @@ Listeners::Listeners(const config::Config& config, const ProcessTls& tls, http::
       logger_(logger),
       grpc_(std::make_unique<http::LateHandler>()),
       client_(std::make_unique<http::LateHandler>(
-          config.older_clients ? &SendClientElsewhere<api_gateway::ErrorFields::kAlsoOlder>
-                               : &SendClientElsewhere<api_gateway::ErrorFields::kCurrent>)),
+          config.json_error_field ? &SendClientElsewhere<api_gateway::ErrorFields::kAlsoOlder>
+                                  : &SendClientElsewhere<api_gateway::ErrorFields::kCurrent>)),
       metrics_(std::make_unique<http::LateHandler>()),
       peer_(std::make_unique<http::LateHandler>()),
       peer_without_browsers_(http::NewBrowserFilter(peer_.get())) {}

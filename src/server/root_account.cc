@@ -4,10 +4,10 @@
 #include <utility>
 
 #include "absl/strings/escaping.h"
+#include "base/config/root_password.h"
 #include "base/env.h"
 #include "base/piped_input.h"
 #include "base/random.h"
-#include "base/text.h"
 #include "fmt/format.h"
 #include "node/member/old_password.h"
 #include "proto/rpc.pb.h"
@@ -17,7 +17,6 @@
 namespace kvorum::server {
 
 absl::StatusOr<std::string> ReadRootPassword(const config::Config& config) {
-  constexpr size_t kMaxPasswordBytes = 72;  // bcrypt reads no more
   if (config.root_password_file.empty()) return "";
   const auto invalid = [&config](std::string_view why) {
     return absl::InvalidArgumentError(
@@ -28,13 +27,8 @@ absl::StatusOr<std::string> ReadRootPassword(const config::Config& config) {
           PosixEnv().ReadRange(Rereadable(config.root_password_file), 0, 4096, &content);
       !read.ok())
     return invalid(std::string(read.message()));
-  const absl::StatusOr<std::string_view> decoded = DecodeText(content);
-  if (!decoded.ok()) return invalid(std::string(decoded.status().message()));
-  std::string text(decoded->substr(0, decoded->find_last_not_of("\r\n") + 1));
-  if (text.empty() || text.size() > kMaxPasswordBytes)
-    return invalid("the password must be 1 to 72 bytes long");
-  if (text.find_first_of("\r\n") != std::string::npos) return invalid("the password must be one line");
-  return text;
+  absl::StatusOr<std::string> password = config::ParseRootPassword(content);
+  return password.ok() ? password : invalid(std::string(password.status().message()));
 }
 
 void RootAccount::Ensure(absl::AnyInvocable<void()> done) {

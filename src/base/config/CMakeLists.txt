@@ -9,6 +9,7 @@ kvorum_library(config COLD
     join.cc
     protection.cc
     quantities.cc
+    root_password.cc
     shadow.cc
     suggestion.cc
     time_text.cc

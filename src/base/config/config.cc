@@ -5,6 +5,7 @@
 #include <set>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_join.h"
 #include "base/check.h"
 #include "base/config/config_file.h"
@@ -15,6 +16,7 @@
 #include "base/config/shadow.h"
 #include "base/config/suggestion.h"
 #include "base/go_json_reader.h"
+#include "base/percent.h"
 #include "base/status.h"
 #include "base/text.h"
 #include "boost/json/parse.hpp"
@@ -45,7 +47,20 @@ bool TurnsOn(const Flag& flag, std::string_view text) {
   return !text.empty() && !(value.ok() && *value == Value(false));
 }
 
+/// Whether Kubernetes sets such a variable in every pod, for a service whose name begins with "etcd".
+bool IsServiceLink(const std::string& name, std::string_view value) {
+  const auto has = [&name](const char* part) { return absl::StrContains(name + "_", part); };
+  return name.ends_with("_SERVICE_HOST") || has("_SERVICE_PORT_") ||
+         (has("_PORT_") && (has("_TCP_") || has("_UDP_"))) ||
+         (name.ends_with("_PORT") && (value.starts_with("tcp://") || value.starts_with("udp://")));
+}
+
 void IgnoreVariable(const std::string& name, std::string_view value, Loaded* out) {
+  if (IsServiceLink(name, value)) {
+    out->notes.push_back(
+        {LogLevel::kWarn, "unrecognized environment variable", {{"environment-variable", name}}});
+    return;
+  }
   const std::string meant = SimilarVariable(name);
   const Flag* const protection = ProtectionNamed(name);
   const std::string advised = protection != nullptr ? protection->EnvironmentName() : meant;
@@ -57,7 +72,7 @@ void IgnoreVariable(const std::string& name, std::string_view value, Loaded* out
   if (const Flag* const flag = protection != nullptr ? protection : FlagNamed(meant);
       flag != nullptr && TurnsOn(*flag, value) && MeansProtection(name, *flag))
     out->notes.back().protections = {flag->name};
-  // Other programs use the prefix too: Kubernetes sets ETCD_SERVICE_HOST beside a service named etcd.
+  // Other programs use the prefix too.
   if (!meant.empty()) out->config.ignored_settings.push_back(mistake);
 }
 
@@ -245,6 +260,14 @@ void FillEmpty(bool from_file, Config* config) {
   }
 }
 
+/// etcd also accepts a log file as a URL.
+void ReplaceFileUrl(std::string& output) {
+  for (const char* prefix : {"file:///", "file://localhost/"}) {
+    if (absl::StartsWithIgnoreCase(output, prefix))
+      output = PercentDecode(output.substr(std::strlen(prefix) - 1)).value_or(output);
+  }
+}
+
 /// Tells of values that have another effect than they seem to, and puts the true ones in their place.
 void NoteEffects(Config* config, std::vector<Note>* notes) {
   const auto warn = [&](std::string_view message, decltype(Note::fields) fields = {}) {
@@ -423,7 +446,8 @@ absl::Status Gather(const CommandLine& command_line, const Sources& sources, con
          {{"path", file}}});
     AddRestoreFlags(command_line, sources.environment, settings, out);
     NoteIgnoredProtections(command_line, sources.environment, out);
-    KVORUM_RETURN_IF_ERROR(ReadDefaults({"enable-v2", "older-clients"}, sources.environment, settings));
+    KVORUM_RETURN_IF_ERROR(
+        ReadDefaults({"enable-v2", "older-clients", "json-error-field"}, sources.environment, settings));
     return ReadVersionLimit(sources.environment, settings);
   }
   for (const auto& [flag, text] : command_line.flags) {
@@ -436,7 +460,7 @@ absl::Status Gather(const CommandLine& command_line, const Sources& sources, con
     settings->insert_or_assign(flag, std::move(value));
   }
   ReadEnvironment(sources.environment, settings, out);
-  return ReadDefaults({"data-dir", "advertise-client-urls", "enable-v2", "older-clients"},
+  return ReadDefaults({"data-dir", "advertise-client-urls", "enable-v2", "older-clients", "json-error-field"},
                       sources.environment, settings);
 }
 
@@ -468,6 +492,7 @@ absl::Status Build(const CommandLine& command_line, const Sources& sources, Load
     Collect(Invalid("--distributed-tracing-sampling-rate must be 0 to 1000000"), out);
   Collect(SettleV2(given("enable-v2"), &config), out);
   config.v2_requested = config.enable_v2 && (given("enable-v2") || config.serve_discovery);
+  config.json_error_field |= config.older_clients;
   config.voters_given = given("voters");
   if (config.quota_backend_bytes == 0) config.absent_settings.emplace_back("quota-backend-bytes");
   for (const char* name : {"auto-compaction-retention", "auto-maintenance"}) {
@@ -484,6 +509,7 @@ absl::Status Build(const CommandLine& command_line, const Sources& sources, Load
                          !config.discovery_endpoints.empty() || !config.discovery_token.empty();
   if (discovery && !given("initial-cluster")) config.initial_cluster.clear();
   FillEmpty(!file.empty(), &config);
+  std::ranges::for_each(config.log_outputs, ReplaceFileUrl);
   Collect(SettleShadow(given, config, out->notes), out);
   if (absl::Status joined = SettleJoin(sources, given, config); !joined.ok()) {
     Collect(std::move(joined), out);

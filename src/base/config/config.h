@@ -111,6 +111,7 @@ struct Config {
   bool strict_reconfig_check;
   std::string cluster_version_limit;
   bool older_clients = false;
+  bool json_error_field = false;  ///< also by --older-clients
   bool leave_for_etcd = false;
   bool leave_for_etcd_given = false;
   std::vector<std::string> disable_abilities;

@@ -218,6 +218,10 @@ FlagSection ClusteringSection() {
           {"older-clients", Kind::kBool, "false", "older-clients", &Config::older_clients,
            "For clients of older etcd releases: give the member list to callers without a login, and add "
            "the field 'error' to JSON errors."},
+          {"json-error-field", Kind::kBool, "false", "json-error-field", &Config::json_error_field,
+           "Add the field 'error' to JSON errors, as etcd 3.4 and 3.5 do. Unlike --older-clients, this "
+           "leaves "
+           "the member list closed."},
           {"leave-for-etcd", Kind::kBool, "false", "leave-for-etcd", &Config::leave_for_etcd,
            "At each stop, convert the data directory so that etcd can start from it, and never raise the "
            "cluster version. This is the default if the program is named etcd, but then only a database of "
@@ -471,8 +475,8 @@ FlagSection FeatureSection() {
            &Config::bootstrap_defrag_threshold_megabytes,
            "Defragment the database at startup if this frees at least this many megabytes (0: never)."},
           {"corrupt-check-time", Kind::kDuration, "0s", "corrupt-check-time", &Config::corrupt_check_time,
-           "Time between checks that all members have the same data (0: never, but 5m on a shadow and on a "
-           "learner beside etcd)."},
+           "Time between checks that all members have the same data (0: never, but a shadow or a learner "
+           "beside etcd waits between 5m and 24h, depending on how long a check takes)."},
           {"compact-hash-check-time", Kind::kDuration, "1m0s", "compact-hash-check-time",
            &Config::compact_hash_check_time,
            "Time between comparisons of the members' hashes after compactions. Needs the feature gate "

@@ -55,6 +55,11 @@ def test_errors_have_the_older_fields_too(secured):
         "error": {"code": 3, "message": NO_LOGIN, "grpc_code": 3, "http_code": 400, "http_status": "Bad Request"}}
 
 
+def test_the_error_field_alone_leaves_the_member_list_closed(secured):
+    member = secured("--json-error-field")
+    assert error_of(member, "cluster/member/list") == {"code": 3, "message": NO_LOGIN, "error": NO_LOGIN}
+
+
 def test_a_member_that_waits_for_a_quorum_sends_the_older_field(new_cluster):
     members = new_cluster(["kvorum"] * 2, flags=["--older-clients"]).start()
     for member in members.members:
