@@ -82,7 +82,7 @@ def test_evidence_without_harm(new_cluster):
         for at in (shadow.member, members.members[0]):
             found = str(findings(members, at))
             assert not any(word in found for word in ("promote", "unreachable", "mixed-versions")), found
-        assert "permissions" in [one["topic"] for one in report["to_settle"]]
+        assert [one["topic"] for one in report["to_settle"]] == ["release", "quota", "tools"]
         check_wrong_data_is_reported(shadow)
         assert "hash-mismatch" in str(findings(members, shadow.member))
         checks = "".join(member.log() for member in members.members).count("finished peer corruption check")
@@ -135,6 +135,9 @@ def test_mishaps(new_cluster):
         report = shadow.await_comparisons(5)
         assert report["passed"], report
         assert version.removesuffix("0") in report["to_settle"][0]["text"]
+        # Of the tested releases, only Debian's 3.4.23 has an open member list and unchecked transactions.
+        for advice in ("older-clients: true", "latest patch release"):
+            assert (advice in str(report["to_settle"])) == any(one["release"] == "etcd 3.4.23" for one in report["members"]), report
         check_wrong_data_is_reported(shadow)
         traffic.restart_etcd()
         promote(members, shadow, traffic)
@@ -282,8 +285,8 @@ def test_the_report_compares_with_etcd_and_names_what_to_settle(new_cluster):
             assert shadow.metric(name) > 0, name
         assert "is not a shadow" in run_kvorumctl(members, members.members, "shadow", "report").stderr
         members.members[0].kill()
-        wait_until(lambda: not shadow.report()["passed"], "the verdict has expired")
-        assert "NOT COMPARED since" in shadow.run("shadow", "report").stdout and shadow.metric("kvorum_shadow_comparisons_skipped_total") >= 5
+        wait_until(lambda: shadow.metric("kvorum_shadow_comparisons_skipped_total") > 0, "the shadow skips a comparison")
+        assert "NOT FOLLOWING" in shadow.run("shadow", "report", "--command-timeout=3s").stdout
         members.members[0].start()
         assert shadow.await_comparisons()["passed"]
 

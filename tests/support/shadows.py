@@ -97,7 +97,7 @@ class Shadow:
         assert done.stdout, done.stderr
         report = json.loads(done.stdout)
         assert (done.returncode == 0) == report["passed"] == (
-            report["comparisons"] > 0 and report["differences"] == 0 and report["skipped_in_a_row"] < 5), report
+            report["following"] and report["comparisons"] > 0 and report["differences"] == 0 and report["skipped_in_a_row"] < 5), report
         return report
 
     def differing_keys(self) -> str:

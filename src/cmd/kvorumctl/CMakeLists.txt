@@ -69,6 +69,7 @@ kvorum_library(cmd_kvorumctl UNSANITIZED COLD
     key_tree_test.cc
     loads_test.cc
     member_table_test.cc
+    shadow_report_test.cc
     txn_text_test.cc
   TEST_LIBS kvorum_base_testing)
 

@@ -8,6 +8,14 @@
 namespace kvorum::ctl {
 namespace {
 
+/// Session needs no login, and waits for a linearizable read.
+bool IsFollowing(cli::Connection& connection) {
+  return connection
+      .CallRaw<kvorumpb::SessionResponse>("/kvorumpb.Console/Session", kvorumpb::SessionRequest(),
+                                          client::Retry::kYes)
+      .ok();
+}
+
 absl::StatusOr<ShadowFacts> ReadFacts(cli::Connection& connection) {
   const std::string& endpoint = connection.settings().cluster.endpoints[0];
   const auto evidence = connection.CallRaw<kvorumpb::EvidenceResponse>(
@@ -32,15 +40,33 @@ absl::StatusOr<ShadowFacts> ReadFacts(cli::Connection& connection) {
                     .has_authentication = session.authentication()};
   if (const absl::StatusOr<Metrics> metrics = ReadMetrics(connection.settings()); metrics.ok())
     facts.memory_bytes = static_cast<int64_t>(metrics->Sum("process_resident_memory_bytes"));
+  facts.is_following = IsFollowing(connection);
   return facts;
+}
+
+/// A login needs a linearizable read, and so times out on a shadow that is stuck. The metrics need no login.
+absl::Status ExplainFailedLogin(cli::Settings settings, const absl::Status& error) {
+  settings.cluster.user.clear();
+  const absl::StatusOr<Metrics> metrics = ReadMetrics(settings);
+  if (!metrics.ok() || metrics->Sum("kvorum_shadow_observed_seconds_total") <= 0) return error;
+  const auto anonymous = cli::Connection::Open(settings);
+  if (!anonymous.ok() || IsFollowing(**anonymous)) return error;
+  return cli::ExitWith(
+      cli::kExitError, std::string(kNotFollowing),
+      fmt::format(
+          "The full report needs a login, which such a shadow cannot confirm. Its metrics count {:.0f} "
+          "comparisons and {:.0f} differences.",
+          metrics->Sum("kvorum_shadow_comparisons_total"), metrics->Sum("kvorum_shadow_differences_total")));
 }
 
 absl::Status Report(Session& session) {
   if (!session.words().empty()) return BadArguments("shadow report takes no arguments");
-  KVORUM_ASSIGN_OR_RETURN(cli::Connection * connection, session.Connect());
-  if (connection->settings().cluster.endpoints.size() != 1)
+  KVORUM_ASSIGN_OR_RETURN(const cli::Settings* settings, session.Configure());
+  if (settings->cluster.endpoints.size() != 1)
     return BadArguments("shadow report needs exactly one endpoint: the shadow's own client URL");
-  KVORUM_ASSIGN_OR_RETURN(const ShadowFacts facts, ReadFacts(*connection));
+  const absl::StatusOr<cli::Connection*> connection = session.Connect();
+  if (!connection.ok()) return ExplainFailedLogin(*settings, connection.status());
+  KVORUM_ASSIGN_OR_RETURN(const ShadowFacts facts, ReadFacts(**connection));
   if (session.json()) {
     session.PrintJson(ShadowReportJson(facts));
   } else {
@@ -52,14 +78,14 @@ absl::Status Report(Session& session) {
 }  // namespace
 
 std::vector<Command> ShadowCommands() {
-  return {
-      {.name = "shadow report",
-       .usage = "",
-       .summary = "Shows a shadow's evidence; exits with 0 only if comparisons were made and none differed",
-       .example = "shadow report --endpoints 10.0.0.9:2379",
-       .group = Group::kCluster,
-       .output = Output::kTable,
-       .run = &Report}};
+  return {{.name = "shadow report",
+           .usage = "",
+           .summary =
+               "Shows a shadow's evidence; exits with 0 only if it keeps up and no comparison has differed",
+           .example = "shadow report --endpoints 10.0.0.9:2379",
+           .group = Group::kCluster,
+           .output = Output::kTable,
+           .run = &Report}};
 }
 
 }  // namespace kvorum::ctl

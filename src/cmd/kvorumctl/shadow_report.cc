@@ -4,10 +4,9 @@
 #include <array>
 #include <set>
 
-#include "absl/strings/numbers.h"
 #include "absl/strings/str_join.h"
-#include "absl/strings/str_split.h"
 #include "base/config/time_text.h"
+#include "base/etcd_release.h"
 #include "base/human_bytes.h"
 #include "base/manual.h"
 #include "base/shell_word.h"
@@ -21,11 +20,6 @@ namespace {
 
 using health::EtcdFacts;
 using health::MemberHealth;
-
-using Release = std::array<uint32_t, 3>;
-
-constexpr Release kFirstWithoutErrorField = {3, 6, 0};
-constexpr Release kFirstWithClosedMemberList = {3, 6, 9};
 
 constexpr std::array<std::pair<std::string_view, std::string_view>, 3> kNotShown = {{
     {"elections", "Elections: a shadow does not show Kvorum as a voter or as the leader."},
@@ -68,21 +62,13 @@ EtcdFacts SizesOf(const ShadowFacts& facts, const MemberHealth& member) {
           .resident_memory_bytes = member.id == facts.health.local.id ? facts.memory_bytes : std::nullopt};
 }
 
-/// "3.5.21-rc.1" gives {3, 5, 21}.
-std::optional<Release> ParseRelease(std::string_view text) {
-  const std::vector<std::string> parts = absl::StrSplit(std::string(text), absl::ByAnyChar(".-+"));
-  Release release{};
-  for (size_t i = 0; i < release.size(); ++i) {
-    if (i >= parts.size() || !absl::SimpleAtoi(parts[i], &release[i])) return std::nullopt;
-  }
-  return release;
-}
-
-std::string OnRelease(const std::optional<Release>& oldest) {
-  if (!oldest) return "No etcd member has reported its release.";
-  const auto [major, minor, patch] = *oldest;
+std::string OnRelease(const std::vector<EtcdRelease>& releases) {
+  if (releases.empty()) return "No etcd member has reported its release.";
+  const EtcdRelease oldest = std::ranges::min(releases);
+  const auto [major, minor, patch] = oldest;
   const std::string found = fmt::format("etcd runs {}.{}.{}", major, minor, patch);
-  if (oldest >= ParseRelease(kClusterVersion)) return found + ", and Kvorum has the API of that release.";
+  if (oldest >= EtcdRelease::Parse(kClusterVersion))
+    return found + ", and Kvorum has the API of that release.";
   return fmt::format("{}. To keep the way back, give each Kvorum member `cluster-version-limit: \"{}.{}\"`.",
                      found, major, minor);
 }
@@ -106,12 +92,22 @@ std::string OnQuota(const health::ClusterHealth& health) {
   return fmt::format("{}. Give each Kvorum member `quota-backend-bytes: {}`.", found, quota);
 }
 
-std::string OnOlderClients(bool has_authentication) {
-  return fmt::format("{} If you have clients of that time, give each Kvorum member `older-clients: true`.",
-                     has_authentication ? "Authentication is on. Older clients, such as Patroni up to 4.1.0, "
-                                          "list the members before they log "
-                                          "in, and read the field \"error\" of JSON errors."
-                                        : "Older JSON clients read the field \"error\" of an error.");
+/// Empty if the clients need no setting. An etcd that has closed the member list gives no reason to open it.
+std::string OnOlderClients(const std::vector<EtcdRelease>& releases, bool has_authentication) {
+  const auto may_have = [&releases](auto trait) {
+    return releases.empty() || std::ranges::any_of(releases, trait);
+  };
+  if (has_authentication && may_have(&EtcdRelease::has_open_member_list)) {
+    return "Authentication is on. Older clients, such as Patroni up to 4.1.0, list the members before they "
+           "log "
+           "in, and read the field \"error\" of JSON errors. If you have clients of that time, give each "
+           "Kvorum "
+           "member `older-clients: true`.";
+  }
+  if (!may_have(&EtcdRelease::has_json_error_field)) return "";
+  return "Older JSON clients read the field \"error\" of an error. If you have clients of that time, give "
+         "each "
+         "Kvorum member `json-error-field: true`.";
 }
 
 std::string NameOfVoter(const ShadowFacts& facts, const kvorumpb::ShadowDifference& difference) {
@@ -177,6 +173,7 @@ std::vector<std::string> DifferenceLines(const ShadowFacts& facts) {
 std::string Verdict(const ShadowFacts& facts) {
   if (facts.has_passed())
     return "PASSED: the shadow's keys were the same as the voters' in every comparison.";
+  if (facts.record.differences() == 0 && !facts.is_following) return std::string(kNotFollowing);
   if (facts.record.comparisons() == 0) return "NO EVIDENCE YET: no comparison has been made.";
   if (facts.record.differences() == 0) {
     return fmt::format("NOT COMPARED since {}: the last {} attempts were skipped.",
@@ -219,17 +216,16 @@ std::string JsonList(const Range& range, Encode encode) {
 }  // namespace
 
 std::vector<Remark> ToSettle(const ShadowFacts& facts) {
-  std::optional<Release> oldest;
+  std::vector<EtcdRelease> releases;
   for (const MemberHealth& member : facts.health.members) {
-    const std::optional<Release> release =
-        member.versions && member.runs_etcd() ? ParseRelease(member.versions->server) : std::nullopt;
-    if (release && (!oldest || *release < *oldest)) oldest = release;
+    if (!member.versions || !member.runs_etcd()) continue;
+    if (const auto release = EtcdRelease::Parse(member.versions->server)) releases.push_back(*release);
   }
-  std::vector<Remark> remarks = {{"release", OnRelease(oldest)}, {"quota", OnQuota(facts.health)}};
-  const bool has_older_clients =
-      !oldest || *oldest < (facts.has_authentication ? kFirstWithClosedMemberList : kFirstWithoutErrorField);
-  if (has_older_clients) remarks.push_back({"older-clients", OnOlderClients(facts.has_authentication)});
-  if (facts.has_authentication) {
+  std::vector<Remark> remarks = {{"release", OnRelease(releases)}, {"quota", OnQuota(facts.health)}};
+  if (std::string text = OnOlderClients(releases, facts.has_authentication); !text.empty())
+    remarks.push_back({"older-clients", std::move(text)});
+  if (facts.has_authentication &&
+      (releases.empty() || std::ranges::any_of(releases, &EtcdRelease::has_unchecked_transactions))) {
     remarks.push_back(
         {"permissions",
          "Older patch releases of etcd apply some transactions beyond a user's permissions. Kvorum refuses "
@@ -273,6 +269,7 @@ std::string ShadowReportJson(const ShadowFacts& facts) {
   cli::JsonObject report;
   report.Add("passed", facts.has_passed())
       .Text("cluster_id", fmt::format("{:x}", record.cluster_id()))
+      .Add("following", facts.is_following)
       .Add("promoted", IsPromoted(facts))
       .Add("since_unix_seconds", record.since_unix_seconds())
       .Add("observed_seconds", record.observed_milliseconds() / 1000)

@@ -63,6 +63,7 @@ apply::StateOptions MemberImpl::OptionsOfState(MemberId id, ClusterId cluster_id
   return {.local = id,
           .cluster = cluster_id,
           .max_learners = options_.max_learners,
+          .is_shadow = options_.profile.is_shadow,
           .quota_bytes = options_.quota_bytes,
           .min_lease_ttl_seconds = MinTtlSeconds(options_),
           .lease_checkpoint_interval = options_.lease_checkpoint_interval,

@@ -55,6 +55,12 @@ std::chrono::nanoseconds PauseAfter(std::chrono::nanoseconds cost, std::chrono::
   return std::max(interval, kPauseFactor * cost);
 }
 
+std::chrono::nanoseconds DefaultInterval(std::chrono::nanoseconds cost) {
+  constexpr int kFactor = 10'000;
+  // kube-apiserver keeps at least five minutes of history, so each revision of a small database is compared.
+  return std::clamp<std::chrono::nanoseconds>(kFactor * cost, std::chrono::minutes(5), std::chrono::days(1));
+}
+
 HashVerdict JudgeVoterHash(const KvHash& own, const absl::StatusOr<KvHash>& voter,
                            std::optional<Revisions> confirmed) {
   const bool is_compacted = absl::IsOutOfRange(voter.status());

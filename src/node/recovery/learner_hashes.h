@@ -19,6 +19,9 @@ bool ComparesWithVoters(const health::ClusterHealth& health);
 const health::MemberHealth* ChooseVoter(const health::ClusterHealth& health, MemberId previous);
 /// The time until the next comparison, so that voters spend at most 1 % of the time on hashing.
 std::chrono::nanoseconds PauseAfter(std::chrono::nanoseconds cost, std::chrono::nanoseconds interval);
+/// The interval unless the operator sets one. A hash can freeze an etcd member, so a slow hash is rare: every
+/// five minutes up to a `cost` of 30 ms, about every three hours at 1 s, and at least once a day.
+std::chrono::nanoseconds DefaultInterval(std::chrono::nanoseconds cost);
 
 struct Revisions {
   int64_t current = 0;

@@ -94,6 +94,9 @@ TEST(RecoveryLearnerHashes, OnlyShadowsAndLearnersBesideEtcdCompare) {
 TEST(RecoveryLearnerHashes, ASlowHashLengthensThePause) {
   EXPECT_EQ(PauseAfter(milliseconds(10), minutes(5)), minutes(5));
   EXPECT_EQ(PauseAfter(seconds(6), minutes(5)), minutes(10));
+  EXPECT_EQ(DefaultInterval(milliseconds(10)), minutes(5));
+  EXPECT_EQ(DefaultInterval(milliseconds(3600)), std::chrono::hours(10));
+  EXPECT_EQ(DefaultInterval(seconds(60)), std::chrono::hours(24));
 }
 
 }  // namespace

@@ -216,7 +216,7 @@ absl::StatusOr<Place> AskRunningCluster(const Options& options) {
   const auto learners =
       std::count_if(joined.members.begin(), joined.members.end(),
                     [](const cluster::Member& member) { return member.role == cluster::Role::kLearner; });
-  if (static_cast<size_t>(learners) > options.max_learners) {
+  if (static_cast<size_t>(learners) > options.max_learners && !options.is_shadow) {
     return Refused("membership: too many learner members in cluster");
   }
   return joined;

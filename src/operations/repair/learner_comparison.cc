@@ -11,9 +11,9 @@ namespace {
 using recovery::HashVerdict;
 using enum HashVerdict::Kind;
 
-/// kube-apiserver keeps at least five minutes of history, so each revision is compared.
-constexpr std::chrono::minutes kDefaultInterval(5);
 constexpr std::chrono::seconds kIntervalAfterSkip(10);
+/// After so many hashes in vain, further attempts are as rare as comparisons.
+constexpr int kMaxSkippedHashes = 3;
 constexpr std::chrono::seconds kHashTimeout(60);
 constexpr int kMaxLaggingAnswers = 20;
 
@@ -38,7 +38,7 @@ LearnerComparison::LearnerComparison(const Options& options, const Parts& parts,
     : parts_(parts),
       member_(*parts.member),
       evidence_(evidence),
-      interval_(options.corrupt_check_time.count() > 0 ? options.corrupt_check_time : kDefaultInterval),
+      interval_(options.corrupt_check_time),
       differs_gauge_(parts.metrics->NewGauge("kvorum_server_differs_from_voter",
                                              "Whether this learner's keys differed from an etcd voter's in "
                                              "the last comparison, or this shadow's in "
@@ -63,6 +63,16 @@ void LearnerComparison::Tick() {
 
 void LearnerComparison::Run(maintenance::Scheduler::Done done) {
   round_ = {.done = std::move(done)};
+  // A member that applies nothing would compare the same old revision again and again.
+  member_.reads().Confirm(MonotonicTime::max(), [this](const absl::Status& read) {
+    parts_.executor->Post([this, read] {
+      if (read.ok()) return ChooseVoter();
+      End({kSkipped, "this member has no leader, or cannot catch up: " + std::string(read.message())});
+    });
+  });
+}
+
+void LearnerComparison::ChooseVoter() {
   member_.health().Poll(member_.options().election_timeout, std::nullopt, [this] {
     const health::ClusterHealth health = member_.health().Current();
     const health::MemberHealth* const voter = recovery::ChooseVoter(health, previous_voter_);
@@ -139,9 +149,12 @@ void LearnerComparison::End(const HashVerdict& verdict) {
   if (evidence_ != nullptr) evidence_->AddComparison(verdict, round_.own.revision, round_.voter.id);
   if (verdict.kind != kSkipped)
     Publish(evidence_ != nullptr ? evidence_->has_differed() : verdict.kind == kDifferent);
-  const std::chrono::nanoseconds interval =
-      verdict.kind == kSkipped ? std::min<std::chrono::nanoseconds>(interval_, kIntervalAfterSkip)
-                               : interval_;
+  const bool has_hashed = round_.cost.count() > 0;
+  skipped_hashes_ = verdict.kind == kSkipped ? skipped_hashes_ + (has_hashed ? 1 : 0) : 0;
+  std::chrono::nanoseconds interval =
+      interval_.count() > 0 ? interval_ : recovery::DefaultInterval(round_.cost);
+  if (verdict.kind == kSkipped && (!has_hashed || skipped_hashes_ <= kMaxSkippedHashes))
+    interval = std::min<std::chrono::nanoseconds>(interval, kIntervalAfterSkip);
   due_at_ = now() + recovery::PauseAfter(round_.cost, interval);
   std::exchange(round_.done, nullptr)();
 }

@@ -33,6 +33,7 @@ class LearnerComparison {
 
   void Tick();
   void Run(maintenance::Scheduler::Done done);
+  void ChooseVoter();
   void HashOwn(int64_t revision, std::function<void()> then);
   void AskVoter();
   void OnAnswer(const absl::StatusOr<mvcc::HashResult>& answer);
@@ -45,11 +46,12 @@ class LearnerComparison {
   const Parts parts_;
   member::Member& member_;
   ShadowEvidence* const evidence_;
-  const std::chrono::nanoseconds interval_;
+  const std::chrono::nanoseconds interval_;  // 0: see recovery::DefaultInterval
   metrics::Gauge& differs_gauge_;
   const std::function<void()> make_due_;
 
   bool differs_ = false;
+  int skipped_hashes_ = 0;               // since the last comparison
   std::optional<MonotonicTime> due_at_;  // empty before the first tick, and MonotonicTime::max() in a round
   MemberId previous_voter_;
   Round round_;

@@ -35,9 +35,11 @@ MembershipApplier::Outcome MembershipApplier::Apply(const raft::Entry& entry) {
 }
 
 MembershipApplier::Outcome MembershipApplier::ApplyConfChange(const raft::Entry& entry) {
-  const absl::StatusOr<raft::ConfChange> change = raft::DecodeConfChange(entry.data.view());
+  absl::StatusOr<raft::ConfChange> change = raft::DecodeConfChange(entry.data.view());
   if (!change.ok()) return Refused(RequestId(0), change.status());
+  change = state_.refused_learners().Resolve(*std::move(change), state_.cluster());
   absl::Status status = state_.cluster().Validate(*change);
+  if (!status.ok()) state_.refused_learners().NoteRefusal(*change);
   if (status.ok()) status = SwitchTo(raft::ToV2(*change));
   if (!status.ok()) return Refused(RequestId(change->id), std::move(status));
   Change(*change);

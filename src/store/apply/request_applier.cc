@@ -354,6 +354,8 @@ void RequestApplier::ChooseCompression(const MemberAttributes& attributes) {
 absl::Status RequestApplier::UpdateAttributes(MemberAttributes attributes) {
   if (state_.cluster().IsRemoved(attributes.id)) return absl::OkStatus();
   if (!state_.cluster().Find(attributes.id)) {
+    if (state_.refused_learners().SetAttributes(attributes.id, attributes.name, attributes.client_urls))
+      return absl::OkStatus();
     return MalformedError(fmt::format("attributes of the unknown member {:x}", attributes.id.value()));
   }
   ChooseCompression(attributes);

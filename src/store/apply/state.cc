@@ -44,8 +44,9 @@ State::State(const StateOptions& options, Observer* observer)
           [observer] { observer->OnQuotaExceeded(); },
           // No space is reclaimed during a pause. But operators pause before an undo, which must complete.
           [this] { return cluster_.is_paused() && !holds_.Oldest(); }),
+      refused_learners_(options.is_shadow ? options.backend : nullptr),
       v2_store_(options.v2_clock),
-      v2_(&v2_store_, options.local, options.cluster, options.max_learners) {}
+      v2_(&v2_store_, options.local, options.cluster, options.max_learners, &refused_learners_) {}
 
 absl::Status State::Open(const raft::Storage& log) {
   KVORUM_RETURN_IF_ERROR(OpenMembership(log));

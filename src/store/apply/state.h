@@ -27,6 +27,7 @@ struct StateOptions {
   MemberId local;
   ClusterId cluster;
   size_t max_learners = cluster::kMaxLearners;
+  bool is_shadow = false;
   int64_t quota_bytes = 0;  ///< see Quota
   int64_t min_lease_ttl_seconds = 1;
   std::chrono::seconds lease_checkpoint_interval{300};
@@ -78,6 +79,7 @@ class State {
   const AlarmStore& alarms() const { return alarms_; }
   Quota& quota() { return quota_; }
   HistoryHolds& holds() { return holds_; }
+  RefusedLearners& refused_learners() { return refused_learners_; }
   V2Tree& v2() { return v2_; }
   RevisionTimes& times() { return times_; }
 
@@ -116,6 +118,7 @@ class State {
   AlarmStore alarms_;
   Quota quota_;
   HistoryHolds holds_{options_.clock};
+  RefusedLearners refused_learners_;
   v2store::Store v2_store_;
   V2Tree v2_;
   RevisionTimes times_{options_.backend};

@@ -95,11 +95,13 @@ std::optional<V2MembershipPut> MembershipPutOf(const v2store::RequestView& reque
   return V2MembershipPut{.attributes_of = id};
 }
 
-V2Tree::V2Tree(v2store::Store* store, MemberId local, ClusterId id, size_t max_learners)
+V2Tree::V2Tree(v2store::Store* store, MemberId local, ClusterId id, size_t max_learners,
+               RefusedLearners* refused_learners)
     : store_(*store),
       local_(local),
       id_(id),
       max_learners_(max_learners),
+      refused_learners_(refused_learners),
       members_(std::make_unique<Cluster>(local, id, nullptr, max_learners)) {}
 
 // ---- From a snapshot.
@@ -150,7 +152,13 @@ void V2Tree::Follow(const raft::Entry& entry) {
   if (entry.type == raft::EntryType::kNormal) return FollowNormal(entry);
   if (entry.type == raft::EntryType::kConfChange) {
     const absl::StatusOr<raft::ConfChange> change = raft::DecodeConfChange(entry.data.view());
-    if (change.ok()) Change(*change);
+    if (!change.ok()) return;
+    const raft::ConfChange resolved =
+        refused_learners_ ? refused_learners_->Resolve(*change, *members_) : *change;
+    Change(resolved);
+    // A refused learner has published its attributes already.
+    const std::optional<cluster::Member> member = members_->Find(MemberId(change->node_id.value()));
+    if (member && resolved.context.view() != change->context.view()) SetAttributes(member->id, *member);
     return;
   }
   const absl::StatusOr<raft::ConfChangeV2> change = raft::DecodeConfChangeV2(entry.data.view());

@@ -8,6 +8,7 @@
 #include "base/log.h"
 #include "consensus/raft/storage.h"
 #include "consensus/raft/types.h"
+#include "store/apply/refused_learners.h"
 #include "store/cluster/cluster.h"
 #include "store/v2store/store.h"
 
@@ -29,7 +30,9 @@ std::optional<V2MembershipPut> MembershipPutOf(const v2store::RequestView& reque
 /// Lives on the apply executor, but for the store itself; not thread-safe.
 class V2Tree {
  public:
-  V2Tree(v2store::Store* store, MemberId local, ClusterId id, size_t max_learners);
+  /// `refused_learners` is borrowed, and may be null.
+  V2Tree(v2store::Store* store, MemberId local, ClusterId id, size_t max_learners,
+         RefusedLearners* refused_learners = nullptr);
 
   /// Puts what the snapshot's data says in the place of everything, and gives the membership that it says.
   /// Null where it says none that can be read: then the membership is that of `otherwise`, and there are no
@@ -63,6 +66,7 @@ class V2Tree {
   const MemberId local_;
   const ClusterId id_;
   const size_t max_learners_;
+  RefusedLearners* const refused_learners_;
   /// The membership that the store shows, which a change is judged by: that of the database may be ahead.
   std::unique_ptr<cluster::Cluster> members_;
   raft::ConfState conf_state_;

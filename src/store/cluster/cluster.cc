@@ -375,7 +375,8 @@ absl::Status Cluster::ValidateContext(const raft::ConfChange& change) const {
   if (UrlTaken(context.member, MemberId(0))) {
     return absl::FailedPreconditionError("membership: peerURL exists");
   }
-  if (change.type != ConfChangeType::kAddLearnerNode) return absl::OkStatus();
+  // A member gets its ID from the member list, so the other members have accepted its addition.
+  if (change.type != ConfChangeType::kAddLearnerNode || id == local_) return absl::OkStatus();
   const auto learners = std::count_if(members_.begin(), members_.end(),
                                       [](const auto& m) { return m.second.role == Role::kLearner; });
   return static_cast<size_t>(learners) < max_learners_
