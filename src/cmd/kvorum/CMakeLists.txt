@@ -11,10 +11,12 @@ kvorum_library(cmd_kvorum COLD
   SRCS
     adopt_command.cc
     adopt_purge_guard.cc
+    adopt_quorum.cc
     adopt_service.cc
     adopt_shell.cc
     adopt_systemctl.cc
     bus_errors.cc
+    check_certificates.cc
     check_config.cc
     command_errors.cc
     complete_command.cc
@@ -32,7 +34,7 @@ kvorum_library(cmd_kvorum COLD
     systemd_files.cc
     systemd_syntax.cc
     watchdog.cc
-  USES base config wal snap backend bbolt cluster health http grpc apply bootstrap dns discovery proxy_tcp proxy_grpc proxy_http server
+  USES base config wal snap backend bbolt cluster health http grpc apply bootstrap dns discovery proxy_tcp proxy_grpc proxy_http peer server
        archive restore cmd_completion
   TESTS
     adopt_service_test.cc

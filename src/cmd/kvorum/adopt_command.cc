@@ -1,18 +1,21 @@
 #include "cmd/kvorum/adopt_command.h"
 
 #include <grp.h>
+#include <linux/capability.h>
 #include <sys/auxv.h>
+#include <sys/prctl.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <cstring>
 #include <filesystem>
 #include <iostream>
 
 #include "absl/strings/match.h"
-#include "absl/strings/numbers.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
@@ -20,9 +23,12 @@
 #include "base/config/command_line.h"
 #include "base/config/config.h"
 #include "base/config/flag_table.h"
+#include "base/etcd_release.h"
 #include "base/json_logger.h"
+#include "base/manual.h"
 #include "base/status.h"
 #include "cmd/kvorum/adopt_purge_guard.h"
+#include "cmd/kvorum/adopt_quorum.h"
 #include "cmd/kvorum/adopt_service.h"
 #include "cmd/kvorum/adopt_systemctl.h"
 #include "cmd/kvorum/command_errors.h"
@@ -37,6 +43,7 @@ namespace {
 constexpr CommandFlag kFlags[] = {
     {.name = "yes", .default_value = "false", .help = "", .is_switch = true},
     {.name = "back", .default_value = "false", .help = "", .is_switch = true},
+    {.name = "force", .default_value = "false", .help = "", .is_switch = true},
     {.name = "service", .default_value = "etcd", .help = ""},
     {.name = "root", .default_value = "", .help = ""},
 };
@@ -50,6 +57,7 @@ certificates. Without --yes, the command only shows what it would do.
 Flags:
       --yes              make the change
       --back             go back to etcd, with everything that was written in the meantime
+      --force            restart the member even if the cluster loses its quorum meanwhile
       --service string   name of etcd's service (default "etcd")
       --root string      work on the system that is mounted at this path, without starting or stopping services
   -h, --help             help for adopt
@@ -59,9 +67,13 @@ Flags:
 constexpr std::string_view kDropInName = "zz-kvorum.conf";
 constexpr bootstrap::Release kOldestEtcd{3, 4};
 constexpr bootstrap::Release kOwnRelease{3, 7};
-constexpr bootstrap::Release kFirstWithoutErrorField{3, 6};
-/// For etcd 3.4 to 3.6, the first patch release whose member list needs a login.
-constexpr std::pair<int, int> kFirstGuardedPatch[] = {{4, 42}, {5, 28}, {6, 9}};
+/// The system calls that a member makes, without the privileged ones of @system-service. One line adds them
+/// to a list of allowed calls, or takes them from a list of forbidden ones.
+constexpr std::string_view kSystemCalls =
+    "@aio @basic-io @default @file-system @io-event @ipc @memlock @network-io @process @signal @sync @timer "
+    "copy_file_range fadvise64 flock getcpu getpriority getrandom ioctl madvise mincore mprotect mremap "
+    "readahead readdir sched_get_priority_max sched_get_priority_min sched_getaffinity sched_getparam "
+    "sched_getscheduler sched_yield sendfile setpgid setpriority setrlimit setsid sysinfo umask uname";
 constexpr std::string_view kVersionLimit = "ETCD_CLUSTER_VERSION_LIMIT";
 
 /// The exit status of the `Migrate` child process if etcd was the last to use the directory.
@@ -77,13 +89,41 @@ std::string OwnPath() {
                                              : std::filesystem::absolute(called);
 }
 
+/// Keeps only the right to enter any folder. The service may reach its data through a group, or, with
+/// DynamicUser=, through a mount that hides the closed /var/lib/private.
+bool BecomeOwner(const struct stat& owner) {
+  if (prctl(PR_SET_KEEPCAPS, 1, 0, 0, 0) != 0 || setgroups(0, nullptr) != 0 || setgid(owner.st_gid) != 0 ||
+      setuid(owner.st_uid) != 0)
+    return false;
+  __user_cap_header_struct header{.version = _LINUX_CAPABILITY_VERSION_3, .pid = 0};
+  std::array<__user_cap_data_struct, _LINUX_CAPABILITY_U32S_3> capabilities{};
+  capabilities[0].effective = capabilities[0].permitted = CAP_TO_MASK(CAP_DAC_READ_SEARCH);
+  // Root lacks the capability in some containers, and most paths do not need it.
+  syscall(SYS_capset, &header, capabilities.data());
+  return true;
+}
+
+/// The settings that name the files of the security flags, except for the audit log.
+std::vector<std::string config::Config::*> CertificateSettings() {
+  std::vector<std::string config::Config::*> settings;
+  for (const config::FlagSection& section : config::FlagSections()) {
+    if (section.title != "Security") continue;
+    for (const config::Flag& flag : section.flags) {
+      const auto* const member = std::get_if<std::string config::Config::*>(&flag.target);
+      if (flag.kind == config::Kind::kPath && member != nullptr && flag.name != "audit-log-file")
+        settings.push_back(*member);
+    }
+  }
+  return settings;
+}
+
 /// An etcd that is installed as a service, with the settings as Kvorum parses them.
 struct Etcd {
   ServiceFiles files;
   std::string version;  ///< "3.4.23"
   bootstrap::Release release;
-  bool guards_member_list = false;  ///< with authentication, the member list needs a login
-  bool has_older_clients = false;   ///< clients can depend on what the setting older-clients provides
+  bool has_open_member_list = false;
+  bool has_json_error_field = false;
   config::Loaded settings;
   std::string drop_in_path;  ///< below the root
 };
@@ -110,8 +150,10 @@ class Adoption {
     const std::string& program = etcd_.files.arguments.front();
     if (std::filesystem::path(program).filename() != "etcd") {
       return absl::FailedPreconditionError(fmt::format(
-          "{} does not start etcd directly, but runs {}: replace etcd with kvorum in that command",
-          etcd_.files.unit_path, absl::StrJoin(etcd_.files.arguments, " ")));
+          "{} does not start etcd directly, but runs {}: replace etcd with kvorum in that command, and add "
+          "cluster-version-limit and the other settings of {}",
+          etcd_.files.unit_path, absl::StrJoin(etcd_.files.arguments, " "),
+          InManual("Before you start", "guide/migration.md")));
     }
     KVORUM_RETURN_IF_ERROR(ReadVersion(program));
     KVORUM_RETURN_IF_ERROR(ReadSettings());
@@ -157,7 +199,9 @@ class Adoption {
     files.insert(files.end(), etcd_.files.environment_paths.begin(), etcd_.files.environment_paths.end());
     line("settings from", absl::StrJoin(files, ", "));
     line("configuration", config.config_file);
-    line("runs as", etcd_.files.user.empty() ? "root" : etcd_.files.user);
+    line("runs as", etcd_.files.has_dynamic_user ? "a dynamic user"
+                    : etcd_.files.user.empty()   ? "root"
+                                                 : etcd_.files.user);
     line("name", config.name);
     line("data directory", config.data_dir);
     line("log directory", config.wal_dir);
@@ -183,12 +227,28 @@ class Adoption {
   }
 
   void ExplainOlderClients() const {
-    if (!etcd_.has_older_clients) return;
-    std::cout << fmt::format(
-        "\nAdoption turns on older-clients for the clients of etcd {}: JSON errors have the field \"error\", "
-        "and\n"
-        "the member list needs no login{}. `kvorumctl doctor` shows who depends on that.\n",
-        etcd_.version, etcd_.guards_member_list ? ", although this etcd asks for one" : "");
+    if (etcd_.has_open_member_list) {
+      std::cout << fmt::format(
+          "\nAdoption turns on older-clients for the clients of etcd {}: JSON errors have the field "
+          "\"error\", "
+          "and\nthe member list needs no login. `kvorumctl doctor` shows who depends on that.\n",
+          etcd_.version);
+    } else if (etcd_.has_json_error_field) {
+      std::cout << fmt::format(
+          "\nAdoption turns on json-error-field: as with etcd {}, JSON errors have the field \"error\".\n",
+          etcd_.version);
+    }
+  }
+
+  /// A service that is not running, or not ready, is no part of the quorum.
+  absl::Status CheckMayRestart() const {
+    const std::string state = HasSystemd() ? StateOf(service_) : "";
+    if (!IsActive(state) || state == "activating") return absl::OkStatus();
+    const absl::Status survives = CheckQuorumSurvivesRestart(etcd_.settings.config);
+    if (survives.ok()) return absl::OkStatus();
+    return absl::FailedPreconditionError(fmt::format(
+        "{}. Nothing was changed. Wait until the members are healthy, or add --force to accept an outage",
+        std::string(survives.message())));
   }
 
   absl::StatusOr<bool> IsAdopted() const { return PosixEnv().Exists(root_ + etcd_.drop_in_path); }
@@ -272,15 +332,13 @@ class Adoption {
                       Text(kOldestEtcd), Text(kOwnRelease)));
     }
     etcd_.release = *release;
-    int patch = 0;
-    if (parts.size() < 3 || !absl::SimpleAtoi(parts[2], &patch)) patch = 0;  // such as "3.6.0-rc.1"
-    const auto guarded = std::ranges::find(kFirstGuardedPatch, release->minor, &std::pair<int, int>::first);
-    etcd_.guards_member_list = guarded == std::end(kFirstGuardedPatch) || patch >= guarded->second;
-    etcd_.has_older_clients = !etcd_.guards_member_list || *release < kFirstWithoutErrorField;
+    const EtcdRelease exact = EtcdRelease::Parse(etcd_.version).value_or(EtcdRelease());
+    etcd_.has_open_member_list = exact.has_open_member_list();
+    etcd_.has_json_error_field = exact.has_json_error_field();
     return absl::OkStatus();
   }
 
-  /// The settings of a process of this service, with absolute directories. `arguments` begin with the
+  /// The settings of a process of this service, with absolute paths. `arguments` begin with the
   /// program.
   absl::StatusOr<config::Loaded> Load(std::span<const std::string> arguments,
                                       const std::vector<std::string>& environment) const {
@@ -297,9 +355,11 @@ class Adoption {
           fmt::format("Kvorum does not accept etcd's settings: {}", std::string(settings.status.message())));
     }
     // `adopt` has a different working directory than the service.
-    for (std::string* path :
-         {&settings.config.data_dir, &settings.config.wal_dir, &settings.config.config_file}) {
-      if (!path->empty()) *path = Absolute(*path);
+    std::vector<std::string config::Config::*> paths = CertificateSettings();
+    paths.insert(paths.end(),
+                 {&config::Config::data_dir, &config::Config::wal_dir, &config::Config::config_file});
+    for (const auto setting : paths) {
+      if (std::string& path = settings.config.*setting; !path.empty()) path = Absolute(path);
     }
     return settings;
   }
@@ -335,7 +395,9 @@ class Adoption {
     }
     for (const std::string& path : CertificateFiles()) {
       KVORUM_ASSIGN_OR_RETURN(const bool exists, PosixEnv().Exists(root_ + path));
-      if (!exists) return absl::NotFoundError(fmt::format("{} is missing", path));
+      // systemd provides credentials only while the service runs.
+      if (!exists && !path.starts_with("/run/credentials/"))
+        return absl::NotFoundError(fmt::format("{} is missing", path));
     }
     return absl::OkStatus();
   }
@@ -345,18 +407,11 @@ class Adoption {
     return (std::filesystem::path(etcd_.files.working_directory) / path).lexically_normal().string();
   }
 
-  /// The files that the security flags name, except for the audit log.
   std::vector<std::string> CertificateFiles() const {
     std::vector<std::string> paths;
-    for (const config::FlagSection& section : config::FlagSections()) {
-      if (section.title != "Security") continue;
-      for (const config::Flag& flag : section.flags) {
-        const auto* const member = std::get_if<std::string config::Config::*>(&flag.target);
-        if (flag.kind != config::Kind::kPath || member == nullptr || flag.name == "audit-log-file") continue;
-        const std::string& path = etcd_.settings.config.**member;
-        if (!path.empty() && std::find(paths.begin(), paths.end(), Absolute(path)) == paths.end())
-          paths.push_back(Absolute(path));
-      }
+    for (const auto setting : CertificateSettings()) {
+      const std::string& path = etcd_.settings.config.*setting;
+      if (!path.empty() && std::ranges::count(paths, path) == 0) paths.push_back(path);
     }
     return paths;
   }
@@ -373,8 +428,14 @@ class Adoption {
         etcd_.version, CommandWith(etcd_.files, root_.empty() ? own_path_ : "/usr/bin/kvorum"));
     text += "# The v2 API is off by default, as in etcd.\nEnvironment=KVORUM_DEFAULT_ENABLE_V2=false\n";
     if (IgnoresEnableV2()) text += "# This etcd ignores the variable.\nUnsetEnvironment=ETCD_ENABLE_V2\n";
-    if (etcd_.has_older_clients)
+    if (etcd_.has_open_member_list) {
       text += "# For clients of older etcd releases.\nEnvironment=KVORUM_DEFAULT_OLDER_CLIENTS=true\n";
+    } else if (etcd_.has_json_error_field) {
+      text += "# For JSON clients of this etcd.\nEnvironment=KVORUM_DEFAULT_JSON_ERROR_FIELD=true\n";
+    }
+    if (etcd_.files.has_system_call_filter)
+      text +=
+          fmt::format("# Kvorum makes other system calls than etcd.\nSystemCallFilter={}\n", kSystemCalls);
     if (etcd_.release < kOwnRelease) {
       text += fmt::format("# Lets members of etcd {0} join, so that you can go back.\nEnvironment={1}={0}\n",
                           Text(etcd_.release), kVersionLimit);
@@ -428,10 +489,7 @@ class Adoption {
     logger_.Flush();
     const pid_t child = fork();
     if (child == 0) {
-      if (getuid() == 0 && owner.st_uid != 0 &&
-          (setgroups(0, nullptr) != 0 || setgid(owner.st_gid) != 0 || setuid(owner.st_uid) != 0)) {
-        _exit(kExitFailure);
-      }
+      if (getuid() == 0 && owner.st_uid != 0 && !BecomeOwner(owner)) _exit(kExitFailure);
       umask(S_IRWXG | S_IRWXO);
       const absl::Status migrated = bootstrap::Migrate(
           {.data_dir = data_dir, .wal_dir = wal_dir, .target = etcd_.release}, PosixEnv(), NullLogger());
@@ -463,9 +521,13 @@ int Run(const std::string& own_path, const Arguments& flags, JsonLogger& logger)
   if (!status.ok()) return Fail(status, logger);
   const absl::StatusOr<bool> is_adopted = adoption.IsAdopted();
   if (!is_adopted.ok()) return Fail(is_adopted.status(), logger);
+  const auto check_quorum = [&] {
+    return flags.IsOn("force") ? absl::OkStatus() : adoption.CheckMayRestart();
+  };
   if (flags.IsOn("back")) {
     if (!*is_adopted) return Fail(absl::FailedPreconditionError("Kvorum has not replaced etcd here"), logger);
-    status = adoption.GoBack();
+    status = check_quorum();
+    if (status.ok()) status = adoption.GoBack();
     return status.ok() ? 0 : Fail(status, logger);
   }
   if (!*is_adopted) status = adoption.CheckCanAdopt();
@@ -476,7 +538,8 @@ int Run(const std::string& own_path, const Arguments& flags, JsonLogger& logger)
     const std::string plan = adoption.Guard().Plan();
     if (plan.empty()) return 0;
     if (flags.IsOn("yes")) {
-      status = adoption.AddGuard();
+      status = check_quorum();
+      if (status.ok()) status = adoption.AddGuard();
     } else {
       std::cout << plan << "Run `kvorum adopt --yes` to do that, with a restart of the service.\n";
     }
@@ -487,7 +550,8 @@ int Run(const std::string& own_path, const Arguments& flags, JsonLogger& logger)
     adoption.ShowPlan();
     return 0;
   }
-  status = adoption.Adopt();
+  status = check_quorum();
+  if (status.ok()) status = adoption.Adopt();
   return status.ok() ? 0 : Fail(status, logger);
 }
 
@@ -504,6 +568,8 @@ int RunAdoptCommand(const std::vector<std::string>& arguments) {
     return UsageError(fmt::format("unknown argument \"{}\"", flags->rest()[0]), kUsage);
   if (flags->IsOn("yes") && flags->IsOn("back"))
     return UsageError("--yes and --back cannot be used together", kUsage);
+  if (flags->IsOn("force") && !flags->IsOn("yes") && !flags->IsOn("back"))
+    return UsageError("--force needs --yes or --back", kUsage);
   std::vector<std::unique_ptr<LogSink>> sinks;
   sinks.push_back(NewDescriptorSink(STDERR_FILENO));
   JsonLogger logger({}, std::move(sinks));

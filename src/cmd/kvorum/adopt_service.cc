@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <map>
 
+#include "absl/strings/ascii.h"
+#include "absl/strings/numbers.h"
 #include "base/status.h"
 #include "cmd/kvorum/adopt_shell.h"
 #include "cmd/kvorum/systemd_files.h"
@@ -91,6 +93,14 @@ class Reader {
       value.empty() ? commands_.clear() : commands_.push_back(value);
     } else if (key == "User") {
       KVORUM_ASSIGN_OR_RETURN(files_.user, ExpandSpecifiers(value));
+    } else if (key == "DynamicUser") {
+      if (!absl::SimpleAtob(value, &files_.has_dynamic_user)) files_.has_dynamic_user = value == "on";
+    } else if (key == "SystemCallFilter") {
+      files_.has_system_call_filter = !value.empty();
+    } else if (key == "StateDirectory") {
+      return AppendWords(value, state_directories_);
+    } else if (key.starts_with("LoadCredential") || key.starts_with("SetCredential")) {
+      has_credentials_ = has_credentials_ || !value.empty();
     } else if (key == "WorkingDirectory") {
       KVORUM_ASSIGN_OR_RETURN(files_.working_directory, ExpandSpecifiers(value));
       if (files_.working_directory.starts_with('-')) files_.working_directory.erase(0, 1);  // may be missing
@@ -114,15 +124,21 @@ class Reader {
   absl::Status AppendWords(const std::string& value, std::vector<std::string>& list) const {
     if (value.empty()) list.clear();
     KVORUM_ASSIGN_OR_RETURN(const auto words, SplitWords(value, Escapes::kAsInC));
+    absl::Status doubt;
     for (const std::string& word : words) {
-      KVORUM_ASSIGN_OR_RETURN(list.emplace_back(), ExpandSpecifiers(word));
+      absl::StatusOr<std::string> expanded = ExpandSpecifiers(word);
+      doubt.Update(expanded.status());
+      if (expanded.ok()) list.push_back(*std::move(expanded));
     }
-    return absl::OkStatus();
+    return doubt;
   }
 
   /// Each source overrides the earlier ones, regardless of the order in the unit.
   absl::Status SettleEnvironment() {
     variables_ = unit_.default_environment;
+    if (state_directories_.size() == 1 && state_directories_.front().find(':') == std::string::npos)
+      variables_["STATE_DIRECTORY"] = "/var/lib/" + state_directories_.front();
+    if (has_credentials_) variables_["CREDENTIALS_DIRECTORY"] = CredentialsDirectory();
     for (const std::string& assignment : assignments_) {
       const std::string name = assignment.substr(0, assignment.find('='));
       if (name != assignment && IsVariableName(name)) variables_[name] = assignment.substr(name.size() + 1);
@@ -157,8 +173,15 @@ class Reader {
     return absl::OkStatus();
   }
 
-  /// The value of a specifier such as %H. Null for those that need more than the names of unit and host.
+  std::string CredentialsDirectory() const { return fmt::format("/run/credentials/{}.service", unit_.name); }
+
+  /// The value of a specifier such as %H. Null for those that are not supported.
   std::optional<std::string> Specifier(char letter) const {
+    if (letter == 'm') {
+      std::string id = system_.Read("/etc/machine-id").value_or("");
+      absl::StripAsciiWhitespace(&id);
+      return id.empty() ? std::nullopt : std::optional(id);
+    }
     const std::string& name = unit_.name;
     const std::string prefix = name.substr(0, name.find('@'));
     const std::string instance = name.substr(std::min(prefix.size() + 1, name.size()));
@@ -168,6 +191,7 @@ class Reader {
     std::ranges::replace(unescaped, '-', '/');
     const std::map<char, std::string> values = {{'%', "%"},
                                                 {'C', "/var/cache"},
+                                                {'d', CredentialsDirectory()},
                                                 {'E', "/etc"},
                                                 {'H', query_.host_name},
                                                 {'i', instance},
@@ -239,6 +263,8 @@ class Reader {
   std::vector<std::string> commands_;
   std::vector<std::string> assignments_;
   std::vector<std::string> unset_;
+  std::vector<std::string> state_directories_;
+  bool has_credentials_ = false;
   std::vector<std::string> environment_files_;
   std::map<std::string, std::string> unsupported_;  // the file of each such key
   Variables variables_;

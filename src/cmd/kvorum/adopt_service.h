@@ -16,9 +16,11 @@ struct ServiceFiles {
   std::vector<std::string> drop_in_paths;
   std::vector<std::string> environment_paths;  ///< only the files that exist
   std::string user;                            ///< empty: root
-  std::string working_directory = "/";         ///< the base of relative paths
-  std::string command;                         ///< the value of ExecStart=
-  std::string command_path;                    ///< the file that has `command`
+  bool has_dynamic_user = false;
+  bool has_system_call_filter = false;
+  std::string working_directory = "/";  ///< the base of relative paths
+  std::string command;                  ///< the value of ExecStart=
+  std::string command_path;             ///< the file that has `command`
   /// `command` with variables expanded, beginning with the program. For a shell with a single command (`sh -c
   /// "A=b etcd …"`), these are the words of that command.
   std::vector<std::string> arguments;

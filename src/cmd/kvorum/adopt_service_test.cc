@@ -126,6 +126,24 @@ TEST_F(CmdAdoptService, RefusesWhatItCannotInterpret) {
   }
 }
 
+TEST_F(CmdAdoptService, KnowsTheDirectoriesOfADynamicUser) {
+  Write("/etc/systemd/system/etcd.service",
+        "[Service]\nDynamicUser=yes\nStateDirectory=etcd\nLoadCredential=key:/etc/key\n"
+        "ExecStart=/usr/bin/etcd ${STATE_DIRECTORY} %d/key ${CREDENTIALS_DIRECTORY}\n");
+  EXPECT_THAT(Read()->arguments,
+              ElementsAre("/usr/bin/etcd", "/var/lib/etcd", "/run/credentials/etcd.service/key",
+                          "/run/credentials/etcd.service"));
+  EXPECT_TRUE(Read()->has_dynamic_user && Read()->doubt.ok());
+}
+
+TEST_F(CmdAdoptService, AnUnsupportedSpecifierAffectsOnlyItsOwnVariable) {
+  Write("/etc/machine-id", "5f\n");
+  Write("/etc/systemd/system/etcd.service",
+        "[Service]\nEnvironment=A=%m B=%b C=c\nExecStart=/usr/bin/etcd\n");
+  EXPECT_THAT(Read()->environment, ElementsAre("A=5f", "C=c"));
+  EXPECT_THAT(std::string(Read()->doubt.message()), HasSubstr("%b"));
+}
+
 TEST_F(CmdAdoptService, SaysWhyThereIsNothingToRead) {
   EXPECT_TRUE(absl::IsNotFound(Read().status()));
   Write("/etc/systemd/system/etcd.service", "");

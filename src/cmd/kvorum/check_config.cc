@@ -14,22 +14,26 @@
 #include "base/config/flag_table.h"
 #include "base/config/join.h"
 #include "base/config/log_stream.h"
+#include "base/config/root_password.h"
 #include "base/counted.h"
 #include "base/piped_input.h"
 #include "base/plain_log_line.h"
 #include "base/standard_streams.h"
 #include "base/status.h"
+#include "cmd/kvorum/check_certificates.h"
 #include "cmd/kvorum/command_errors.h"
 #include "cmd/kvorum/gardener_volume.h"
+#include "cmd/kvorum/name_service.h"
 #include "cmd/kvorum/process.h"
 #include "cmd/kvorum/proxy_mode.h"
 #include "cmd/kvorum/startup_log.h"
 #include "consensus/wal/wal.h"
-#include "net/dns/resolver.h"
 #include "node/health/problems.h"
 #include "operations/archive/format/encryption.h"
 #include "operations/archive/target/target.h"
 #include "operations/bootstrap/config_check.h"
+#include "operations/bootstrap/inspect.h"
+#include "operations/bootstrap/shadow_directory.h"
 #include "operations/restore/at_start.h"
 #include "server/certificate_metrics.h"
 #include "server/initial_cluster.h"
@@ -38,6 +42,7 @@
 #include "server/root_account.h"
 #include "server/routes.h"
 #include "server/settings.h"
+#include "store/backend/lmdb_version.h"
 
 namespace kvorum::cmd {
 namespace {
@@ -126,6 +131,15 @@ absl::Status CheckWritableFile(std::string_view flag, const std::string& path,
   return access(path.c_str(), W_OK) == 0 ? absl::OkStatus() : PathError(flag, path, errno);
 }
 
+/// Whether two listeners cannot both be bound. A wildcard covers IPv4 and IPv6.
+bool Overlap(const config::Url& a, const config::Url& b) {
+  const auto address = [](const config::Url& url) {
+    return ResolveHost(url.Hostname()).value_or(url.Hostname());
+  };
+  return a.Port() == b.Port() && a.Port() != "0" &&
+         (config::IsWildcard(a) || config::IsWildcard(b) || address(a) == address(b));
+}
+
 /// Calls the functions with which a start reads its files, and predicts the steps that would change
 /// something.
 class FileChecks {
@@ -134,16 +148,22 @@ class FileChecks {
 
   /// `is_valid`: the settings have no error, so those that follow from others can be trusted.
   void Run(bool is_valid) {
-    const bool is_proxy = IsProxyMode(config_, PosixEnv(), findings_).value_or(false);
+    const absl::StatusOr<bool> mode = IsProxyMode(config_, PosixEnv(), findings_);
+    const bool is_proxy = mode.value_or(false);
+    const size_t errors_before = findings_.errors();
     Folders();
-    Tls(is_proxy);
+    // The data directory's own errors would only repeat those of Folders.
+    if (findings_.errors() == errors_before)
+      mode.ok() && !is_proxy ? DataDirectory() : findings_.Check(mode.status());
+    Tls(is_proxy, is_valid);
+    findings_.Check(FilesForClients(ProcessKind::kMember, is_valid ? config_.io_threads : 1).status());
+    findings_.Check(backend::CheckLmdbVersion());
     findings_.Check(server::ReadJoinSecrets(config_).status());
-    findings_.Check(server::ReadRootPassword(config_).status());
+    RootPassword();
     findings_.Check(server::ReadLogin(config_, findings_).status());
     findings_.Check(server::CheckCapabilities(config_));
     findings_.Check(Archive());
-    if (const absl::Status names = dns::Resolver::Create({.server = config_.dns_server}).status();
-        !names.ok())
+    if (const absl::Status names = UseNameServer(config_.dns_server).status(); !names.ok())
       findings_.Error(fmt::format("--dns-server: {}", std::string(names.message())));
     if (config_.force_new_cluster) findings_.Warn("--force-new-cluster is set: remove it after the recovery");
     if (!is_valid) return;
@@ -177,11 +197,12 @@ class FileChecks {
     }
   }
 
-  void Tls(bool is_proxy) {
+  void Tls(bool is_proxy, bool is_valid) {
     std::vector<absl::Status> errors;
     const server::ProcessTls tls = server::CheckProcessTls(config_, is_proxy, &findings_, errors);
     for (const absl::Status& error : errors) findings_.Check(error);
     server::WarnOfPlainUrls(config_, tls, findings_);
+    const size_t errors_before = findings_.errors();
     const auto now = std::chrono::floor<std::chrono::seconds>(SystemClock().WallNow().time_since_epoch());
     for (const auto& [kind, validity] : server::CertificatesInUse(tls)) {
       const int64_t seconds_left = (validity.end.time_since_epoch() - now).count();
@@ -192,6 +213,10 @@ class FileChecks {
       seconds_left < 0 && !kind.ends_with("ca") ? findings_.Error(problem->what)
                                                 : findings_.Warn(problem->what);
     }
+    // An expired certificate would be reported twice.
+    if (!is_valid || is_proxy || findings_.errors() > errors_before) return;
+    for (const CertificateFault& fault : FindCertificateFaults(config_, tls))
+      fault.prevents_cluster ? findings_.Error(fault.text) : findings_.Warn(fault.text);
   }
 
   absl::Status Archive() {
@@ -219,17 +244,39 @@ class FileChecks {
         {"listen-client-urls", &config_.listen_client_urls},
         {"listen-client-http-urls", &config_.listen_client_http_urls},
         {"listen-metrics-urls", &config_.listen_metrics_urls}};
-    std::map<std::string, std::string_view> taken;  // flags by address
+    std::vector<std::pair<std::string_view, config::Url>> taken;
     for (const auto& [flag, urls] : listeners) {
       for (const config::Url& url : *urls) {
-        if (url.IsSocket()) continue;
+        if (url.IsSocket()) {
+          findings_.Check(CheckWritableFolder(flag, ParentDirectory(url.host + url.path), IfMissing::kFail));
+          continue;
+        }
         if (!config::IsWildcard(url) && !server::IsLocalHost(url.Hostname()))
           findings_.Error(fmt::format("--{}: {} is not an address of this machine", flag, url.Hostname()));
-        const std::string_view first = taken.try_emplace(url.host, flag).first->second;
-        if (first != flag && url.Port() != "0")
-          findings_.Error(fmt::format("--{} and --{} both use {}", first, flag, url.host));
+        for (const auto& [other_flag, other] : taken) {
+          const bool is_repetition = flag == other_flag && url == other;
+          if (config_.socket_reuse_port || is_repetition || !Overlap(url, other)) continue;
+          findings_.Error(fmt::format("--{} {} and --{} {} both use the same address and port", other_flag,
+                                      other.Text(), flag, url.Text()));
+        }
+        taken.emplace_back(flag, url);
       }
     }
+  }
+
+  /// The checks of a start that write nothing and need no lock.
+  void DataDirectory() {
+    const bootstrap::Options options = server::BootstrapOptions(config_, &NullLogger(), nullptr);
+    findings_.Check(
+        bootstrap::CheckDirectory(options, bootstrap::LayoutOf(config_.data_dir, config_.wal_dir)));
+    if (!config_.is_shadow()) findings_.Check(bootstrap::CheckShadowDirectory(options));
+  }
+
+  void RootPassword() {
+    const absl::StatusOr<std::string> password = server::ReadRootPassword(config_);
+    findings_.Check(password.status());
+    if (password.ok() && config::HasOuterSpace(*password))
+      findings_.Warn("--root-password-file: a space at the beginning or the end is part of the password");
   }
 
   absl::Status RestoreSource() {

@@ -21,37 +21,6 @@ constexpr std::string_view kFixturesName = "fixtures";  // generated certificate
 constexpr std::string_view kRestoringName = "restoring";
 constexpr std::string_view kLockName = "/kvorum.lock";
 
-/// Checks the entries of the data directory. Writes nothing.
-absl::Status CheckDirectory(const Options& options, const Layout& layout) {
-  Env& env = *options.wal.env;
-  const absl::StatusOr<std::vector<std::string>> names = env.ListDirectory(layout.data_dir);
-  if (absl::IsNotFound(names.status())) return absl::OkStatus();
-  if (!names.ok()) return Annotated(names.status(), "cannot access data directory");
-  bool member = false;
-  bool proxy = false;
-  for (const std::string& name : *names) {
-    if (name == kRestoringName) {
-      return absl::FailedPreconditionError(
-          fmt::format("the restore into {} did not complete: run the restore command again. If you have "
-                      "since put other data into that directory, remove the file {}",
-                      layout.data_dir, layout.restoring));
-    }
-    member = member || name == kMemberName;
-    proxy = proxy || name == kProxyName;
-    if (name == kMemberName || name == kProxyName || name == kFixturesName || name == kShadowName) continue;
-    KVORUM_LOG(*options.wal.logger, kWarn, "found invalid file under data directory", {"filename", name},
-               {"data-dir", layout.data_dir});
-  }
-  if (member && proxy) {
-    return absl::FailedPreconditionError("invalid datadir. Both member and proxy directories exist.");
-  }
-  if (proxy) {
-    return absl::FailedPreconditionError(
-        fmt::format("the data directory {} belongs to a proxy", layout.data_dir));
-  }
-  return absl::OkStatus();
-}
-
 /// An operator who replaces only `snap` and `wal`, which are all that etcd has, leaves the other files of the
 /// earlier history behind. The identity file is reset last, so that a crash repeats these steps.
 absl::Status ForgetHistoryBeforeRestore(const Options& options, Prepared& prepared) {
@@ -99,6 +68,36 @@ void Adopt(const Options& options, const Prepared& prepared, const JoinOptions& 
 }
 
 }  // namespace
+
+absl::Status CheckDirectory(const Options& options, const Layout& layout) {
+  Env& env = *options.wal.env;
+  const absl::StatusOr<std::vector<std::string>> names = env.ListDirectory(layout.data_dir);
+  if (absl::IsNotFound(names.status())) return absl::OkStatus();
+  if (!names.ok()) return Annotated(names.status(), "cannot access data directory");
+  bool member = false;
+  bool proxy = false;
+  for (const std::string& name : *names) {
+    if (name == kRestoringName) {
+      return absl::FailedPreconditionError(
+          fmt::format("the restore into {} did not complete: run the restore command again. If you have "
+                      "since put other data into that directory, remove the file {}",
+                      layout.data_dir, layout.restoring));
+    }
+    member = member || name == kMemberName;
+    proxy = proxy || name == kProxyName;
+    if (name == kMemberName || name == kProxyName || name == kFixturesName || name == kShadowName) continue;
+    KVORUM_LOG(*options.wal.logger, kWarn, "found invalid file under data directory", {"filename", name},
+               {"data-dir", layout.data_dir});
+  }
+  if (member && proxy) {
+    return absl::FailedPreconditionError("invalid datadir. Both member and proxy directories exist.");
+  }
+  if (proxy) {
+    return absl::FailedPreconditionError(
+        fmt::format("the data directory {} belongs to a proxy", layout.data_dir));
+  }
+  return absl::OkStatus();
+}
 
 Layout LayoutOf(const std::string& data_dir, const std::string& wal_dir) {
   Layout layout;

@@ -104,6 +104,70 @@ def test_flags_and_variables_are_checked(tmp_path):
     assert_each_once(check(tmp_path, "--listen-metrics-urls=http://localhost:2379,http://192.0.2.1:2381")[0], "both use", "192.0.2.1 is not an address")
 
 
+def test_the_variables_of_kubernetes_are_no_errors(tmp_path):
+    links = {"ETCD_SERVICE_HOST": "10.96.0.9", "ETCD_SERVICE_PORT": "2379", "ETCD_SERVICE_PORT_CLIENT": "2379", "ETCD_PORT": "tcp://10.96.0.9:2379",
+             "ETCD_PORT_2379_TCP": "tcp://10.96.0.9:2379", "ETCD_PORT_2379_TCP_ADDR": "10.96.0.9", "ETCD_CLIENT_PORT": "tcp://10.96.0.8:2379"}
+    assert not check(tmp_path, **links)[0]
+    assert_each_once(check(tmp_path, ETCD_PORT="2379")[0], '"ETCD_PORT"')
+
+
+def test_the_check_agrees_with_a_start(new_cluster):
+    members = new_cluster([])
+    port = cluster.free_port()
+    for flag, entries, starts in [
+        (f"--log-outputs=stderr,file://{members.folder}/by-url.log", [], True),
+        (f"--listen-metrics-urls=http://127.0.0.1:{port},http://127.0.0.2:{port}", [], True),
+        (f"--listen-metrics-urls=http://0.0.0.0:{port},http://127.0.0.1:{port}", [], False),
+        (f"--listen-metrics-urls=http://localhost:{port},http://127.0.0.1:{port}", [], False),
+        (f"--listen-metrics-urls=http://127.0.0.1:{port},http://127.0.0.1:{port}", [], True),
+        (f"--listen-metrics-urls=unix://{members.folder}/missing/socket", [], False),
+        ("--role=member", ["shadow"], False), ("--role=member", ["restoring"], False), ("--role=member", ["member", "proxy"], False),
+    ]:
+        member = members.new_member("kvorum", flags=[flag])
+        for entry in entries:
+            Path(member.directory, entry).mkdir(parents=True)
+        member.start()
+        wait_until(lambda member=member: not member.alive() or member.serves(), "the member starts or exits")
+        assert member.alive() == starts, (flag, entries)
+        member.kill()
+        assert (not check(members.folder, *member.process.args[1:])[0]) == starts, (flag, entries)
+    assert Path(members.folder, "by-url.log").stat().st_size > 0
+
+
+def test_certificates_are_verified_as_the_other_side_would(tmp_path):
+    authority, url = Authority(str(tmp_path)), "https://127.0.0.1:2380"
+
+    def only_for(purpose):
+        authority.openssl("req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=peer", "-CA", authority.file,
+                          "-CAkey", authority.path("ca.key"), "-addext", "subjectAltName=IP:127.0.0.1", "-addext", f"extendedKeyUsage={purpose}",
+                          "-keyout", authority.path(f"{purpose}.key"), "-out", authority.path(f"{purpose}.pem"))
+        return authority.path(f"{purpose}.pem"), authority.path(f"{purpose}.key")
+
+    def check_peer(pair, *flags, others=",b=https://127.0.0.2:2380"):
+        return check(tmp_path, "--name=a", f"--initial-cluster=a={url}{others}", f"--listen-peer-urls={url}", f"--initial-advertise-peer-urls={url}",
+                     f"--peer-cert-file={pair[0]}", f"--peer-key-file={pair[1]}", f"--peer-trusted-ca-file={authority.file}", *flags)
+
+    good, elsewhere = authority.make("good", "IP:127.0.0.1"), authority.make("elsewhere", "IP:127.0.0.9")
+    server, client = only_for("serverAuth"), only_for("clientAuth")
+    assert "refuse" not in check_peer(good)[1]
+    assert "refuse" not in check_peer(server, f"--peer-client-cert-file={client[0]}", f"--peer-client-key-file={client[1]}")[1]
+    assert_each_once(check_peer(server)[0], "as a client: tls: failed to verify certificate: x509: certificate specifies an incompatible key usage")
+    assert_each_once(check_peer(client)[0], f"at {url}")
+    assert_each_once(check_peer(elsewhere)[0], "valid for 127.0.0.9, not 127.0.0.1")
+    authority.revoke("good")
+    for pair, flags, text in [(Authority(str(tmp_path), "other").make("foreign", "IP:127.0.0.1"), [], "unknown authority"),
+                              (authority.make("early", "IP:127.0.0.1", age_days=-1), [], "not yet valid"),
+                              (good, [f"--peer-crl-file={authority.crl}"], "revoked"), (good, ["--peer-cert-allowed-cn=member"], "authentication failed")]:
+        errors, _ = check_peer(pair, *flags)
+        assert errors and all(text in error for error in errors), errors
+    errors, said = check_peer(elsewhere, others="")
+    assert not errors and "warning: other members would refuse" in said, "a single member has no peers"
+    for pair, is_refused in ((good, False), (elsewhere, True), (client, True)):
+        errors, said = check(tmp_path, "--listen-client-urls=https://127.0.0.1:2379", "--advertise-client-urls=https://127.0.0.1:2379",
+                             f"--cert-file={pair[0]}", f"--key-file={pair[1]}")
+        assert not errors and ("warning: clients would refuse" in said) == is_refused, said
+
+
 def test_the_source_of_a_restore_is_checked(tmp_path):
     errors, _ = check(tmp_path, "--join=127.0.0.1", "--join-trust-network", "--restore-from=bakup.db")
     assert_each_once(errors, "bakup.db: No such file")

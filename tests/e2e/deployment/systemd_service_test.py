@@ -7,6 +7,7 @@ import subprocess
 import tempfile
 
 import pytest
+from adopt_test import adopt, install
 from control_group import UNSHARE, limited, need_namespaces
 from disk_reads_test import NO_SCRUB, bytes_read, database, drop_from_memory
 from secure import SecureCluster
@@ -27,7 +28,7 @@ pytestmark = pytest.mark.part("features")
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 UNIT = ROOT / "packaging/debian/kvorum.service"
 # `kvorum adopt` and the code of `kvorumutl defrag` make these calls. An administrator runs them, not the service.
-ADMIN_CALLS = {"setgid", "setgroups", "setuid", "lchown", "capset"}
+ADMIN_CALLS = {"setgid", "setgroups", "setuid", "lchown", "capget", "capset"}
 # C library functions that only share their names with system calls of other architectures.
 NO_CALLS = {"gethostname", "syscall"}
 VALUES = {f"/large/{i:03}": noise(60_000) for i in range(200)}
@@ -57,13 +58,20 @@ def allowed_calls() -> set[str]:
     return allowed
 
 
+def calls_of_adoption() -> set[str]:
+    """What `kvorum adopt` adds to the filter of etcd's unit."""
+    with tempfile.TemporaryDirectory() as root:
+        install(pathlib.Path(root), "3.7.1", "SystemCallFilter=read\nExecStart=/bin/etcd --data-dir /data")
+        return calls_of(re.findall(r"^SystemCallFilter=(.*)$", adopt(pathlib.Path(root)), re.MULTILINE)[0].split())
+
+
 def test_the_unit_allows_every_call_that_the_program_names() -> None:
     """Includes code paths that no test reaches."""
     imported = set(re.findall(r" U (\w+)", output("nm", "--dynamic", KVORUM))) & calls_of(["@known"])
     by_number = {name for file in (ROOT / "src").rglob("*.cc") if not file.name.endswith("_test.cc")
                  for name in re.findall(r"\bSYS_(\w+)", file.read_text())}
     assert "fdatasync" in imported and "futex" in by_number, (imported, by_number)
-    forbidden = (imported | by_number) - ADMIN_CALLS - NO_CALLS - allowed_calls()
+    forbidden = (imported | by_number) - ADMIN_CALLS - NO_CALLS - (allowed_calls() & calls_of_adoption())
     assert not forbidden, forbidden
 
 
@@ -139,6 +147,7 @@ def test_the_unit_allows_every_call_that_members_make() -> None:
     made = set(re.findall(r"^(\w+)\(", trace, re.MULTILINE))
     assert made >= {"mincore", "io_submit", "io_getevents", "fdatasync", "mlock"}, sorted(made)
     assert made <= allowed_calls(), made - allowed_calls()
+    assert made <= calls_of_adoption() and not calls_of_adoption() & calls_of(["@privileged"]), made - calls_of_adoption()
     families = set(re.findall(r"^socket\((\w+)", trace, re.MULTILINE))
     assert families <= set(settings("RestrictAddressFamilies")[0].split()), families
     assert "PROT_WRITE|PROT_EXEC" not in trace, "MemoryDenyWriteExecute forbids this"
