@@ -9,8 +9,8 @@ add_custom_command(
 
 kvorum_library(cmd_setup COLD
   SRCS certificates.cc environment_file.cc folder.cc install_script.cc instructions.cc machine.cc member_config.cc request.cc
-       revocation.cc setup.cc
-  USES base config http archive cmd_cli
+       revocation.cc setup.cc start_checks.cc
+  USES base config http peer archive cmd_cli
   LIBS OpenSSL::Crypto absl::time
   TESTS setup_test.cc
   TEST_LIBS kvorum_base_testing)

@@ -10,6 +10,7 @@
 #include "cmd/cli/ca.h"
 #include "fmt/format.h"
 #include "net/http/tls/certificate.h"
+#include "net/http/tls/chain.h"
 #include "net/http/tls/expiry.h"
 
 namespace kvorum::setup {
@@ -28,6 +29,27 @@ bool IsRenewable(const http::PemPair& pair, const Ca& ca) {
   const http::X509Ptr certificate = http::CertificateFromPem(pair.certificate);
   return IsPair(certificate, http::KeyFromPem(pair.key)) &&
          X509_verify(certificate.get(), http::KeyFromPem(ca.signer.key).get()) == 1;
+}
+
+absl::Status VerifyIssued(const Folder& folder, const Ca& ca, const std::string& pem,
+                          const std::vector<std::string>& hosts) {
+  const std::unique_ptr<X509_STORE, FreeWith<X509_STORE_free>> store(X509_STORE_new());
+  for (const std::string& trusted : cli::SplitPemBundle(ca.trusted))
+    X509_STORE_add_cert(store.get(), http::CertificateFromPem(trusted).get());
+  const http::X509Ptr certificate = http::CertificateFromPem(pem);
+  for (const http::CertificateOf side : {http::CertificateOf::kClient, http::CertificateOf::kServer}) {
+    if (side == http::CertificateOf::kServer && hosts.empty()) continue;
+    const std::unique_ptr<X509_STORE_CTX, FreeWith<X509_STORE_CTX_free>> context(X509_STORE_CTX_new());
+    if (X509_STORE_CTX_init(context.get(), store.get(), certificate.get(), nullptr) != 1)
+      return absl::InternalError("cannot verify the new certificate");
+    const http::Refusal refusal = http::VerifyCertificate(context.get(), side, "");
+    if (refusal.error == X509_V_OK) continue;
+    return absl::FailedPreconditionError(
+        fmt::format("the CA in {} cannot issue a valid {} certificate{}: {}", folder.PathOf(kCaFile),
+                    side == http::CertificateOf::kClient ? "client" : "server",
+                    hosts.empty() ? "" : " for " + hosts.front(), refusal.why));
+  }
+  return absl::OkStatus();
 }
 
 absl::Status Record(const Folder& folder, const std::string& stem, const std::string& pem) {
@@ -88,6 +110,13 @@ absl::StatusOr<Ca> LoadCa(const Folder& folder) {
   return ca;
 }
 
+absl::Status CheckCanIssue(const Folder& folder, const Ca& ca, const std::vector<std::string>& hosts) {
+  // The certificate is discarded, and any key will do.
+  KVORUM_ASSIGN_OR_RETURN(const http::PemPair trial,
+                          cli::IssueLeaf(ca.signer, "trial", hosts, 1, ca.signer.key));
+  return VerifyIssued(folder, ca, trial.certificate, hosts);
+}
+
 absl::StatusOr<http::PemPair> Issue(const Folder& folder, const Ca& ca, const std::string& stem,
                                     const std::string& common_name, const std::vector<std::string>& hosts) {
   KVORUM_ASSIGN_OR_RETURN(const std::optional<std::string> certificate, folder.Find(stem + ".pem"));
@@ -97,6 +126,7 @@ absl::StatusOr<http::PemPair> Issue(const Folder& folder, const Ca& ca, const st
   KVORUM_ASSIGN_OR_RETURN(http::PemPair pair, cli::IssueLeaf(ca.signer, common_name, hosts,
                                                              static_cast<int>(kCertificateLifetime.count()),
                                                              keeps_key ? old.key : ""));
+  KVORUM_RETURN_IF_ERROR(VerifyIssued(folder, ca, pair.certificate, hosts));
   KVORUM_RETURN_IF_ERROR(Record(folder, stem, old.certificate));
   KVORUM_RETURN_IF_ERROR(Record(folder, stem, pair.certificate));
   if (!keeps_key) KVORUM_RETURN_IF_ERROR(folder.Write(stem + ".key", pair.key, Folder::Access::kPrivate));

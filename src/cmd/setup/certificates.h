@@ -25,6 +25,10 @@ absl::Status CreateCaIfMissing(const Folder& folder);
 /// Errors: FailedPrecondition if the CA cannot sign, or has expired.
 absl::StatusOr<Ca> LoadCa(const Folder& folder);
 
+/// Issues a trial certificate for `hosts`, or for a client if there are none, and verifies it as the members
+/// and their clients will. A CA may be limited to other names or purposes. Errors: FailedPrecondition.
+absl::Status CheckCanIssue(const Folder& folder, const Ca& ca, const std::vector<std::string>& hosts);
+
 /// Writes STEM.pem, and returns the pair. A renewal keeps STEM.key, so that only one file changes, and no
 /// reader sees a mismatch. Another signer means a new key, because a CA is also rotated after a theft.
 absl::StatusOr<http::PemPair> Issue(const Folder& folder, const Ca& ca, const std::string& stem,

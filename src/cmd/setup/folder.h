@@ -29,8 +29,9 @@ inline constexpr std::string_view kIssuedFolder = "issued";
 inline constexpr std::string_view kRootStem = "root";
 inline constexpr std::string_view kMachinesFolder = "machines";
 inline constexpr std::string_view kClientsFolder = "clients";
+inline constexpr std::string_view kArchiveKeysFile = "archive.keys";
 /// The members get these files if the administrator has put them into the folder.
-inline constexpr std::string_view kOptionalFiles[] = {kCredentialsFile, "archive.keys", kCrlFile};
+inline constexpr std::string_view kOptionalFiles[] = {kCredentialsFile, kArchiveKeysFile, kCrlFile};
 
 /// The folder of --out. Names are relative to the folder.
 class Folder {
@@ -56,6 +57,7 @@ class Folder {
   absl::Status Remove(std::string_view name) const;
 
   std::string PathOf(std::string_view name) const { return path_ + "/" + std::string(name); }
+  Env& env() const { return env_; }
   const std::string& path() const { return path_; }
 
  private:

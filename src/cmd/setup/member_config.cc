@@ -18,11 +18,12 @@ namespace kvorum::setup {
 namespace {
 
 constexpr size_t kLargeClusterVoters = 5;
+constexpr const char* kArchiveKeep = "30d";
 constexpr std::string_view kCrlPath = "/etc/kvorum/crl.pem";
 
 constexpr std::string_view kConfigTemplate =
     R"(# The settings of all members; see `man kvorum.yaml`. `kvorumutl setup` created this file.
-# Edit the copy in the folder of `setup`, which changes only `join`, `archive` and a missing `crl-file`.
+# Edit the copy in the folder of `setup`, which changes only `join` and `archive`, and may add `archive-keep` and `crl-file`.
 data-dir: /var/lib/kvorum
 
 # The join secret authenticates and encrypts the traffic between members.
@@ -83,6 +84,27 @@ std::string SettingOf(const config::YamlValue::Map& settings, const std::string&
   return text == nullptr ? "" : *text;
 }
 
+/// `join` may be a string or a list.
+std::string JoinIn(const config::YamlValue::Map& settings) {
+  const auto entry = std::ranges::find(settings, "join", &config::YamlEntry::key);
+  const auto* const list =
+      entry == settings.end() ? nullptr : std::get_if<config::YamlValue::List>(&entry->value.data);
+  if (list == nullptr) return SettingOf(settings, "join");
+  return absl::StrJoin(*list, ",", [](std::string* out, const config::YamlValue& item) {
+    if (const auto* const text = std::get_if<std::string>(&item.data)) *out += *text;
+  });
+}
+
+/// Whether `line` belongs to the value of the top-level setting above it.
+bool ContinuesValue(const std::string& line) {
+  return line.starts_with(' ') || line.starts_with("- ") || line.starts_with(']');
+}
+
+bool IsBlankOrComment(const std::string& line) {
+  const absl::string_view text = absl::StripAsciiWhitespace(line);
+  return text.empty() || text.front() == '#';
+}
+
 /// Null if there is no such section.
 const config::YamlValue::Map* ClientSecurityIn(const config::YamlValue::Map& settings) {
   const auto entry = std::ranges::find(settings, "client-transport-security", &config::YamlEntry::key);
@@ -104,7 +126,7 @@ MemberConfig MemberConfig::Create(const std::vector<std::string>& machines) {
 absl::StatusOr<MemberConfig> MemberConfig::Parse(std::string text) {
   KVORUM_ASSIGN_OR_RETURN(const config::YamlValue::Map settings, SettingsIn(text));
   MemberConfig parsed;
-  KVORUM_ASSIGN_OR_RETURN(parsed.machines_, MachinesIn(SettingOf(settings, "join")));
+  KVORUM_ASSIGN_OR_RETURN(parsed.machines_, MachinesIn(JoinIn(settings)));
   parsed.archive_ = SettingOf(settings, "archive");
   parsed.text_ = std::move(text);
   return parsed;
@@ -120,6 +142,11 @@ absl::Status MemberConfig::SetMachines(const std::vector<std::string>& machines)
 absl::Status MemberConfig::SetArchive(const std::string& archive) {
   if (archive == archive_) return absl::OkStatus();
   KVORUM_RETURN_IF_ERROR(Set("archive", archive));
+  // Only the first archive gets a limit, so that no existing history is deleted.
+  KVORUM_ASSIGN_OR_RETURN(const config::YamlValue::Map settings, SettingsIn(text_));
+  const auto is_limit = [](const config::YamlEntry& entry) { return entry.key.starts_with("archive-keep"); };
+  if (archive_.empty() && std::ranges::none_of(settings, is_limit))
+    KVORUM_RETURN_IF_ERROR(Set("archive-keep", kArchiveKeep));
   archive_ = archive;
   return absl::OkStatus();
 }
@@ -153,7 +180,10 @@ absl::Status MemberConfig::Set(const std::string& key, const std::string& value)
   if (is_new) {
     lines.push_back(SettingLine(key, value) + "\n");
   } else if (entry->line >= 1 && static_cast<size_t>(entry->line) <= lines.size()) {
-    lines[static_cast<size_t>(entry->line) - 1] = SettingLine(key, value);
+    auto line = lines.begin() + entry->line - 1;
+    *line++ = SettingLine(key, value);
+    while (line != lines.end() && (IsBlankOrComment(*line) || ContinuesValue(*line)))
+      line = IsBlankOrComment(*line) ? line + 1 : lines.erase(line);
   }
   std::string text = absl::StrJoin(lines, "\n");
   const absl::StatusOr<config::YamlValue::Map> after = SettingsIn(text);

@@ -16,6 +16,7 @@
 #include "cmd/setup/machine.h"
 #include "cmd/setup/member_config.h"
 #include "cmd/setup/revocation.h"
+#include "cmd/setup/start_checks.h"
 #include "fmt/format.h"
 
 namespace kvorum::setup {
@@ -88,6 +89,13 @@ absl::StatusOr<bool> IsInUse(const Folder& folder) {
   return false;
 }
 
+/// In `--remove a b`, the flag takes only one word, and b would be a machine to add.
+absl::Status AmbiguousNameError(const std::string& name, const Request& request) {
+  return absl::InvalidArgumentError(
+      fmt::format("{0} is not a new machine. To {1} {0} too, write --{1} {0}; otherwise leave {0} out", name,
+                  request.removed.empty() ? "revoke" : "remove"));
+}
+
 /// A machine that is not named stays, so that a shorter list can never bootstrap a second cluster.
 absl::StatusOr<std::vector<std::string>> ChangedMachines(std::vector<std::string> machines,
                                                          const Request& request) {
@@ -98,6 +106,8 @@ absl::StatusOr<std::vector<std::string>> ChangedMachines(std::vector<std::string
     std::erase(machines, machine);
   }
   for (const std::string& machine : request.machines) {
+    if (std::ranges::count(machines, machine) != 0 && !(request.removed.empty() && request.revoked.empty()))
+      return AmbiguousNameError(machine, request);
     if (std::ranges::count(machines, machine) == 0) machines.push_back(machine);
   }
   if (machines.empty()) return absl::InvalidArgumentError("--remove would leave no machine");
@@ -119,10 +129,16 @@ absl::StatusOr<MemberConfig> PlanConfig(const Folder& folder, const Request& req
   KVORUM_RETURN_IF_ERROR(in_file(config.status()));
   KVORUM_ASSIGN_OR_RETURN(const std::vector<std::string> machines,
                           ChangedMachines(config->machines(), request));
+  for (const std::string& name : request.machines) {
+    KVORUM_ASSIGN_OR_RETURN(const std::optional<std::string> client,
+                            folder.Find(fmt::format("{}/{}.pem", kClientsFolder, name)));
+    if (client && !request.revoked.empty()) return AmbiguousNameError(name, request);
+  }
   KVORUM_RETURN_IF_ERROR(in_file(config->SetMachines(machines)));
   if (request.archive) KVORUM_RETURN_IF_ERROR(in_file(config->SetArchive(*request.archive)));
   if (!config->archive().empty())
     KVORUM_RETURN_IF_ERROR(in_file(ArchiveDirectory(config->archive()).status()));
+  if (!request.has_only_clients()) KVORUM_RETURN_IF_ERROR(CheckMembersCanStart(folder, *config));
   return config;
 }
 
@@ -217,10 +233,11 @@ absl::StatusOr<Installation> CommonInstallation(const Folder& folder, const Memb
 }
 
 /// Adds `added` to the folder's extra names. Returns all names that a machine has besides its own.
-absl::StatusOr<std::vector<std::string>> UpdateCommonHosts(const Folder& folder,
+absl::StatusOr<std::vector<std::string>> UpdateCommonHosts(const Folder& folder, const Ca& ca,
                                                            const std::vector<std::string>& added) {
-  // The loopback names serve a browser behind an SSH tunnel.
+  // The loopback names serve a browser behind an SSH tunnel. A CA with name constraints may not allow them.
   std::vector<std::string> hosts = {"localhost", "127.0.0.1", "::1"};
+  std::erase_if(hosts, [&](const std::string& host) { return !CheckCanIssue(folder, ca, {host}).ok(); });
   KVORUM_ASSIGN_OR_RETURN(const std::optional<std::string> text, folder.Find(kExtraNamesFile));
   std::vector<std::string> names =
       absl::StrSplit(text.value_or(""), absl::ByAnyChar(" \t\r\n"), absl::SkipEmpty());
@@ -232,6 +249,7 @@ absl::StatusOr<std::vector<std::string>> UpdateCommonHosts(const Folder& folder,
     if (!host.ok())
       return absl::FailedPreconditionError(
           fmt::format("{}: {}", folder.PathOf(kExtraNamesFile), std::string(host.status().message())));
+    KVORUM_RETURN_IF_ERROR(CheckCanIssue(folder, ca, {*host}));
     if (std::ranges::count(hosts, *host) == 0) hosts.push_back(*host);
   }
   if (!added.empty())
@@ -301,7 +319,7 @@ absl::Status WriteFiles(const Folder& folder, const Request& request, const Memb
                         const Ca& ca, Outcome& outcome) {
   KVORUM_ASSIGN_OR_RETURN(const Installation common, CommonInstallation(folder, config, ca));
   KVORUM_ASSIGN_OR_RETURN(const std::vector<std::string> hosts,
-                          UpdateCommonHosts(folder, request.extra_names));
+                          UpdateCommonHosts(folder, ca, request.extra_names));
   // Before the configuration changes, so that an interrupted removal can be repeated.
   for (const std::string& machine : request.removed) {
     KVORUM_RETURN_IF_ERROR(RecordPresentCertificate(folder, MachineStem(machine)));
@@ -347,6 +365,9 @@ absl::StatusOr<Outcome> SetUp(const Request& request, Env& env, const cli::Conte
   KVORUM_ASSIGN_OR_RETURN(MemberConfig config, PlanConfig(folder, request, is_in_use));
   if (!is_in_use) KVORUM_RETURN_IF_ERROR(CreateCaIfMissing(folder));
   KVORUM_ASSIGN_OR_RETURN(const Ca ca, LoadCa(folder));
+  for (const std::string& machine :
+       request.has_only_clients() ? std::vector<std::string>() : config.machines())
+    KVORUM_RETURN_IF_ERROR(CheckCanIssue(folder, ca, {machine}));
   if (!is_in_use) KVORUM_RETURN_IF_ERROR(CreateSecrets(folder));
   // With an empty CRL from the start, the first revocation needs no restart.
   if (!is_in_use) KVORUM_RETURN_IF_ERROR(Revoke(folder, ca, {}));

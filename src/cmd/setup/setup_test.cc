@@ -40,11 +40,15 @@ TEST(MemberConfig, ChangesOnlyItsOwnLine) {
   ASSERT_TRUE(config.ok());
   ASSERT_TRUE(config->SetMachines({"10.0.0.2"}).ok());
   ASSERT_TRUE(config->SetArchive("/a").ok());
-  EXPECT_EQ(config->text(), "# join: a\r\njoin: \"10.0.0.2\"\nzone: b\narchive: \"/a\"\n");
+  EXPECT_EQ(config->text(),
+            "# join: a\r\njoin: \"10.0.0.2\"\nzone: b\narchive: \"/a\"\n\narchive-keep: \"30d\"\n");
+  config = MemberConfig::Parse("join: >\n  10.0.0.1\n# mine\nzone: b");
+  ASSERT_TRUE(config.ok() && config->SetMachines({"10.0.0.2"}).ok());
+  EXPECT_EQ(config->text(), "join: \"10.0.0.2\"\n# mine\nzone: b");
 }
 
 TEST(MemberConfig, RefusesToChangeASettingWithoutALineOfItsOwn) {
-  for (const char* const text : {"{join: 10.0.0.1, zone: b}", "join: >\n  10.0.0.1\n"}) {
+  for (const char* const text : {"{join: 10.0.0.1, zone: b}", " join: 10.0.0.1\n zone: b\n"}) {
     absl::StatusOr<MemberConfig> config = MemberConfig::Parse(text);
     ASSERT_TRUE(config.ok());
     EXPECT_THAT(std::string(config->SetMachines({"10.0.0.2"}).message()), HasSubstr("a line of its own"));

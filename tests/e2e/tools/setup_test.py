@@ -156,6 +156,62 @@ def test_an_own_ca_is_used_until_it_expires(admin):
     assert "expired on" in admin.refused()
 
 
+def test_an_own_ca_must_be_able_to_issue_the_certificates(admin):
+    def make_ca(*extensions):
+        run("openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-keyout", f"{admin.site}/ca.key", "-out", f"{admin.site}/ca.pem",
+            "-subj", "/CN=own", *(word for extension in extensions for word in ("-addext", extension)))
+
+    admin.site.mkdir()
+    make_ca("extendedKeyUsage=serverAuth")
+    assert "cannot issue a valid client certificate" in admin.refused("a.site.test")
+    make_ca("nameConstraints=critical,permitted;DNS:site.test")
+    assert "for b.other.test" in admin.refused("a.site.test", "b.other.test")
+    admin.setup("a.site.test")
+    admin.verify("machines/a.site.test", "-crl_check", "-CRLfile", "site/crl.pem", "-verify_hostname", "a.site.test")
+    assert "for lb.other.test" in admin.refused("--extra-name", "lb.other.test")
+
+
+def test_files_that_a_member_would_refuse_are_not_delivered(admin):
+    admin.setup("a")
+    before = admin.files()
+    for name, text, message in [("kvorum.yaml", before["kvorum.yaml"] + b"heartbeat-interval: 900\n", "election-timeout"),
+                                ("kvorum.yaml", before["kvorum.yaml"] + b"snapshot-cuont: 5\n", "did you mean snapshot-count?"),
+                                ("root.password", b"hunter2 \n", "remove the space"), ("root.password", b"hunter2" * 11, "72 bytes"),
+                                ("join.secret", b"hunter2", "fewer than"), ("crl.pem", b"hunter2", ""), ("archive.keys", b"hunter2", "")]:
+        (admin.site / name).write_bytes(text)
+        said = admin.refused()
+        assert f"site/{name}" in said and message in said and "hunter2" not in said, said
+        (admin.site / name).write_bytes(before.get(name, b""))
+    admin.setup()
+
+
+def test_a_second_word_after_a_flag_is_not_silently_kept(admin):
+    admin.setup("--client", "web,api", "a", "b", "c")
+    assert "write --remove b" in admin.refused("--remove", "a", "b")
+    assert "write --revoke api" in admin.refused("--revoke", "web", "api")
+
+
+@pytest.mark.parametrize("machines", [" [10.0.0.1, 10.0.0.2]", "\n- 10.0.0.1\n# mine\n- 10.0.0.2", "\n  - 10.0.0.1\n  - 10.0.0.2"],
+                         ids=["join_in_brackets", "join_as_items", "join_as_indented_items"])
+def test_join_may_be_a_list(admin, machines):
+    admin.setup("10.0.0.1")
+    config = admin.site / "kvorum.yaml"
+    config.write_text(re.sub("(?m)^join:.*", f"join:{machines}", config.read_text()))
+    admin.setup()
+    assert admin.settings()["join"] == ["10.0.0.1", "10.0.0.2"] and "machines/10.0.0.2.sh" in admin.files()
+    admin.setup("10.0.0.3")
+    assert admin.settings()["join"] == "10.0.0.1,10.0.0.2,10.0.0.3"
+
+
+def test_only_the_first_archive_gets_a_limit(admin):
+    admin.setup("--archive", "/srv/archive", "a")
+    assert admin.settings()["archive-keep"] == "30d"
+    config = admin.site / "kvorum.yaml"
+    config.write_text(re.sub("(?m)^archive-keep:.*", "", config.read_text()))
+    admin.setup("--archive", "/srv/other")
+    assert "archive-keep" not in admin.settings()
+
+
 def test_every_certificate_of_a_name_is_revoked(admin):
     def serial(stem):
         return admin.run("openssl", "x509", "-in", f"site/{stem}.pem", "-noout", "-serial").strip().removeprefix("serial=")

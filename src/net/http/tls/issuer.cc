@@ -34,6 +34,12 @@ KeyPtr GenerateKey(CertificateTemplate::KeyType type) {
                     : EVP_PKEY_Q_keygen(nullptr, nullptr, "EC", "P-256"));
 }
 
+/// EdDSA hashes the message itself.
+const EVP_MD* DigestFor(const EVP_PKEY* key) {
+  const int type = EVP_PKEY_get_base_id(key);
+  return type == EVP_PKEY_ED25519 || type == EVP_PKEY_ED448 ? nullptr : EVP_sha256();
+}
+
 /// Sets everything except the extensions and the signature.
 bool SetFields(X509* certificate, EVP_PKEY* key, const CertificateTemplate& wanted, X509* issuer) {
   const std::unique_ptr<BIGNUM, FreeWith<BN_free>> serial(BN_new());
@@ -108,7 +114,7 @@ absl::StatusOr<std::string> IssueRevocationLists(const PemPair& ca, const std::v
   }
   for (const X509Ptr& certificate : revoked)
     is_ok = is_ok && AddRevocation(list.get(), X509_get0_serialNumber(certificate.get()), now.get());
-  if (!is_ok || X509_CRL_sign(list.get(), key.get(), EVP_sha256()) <= 0 ||
+  if (!is_ok || X509_CRL_sign(list.get(), key.get(), DigestFor(key.get())) <= 0 ||
       PEM_write_bio_X509_CRL(pem.get(), list.get()) != 1)
     return absl::InternalError("cannot create the revocation list");
   return ContentOf(pem.get());
@@ -137,11 +143,12 @@ absl::StatusOr<PemPair> IssueCertificate(const CertificateTemplate& wanted, cons
   const BioPointer certificate_pem(BIO_new(BIO_s_mem()));
   const BioPointer key_pem(BIO_new(BIO_s_mem()));
   X509* const issuer = ca != nullptr ? ca_certificate.get() : certificate.get();
+  EVP_PKEY* const signer = ca != nullptr ? ca_key.get() : key.get();
   const bool is_created =
       key != nullptr && certificate != nullptr && certificate_pem != nullptr && key_pem != nullptr &&
       SetFields(certificate.get(), key.get(), wanted, issuer) &&
       AddExtensions(certificate.get(), issuer, wanted) &&
-      X509_sign(certificate.get(), ca != nullptr ? ca_key.get() : key.get(), EVP_sha256()) > 0 &&
+      X509_sign(certificate.get(), signer, DigestFor(signer)) > 0 &&
       PEM_write_bio_X509(certificate_pem.get(), certificate.get()) == 1 &&
       PEM_write_bio_PrivateKey(key_pem.get(), key.get(), nullptr, nullptr, 0, nullptr, nullptr) == 1;
   if (!is_created)
