@@ -174,6 +174,22 @@ absl::Status WritePermissions::CheckTxn(const EntryView& entry, const TxnRequest
   return CheckOps(entry, request.failure, checked);
 }
 
+absl::Status WritePermissions::CheckOutermostWrites(const EntryView& entry,
+                                                    const TxnRequestView& request) const {
+  for (const CompareView& compare : request.compare) {
+    KVORUM_RETURN_IF_ERROR(Check(entry, Access::kRead, compare.key, compare.range_end));
+  }
+  for (const std::vector<RequestOpView>* const ops : {&request.success, &request.failure}) {
+    for (const RequestOpView& op : *ops) {
+      if (op.kind == RequestOpView::Kind::kPut)
+        KVORUM_RETURN_IF_ERROR(Check(entry, Access::kWrite, op.put.key, {}));
+      if (op.kind == RequestOpView::Kind::kDeleteRange)
+        KVORUM_RETURN_IF_ERROR(CheckDeleteRange(entry, op.delete_range));
+    }
+  }
+  return absl::OkStatus();
+}
+
 absl::Status WritePermissions::CheckOps(const EntryView& entry, const std::vector<RequestOpView>& ops,
                                         CheckedLeases* checked) const {
   for (const RequestOpView& op : ops) {

@@ -14,7 +14,7 @@ namespace kvorum::apply {
 // Permission checks at apply time (docs/internals/etcd/apply.md, "Permission checks" and "Users and roles").
 // At a given Raft log index, all members have the same users and permissions.
 
-/// Checks the permissions of an entry's caller. Errors: those of auth/errors.h. Apply thread only.
+/// Checks the permissions of an entry's caller. Errors: those of auth/errors.h. Thread-safe.
 class WritePermissions {
  public:
   WritePermissions(const auth::Store& store, const lease::Lessor& lessor) : store_(store), lessor_(lessor) {}
@@ -26,6 +26,9 @@ class WritePermissions {
   absl::Status CheckDeleteRange(const EntryView& entry, const DeleteRangeRequestView& request) const;
   /// Checks both branches, including nested transactions.
   absl::Status CheckTxn(const EntryView& entry, const TxnRequestView& request) const;
+  /// The part of CheckTxn that every release of etcd performs on every member: the comparisons, and the keys
+  /// that the outermost transaction writes.
+  absl::Status CheckOutermostWrites(const EntryView& entry, const TxnRequestView& request) const;
   /// Checks that the caller may write every key attached to the lease.
   absl::Status CheckLease(const EntryView& entry, LeaseId lease) const;
 

@@ -1,11 +1,13 @@
 #include "store/apply/entry_applier.h"
 
+#include <algorithm>
 #include <memory>
 #include <utility>
 
 #include "base/check.h"
 #include "base/planted_bug.h"
 #include "base/status.h"
+#include "store/apply/contested.h"
 #include "store/apply/entry_view.h"
 
 namespace kvorum::apply {
@@ -47,9 +49,16 @@ absl::StatusOr<EntryApplier::Outcome> EntryApplier::ApplyNormal(const raft::Entr
     return Outcome();
   }
   const Want want = is_awaited(view->id) ? Want::kReply : Want::kEffectOnly;
+  const uint64_t lead = view->auth_revision - std::min(view->auth_revision, state_.auth().revision());
   KVORUM_ASSIGN_OR_RETURN(Result result, requests_.Apply(*view, want));
   if (view->kind >= KindNumber(RequestKind::kClusterVersionSet)) state_.v2().Follow(entry);
-  return Outcome{.kind = view->kind, .result = std::move(result), .for_core = std::nullopt};
+  const bool is_contested = WasContested(state_, *view, result.status);
+  return Outcome{.kind = view->kind,
+                 .result = std::move(result),
+                 .for_core = std::nullopt,
+                 .is_contested = is_contested,
+                 .id = view->id,
+                 .auth_revision_lead = lead};
 }
 
 absl::StatusOr<EntryApplier::Outcome> EntryApplier::ApplyV2(const raft::Entry& entry,

@@ -24,8 +24,13 @@ class EntryApplier {
     Result result;      ///< lacks the term, and for a v2 request the Raft index
     /// For a membership change: the change that Raft must apply before accepting another.
     std::optional<raft::ConfChangeV2> for_core;
-    int64_t revision = 0;     ///< the revision that the entry created, or 0
-    bool is_stamped = false;  ///< `revision` has a different timestamp than the previous revision
+    int64_t revision = 0;       ///< the revision that the entry created, or 0
+    bool is_stamped = false;    ///< `revision` has a different timestamp than the previous revision
+    bool is_contested = false;  ///< see contested.h
+    RequestId id{};
+    /// By how much the auth revision in the entry's header exceeds this member's. Only a proposer with
+    /// different data can write such a header.
+    uint64_t auth_revision_lead = 0;
   };
   /// Applies the next entry. Calls `is_awaited` at most once, and builds a response only if a caller waits
   /// for that request. A malformed entry has no effect. After an error (a database failure, or an entry from

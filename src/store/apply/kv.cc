@@ -297,7 +297,8 @@ class TxnRun {
     return absl::OkStatus();
   }
 
-  /// Validates the chosen operations against the state before the transaction.
+  /// Validates the chosen operations against the state before the transaction. Without `leases`, skips the
+  /// puts.
   absl::Status Check(const mvcc::Store& store, const mvcc::LeaseBinder* leases,
                      const TxnRequestView& request) {
     next_ = 0;
@@ -323,7 +324,7 @@ class TxnRun {
           if (op.range.revision < store.compact_revision()) return mvcc::CompactedError();
           break;
         case Kind::kPut:
-          KVORUM_RETURN_IF_ERROR(CheckPut(read_, *leases, op.put));
+          if (leases != nullptr) KVORUM_RETURN_IF_ERROR(CheckPut(read_, *leases, op.put));
           break;
         case Kind::kTxn:
           KVORUM_RETURN_IF_ERROR(CheckNext(store, leases, *op.txn));
@@ -464,6 +465,16 @@ absl::StatusOr<std::vector<const PutRequestView*>> ChosenPuts(mvcc::Store& store
   std::vector<const PutRequestView*> puts;
   KVORUM_RETURN_IF_ERROR(TxnRun(read, nullptr, store.current_revision()).Choose(request, &puts));
   return puts;
+}
+
+absl::Status CheckChosenRanges(mvcc::Store& store, const TxnRequestView& request) {
+  auto read = [&store](mvcc::RangeOptions options) {
+    options.is_uncounted = true;
+    return store.Range(options);
+  };
+  TxnRun run(read, nullptr, store.current_revision());
+  KVORUM_RETURN_IF_ERROR(run.Choose(request));
+  return run.Check(store, nullptr, request);
 }
 
 absl::StatusOr<KvReply> ReadRange(mvcc::Store& store, const RangeRequestView& request) {

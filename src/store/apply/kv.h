@@ -52,6 +52,10 @@ absl::StatusOr<KvReply> ReadTxn(mvcc::Store& store, const TxnRequestView& reques
 absl::StatusOr<std::vector<const PutRequestView*>> ChosenPuts(mvcc::Store& store,
                                                               const TxnRequestView& request);
 
+/// The error of the first range that `request` would execute at a compacted or future revision, on the store
+/// as it is now. Thread-safe.
+absl::Status CheckChosenRanges(mvcc::Store& store, const TxnRequestView& request);
+
 /// Answers a range without the log. Thread-safe. The caller confirms the read first.
 absl::StatusOr<KvReply> ReadRange(mvcc::Store& store, const RangeRequestView& request);
 

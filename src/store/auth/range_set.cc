@@ -20,6 +20,11 @@ bool Reaches(std::string_view to, std::string_view key) { return to.empty() || t
 
 }  // namespace
 
+bool IsValidRange(std::string_view key, std::string_view end) {
+  if (key.empty()) return false;
+  return end.empty() || end == kOpenEnd || key < end;
+}
+
 void RangeSet::Add(std::string_view key, std::string_view end) {
   Interval added{.from = std::string(key), .to = EndOf(key, end)};
   const auto first = std::ranges::partition_point(

@@ -31,4 +31,7 @@ class RangeSet {
   std::vector<Interval> intervals_;  ///< Invariant: by `from`, and neither overlapping nor touching
 };
 
+/// Whether a permission may be granted for this range.
+bool IsValidRange(std::string_view key, std::string_view end);
+
 }  // namespace kvorum::auth

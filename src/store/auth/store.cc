@@ -42,11 +42,6 @@ bool Drop(std::vector<std::string>& names, std::string_view name) {
   return std::erase_if(names, [name](const std::string& other) { return other == name; }) != 0;
 }
 
-bool IsValidRange(std::string_view key, std::string_view end) {
-  if (key.empty()) return false;
-  return end.empty() || end == kOpenEnd || key < end;
-}
-
 Rights Merge(const std::vector<std::shared_ptr<const Role>>& roles) {
   std::vector<const Permission*> permissions;
   for (const std::shared_ptr<const Role>& role : roles) {
