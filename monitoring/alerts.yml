@@ -206,7 +206,7 @@ groups:
           manual: See "Writes are slow" in share/doc/kvorum/manual/guide/troubleshooting.md
 
       - alert: KvorumDataDamaged
-        expr: kvorum_problem_severity{code=~"member-corrupt|hash-mismatch"} >= 2
+        expr: kvorum_problem_severity{code=~"member-corrupt|hash-mismatch|differs-from-etcd"} >= 2
         labels: { severity: warning, source: problems }
         annotations:
           summary: "{{ $labels.instance }} has found corrupt data or a hash mismatch"
@@ -295,7 +295,7 @@ groups:
           manual: See "The archive is behind" in share/doc/kvorum/manual/guide/troubleshooting.md
 
       - alert: KvorumProblem
-        expr: kvorum_problem_severity{code=~"few-voters|flag-differs|plaintext-peers|members-apart|member-starting|member-not-voting|database-fragmented|dictionaries-kept|files-kept|shadow-promoted|snapshot-incomplete|setting-ignored|tls-files-rejected"} >= 2
+        expr: kvorum_problem_severity{code=~"few-voters|unconfirmed|flag-differs|plaintext-peers|members-apart|member-starting|member-not-voting|database-fragmented|dictionaries-kept|files-kept|shadow-promoted|snapshot-incomplete|setting-ignored|tls-files-rejected"} >= 2
         for: 1h
         labels: { severity: warning, source: problems }
         annotations:

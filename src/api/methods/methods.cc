@@ -59,13 +59,13 @@ constexpr Method kMethods[] = {
     {"/etcdserverpb.Cluster/MemberRemove", kRootLocally, kWrite, kRelayed, {"cluster/member/remove"}},
     {"/etcdserverpb.Cluster/MemberUpdate", kRoot, kWrite, kRelayed, {"cluster/member/update"}},
     {"/etcdserverpb.Cluster/MemberList", {kUsersAndOlderClients, kNone}, kRead, kRelayed,
-     {"cluster/member/list"}},
+     {"cluster/member/list"}, {.runs_while_outvoted = true}},
     {"/etcdserverpb.Cluster/MemberPromote", kRoot, kWrite, kRelayed, {"cluster/member/promote"}},
 
     {"/etcdserverpb.Maintenance/Alarm", {kUsers, kAlways}, kWrite, kRelayed, {"maintenance/alarm"},
      {.only_reads = &AlarmOnlyReads, .duration_label = "Alarm"}},
     {"/etcdserverpb.Maintenance/Status", kUserLocally, kRead, kRelayed, {"maintenance/status"},
-     {.is_exempt_from_overload = true, .runs_on_learner = true}},
+     {.is_exempt_from_overload = true, .runs_on_learner = true, .runs_while_outvoted = true}},
     {"/etcdserverpb.Maintenance/Defragment", kRootLocally, kWrite, kRelayed, {"maintenance/defragment"},
      {.runs_on_shadow = true}},
     {"/etcdserverpb.Maintenance/Hash", kRootLocally, kRead, kRelayed, {"maintenance/hash"}},
@@ -115,7 +115,7 @@ constexpr Method kMethods[] = {
     {"/kvorumpb.History/Hold", kByHandler, kRenewal, kTranslated, {"history/hold"}},
 
     {"/kvorumpb.Console/Session", Confirmed<kvorumpb::SessionRequest>(kAnybody), kRead, kRelayed,
-     {"console/session"}, {.runs_on_learner = true}},
+     {"console/session"}, {.runs_on_learner = true, .runs_while_outvoted = true}},
     {"/kvorumpb.Console/Level", Confirmed<kvorumpb::LevelRequest>(kByRequest), kRead, kRefused,
      {"console/level"}, {.runs_on_learner = true}},
     {"/kvorumpb.Console/Search", Confirmed<kvorumpb::SearchRequest>(kByRequest), kRead, kRefused,
@@ -129,7 +129,7 @@ constexpr Method kMethods[] = {
     {"/kvorumpb.Console/Clients", kRootLocally, kRead, kRefused, {"console/clients"},
      {.is_exempt_from_overload = true, .runs_on_learner = true}},
     {"/kvorumpb.Console/Members", kUserLocally, kRead, kRelayed, {"console/members"},
-     {.runs_on_learner = true}},
+     {.runs_on_learner = true, .runs_while_outvoted = true}},
     {"/kvorumpb.Console/Pause", kRoot, kWrite, kRelayed, {"console/pause"}, {.runs_on_learner = true}},
     {"/kvorumpb.Console/Settings", kRoot, kWrite, kRelayed, {"console/settings"},
      {.only_reads = &SettingsOnlyReads, .runs_on_learner = true}},
@@ -138,9 +138,10 @@ constexpr Method kMethods[] = {
 
     {"/kvorumpb.Shadow/Evidence", kUserLocally, kRead, kRelayed, {"shadow/evidence"}},
 
-    {"/grpc.health.v1.Health/Check", kOpen, kRead, kServed, {}, {.is_exempt_from_overload = true}},
-    {"/grpc.health.v1.Health/List", kOpen, kRead, kServed},
-    {"/grpc.health.v1.Health/Watch", kOpen, kRead, kServed},
+    {"/grpc.health.v1.Health/Check", kOpen, kRead, kServed, {},
+     {.is_exempt_from_overload = true, .runs_while_outvoted = true}},
+    {"/grpc.health.v1.Health/List", kOpen, kRead, kServed, {}, {.runs_while_outvoted = true}},
+    {"/grpc.health.v1.Health/Watch", kOpen, kRead, kServed, {}, {.runs_while_outvoted = true}},
 
     {"/grpc.reflection.v1.ServerReflection/ServerReflectionInfo", kOpen, kRead, kRelayed},
     {"/grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo", kOpen, kRead, kRelayed},

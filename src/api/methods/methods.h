@@ -66,6 +66,9 @@ struct Traits {
   bool runs_on_learner = false;
   /// Admitted on a shadow in spite of the effect, because only that member's files change.
   bool runs_on_shadow = false;
+  /// Admitted while the member's data differs from etcd's, because the method only reports the member's
+  /// state.
+  bool runs_while_outvoted = false;
   /// A call may wait or work for any length of time before its first response.
   bool may_take_long = false;
   /// A call may change keys that the gRPC proxy does not see, so that proxy must empty its cache.

@@ -53,6 +53,7 @@ absl::Status CallAdmission::Admit(const grpc::CallInfo& info, grpc::MethodKind k
   if (!Capable()) return NotCapableError();
   if (!traits.is_exempt_from_overload) KVORUM_RETURN_IF_ERROR(CheckMemory(info, kind));
   if (!traits.runs_on_learner && !member_.serves()) return NotSupportedForLearnerError();
+  if (!traits.runs_while_outvoted && member_.beside_etcd().hold.is_refusing()) return member::OutvotedError();
   if (!member_.profile().affects_cluster() && stats != nullptr && AlwaysAffectsCluster(*stats->method))
     return member::ShadowError();
   const std::string_view* version = info.Find("client-api-version");

@@ -99,6 +99,9 @@ constexpr Row kTable[] = {
     {"etcdserver: cluster has a downgrade job in progress",
      {kFailedPrecondition, "etcdserver: cluster has a downgrade job in progress"}},
     {"etcdserver: request canceled", {kCancelled, "etcdserver: request canceled"}},
+    {"kvorum: this member's data differs from etcd's, and is being resynced; use another member",
+     {kUnavailable,
+      "kvorum: this member's data differs from etcd's, and is being resynced; use another member"}},
     // The two that lose their declared code on the way (docs/internals/etcd/v3-errors.md, "Codes on the
     // wire").
     {"etcdserver: too many requests", {kUnknown, "etcdserver: too many requests"}},

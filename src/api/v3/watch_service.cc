@@ -13,6 +13,7 @@
 #include "api/v3/watch_sender.h"
 #include "base/alive.h"
 #include "base/random.h"
+#include "node/member/errors.h"
 #include "proto/console.pb.h"
 #include "proto/rpc.pb.h"
 
@@ -54,16 +55,18 @@ struct WatchMetrics {
 class WatchHandler;
 
 /// The streams that are open, for those who ask who watches. Each loop has a list that it alone touches.
-class WatchDirectory {
+class WatchDirectory : public std::enable_shared_from_this<WatchDirectory> {
  public:
-  void Add(http::Loop& loop, const WatchHandler* stream) { ListOf(loop).insert(stream); }
-  void Remove(http::Loop& loop, const WatchHandler* stream) { ListOf(loop).erase(stream); }
+  void Add(http::Loop& loop, WatchHandler* stream) { ListOf(loop).insert(stream); }
+  void Remove(http::Loop& loop, WatchHandler* stream) { ListOf(loop).erase(stream); }
 
   /// Answers with what the streams of all loops say.
   void Describe(Call call);
+  /// Ends all streams, so that their clients turn to another member.
+  void EndAll(const absl::Status& status);
 
  private:
-  using List = absl::flat_hash_set<const WatchHandler*>;
+  using List = absl::flat_hash_set<WatchHandler*>;
   List& ListOf(http::Loop& loop) {
     absl::MutexLock lock(&mutex_);
     return lists_[&loop];
@@ -151,6 +154,10 @@ class WatchHandler final : public grpc::StreamHandler {
       keys.set_range_end(std::string(range.end));
     });
     told->set_watchers(watchers);
+  }
+
+  void EndIfOpen(const absl::Status& status) {
+    if (!ended_) End(status);
   }
 
  private:
@@ -258,7 +265,7 @@ class WatchHandler final : public grpc::StreamHandler {
 
   /// One response for all watchers, as soon as every one of them is caught up. Requests that wait share it.
   void AnswerProgressRequest() {
-    if (!progress_requested_ || ended_) return;
+    if (!progress_requested_ || ended_ || is_held_) return;
     const int64_t revision = stream_->SyncedRevision();
     progress_requested_ = revision == 0 && stream_->watcher_count() > 0;
     if (revision != 0) Send({.revision = revision, .watch_id = kNoWatchId});
@@ -303,6 +310,7 @@ class WatchHandler final : public grpc::StreamHandler {
   /// Sends what is there, as long as the client takes it.
   void Pump() {
     if (ended_) return;
+    if (!hold_.is_open()) return PumpAfterHold();
     size_t events = 0;
     MonotonicTime begin;
     size_t bytes = 0;
@@ -338,6 +346,17 @@ class WatchHandler final : public grpc::StreamHandler {
     client_->Count({.cost = admission::kRequestCost + admission::TransferCost(bytes),
                     .sent_bytes = static_cast<int64_t>(bytes)},
                    begin, [this] { return std::string_view(prefix_); });
+  }
+
+  void PumpAfterHold() {
+    if (std::exchange(is_held_, true)) return;
+    hold_.Wait([this, &loop = writer_.loop(), alive = alive_.handle()](const absl::Status& status) {
+      loop.Post([this, alive, status] {
+        if (!alive) return;
+        is_held_ = false;
+        status.ok() ? Pump() : EndIfOpen(status);
+      });
+    });
   }
 
   /// Goes on with a large revision. Returns false if the stream has ended; its client then resumes the
@@ -410,6 +429,8 @@ class WatchHandler final : public grpc::StreamHandler {
   WatchDirectory* const directory_;
   StreamCounter counter_;
   const size_t fragment_bytes_;
+  member::ClientHold& hold_ = core_->member().beside_etcd().hold;
+  bool is_held_ = false;
 
   admission::Client* const client_ = core_->admission().ClientOf(writer_.info());
   std::string prefix_;  // of the newest watcher; the stream's usage is counted there
@@ -429,6 +450,18 @@ class WatchHandler final : public grpc::StreamHandler {
   WatchSender sender_{&writer_, &counter_};
   LeaderGuard guard_;
 };
+
+void WatchDirectory::EndAll(const absl::Status& status) {
+  absl::MutexLock lock(&mutex_);
+  for (const auto& [loop, list] : lists_) {
+    loop->Post([self = shared_from_this(), list = &list, status] {
+      // Ending a stream may remove that stream and others from the list.
+      for (WatchHandler* const stream : List(*list)) {
+        if (list->contains(stream)) stream->EndIfOpen(status);
+      }
+    });
+  }
+}
 
 void WatchDirectory::Describe(Call call) {
   struct Gathering {
@@ -479,6 +512,9 @@ void WatchDirectory::Describe(Call call) {
 void RegisterWatch(Core* core, grpc::Server* server) {
   auto metrics = std::make_shared<WatchMetrics>(core->options().metrics);
   auto directory = std::make_shared<WatchDirectory>();  // with the two methods
+  core->member().beside_etcd().hold.OnRefusal([weak = std::weak_ptr(directory)] {
+    if (const std::shared_ptr<WatchDirectory> streams = weak.lock()) streams->EndAll(member::OutvotedError());
+  });
   AddUnary(core, server, "/kvorumpb.Console/Watchers",
            [directory](Call call) { directory->Describe(std::move(call)); });
   AddStream(core, server, "/etcdserverpb.Watch/Watch", grpc::MethodKind::kBidiStream,

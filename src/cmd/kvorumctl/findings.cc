@@ -18,6 +18,12 @@ namespace {
 
 constexpr std::chrono::seconds kMaxClockSkew(2);  // a Date header has whole seconds
 
+health::EtcdCheck EtcdCheckOf(const MemberProbe& probe) {
+  const double value = probe.metrics ? probe.metrics->Sum("kvorum_server_etcd_check") : 0;
+  const bool is_known = value >= 0 && value <= static_cast<double>(health::EtcdCheck::kOutvoted);
+  return static_cast<health::EtcdCheck>(is_known ? static_cast<int>(value) : 0);
+}
+
 health::Report ReportOf(const MemberProbe& probe) {
   const etcdserverpb::StatusResponse& status = probe.status;
   // etcd before 3.6 has the quota only among its metrics.
@@ -32,7 +38,9 @@ health::Report ReportOf(const MemberProbe& probe) {
                              ? static_cast<int64_t>(probe.metrics->Sum("etcd_server_quota_backend_bytes"))
                              : status.dbsizequota(),
           .integrity = {.differs_from_voter =
-                            probe.metrics && probe.metrics->Sum("kvorum_server_differs_from_voter") > 0}};
+                            probe.metrics && probe.metrics->Sum("kvorum_server_differs_from_voter") > 0,
+                        .etcd = EtcdCheckOf(probe)},
+          .etcd_detail = "`kvorumctl status` at the member's own client URL has the details"};
 }
 
 /// Adds the problems that a probe of one member's client URL reveals.

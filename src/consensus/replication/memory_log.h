@@ -19,7 +19,8 @@ struct SnapshotPoint {
   raft::Term term;
   raft::ConfState conf_state;
   Bytes data;
-  /// The store has discarded old values, so a new member must get a snapshot instead of the whole log.
+  /// A new member must get a snapshot instead of the whole log, for example because the store has discarded
+  /// old values.
   bool hides_start = false;
 };
 

@@ -24,4 +24,19 @@ EtcdFacts ReadEtcdFacts(std::string_view metrics) {
   return facts;
 }
 
+std::optional<Position> ReadEtcdPosition(std::string_view metrics) {
+  const Samples samples(metrics);
+  const auto read = [&samples](std::string_view name) -> int64_t {
+    constexpr double kMaxExact = 0x1p53;
+    const double value = samples.Sum(name);
+    return value >= 1 && value < kMaxExact ? static_cast<int64_t>(value) : 0;
+  };
+  const Position position{.index = static_cast<uint64_t>(read("etcd_server_proposals_applied_total")),
+                          .revision = read("etcd_debugging_mvcc_current_revision"),
+                          .auth_revision = read("etcd_debugging_auth_revision")};
+  const bool is_complete = position.index != 0 && position.revision != 0 && position.auth_revision != 0;
+  if (!is_complete || read("etcd_server_snapshot_apply_in_progress_total") != 0) return std::nullopt;
+  return position;
+}
+
 }  // namespace kvorum::health

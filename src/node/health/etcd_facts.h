@@ -20,4 +20,14 @@ struct EtcdFacts {
 /// `metrics` is in Prometheus' text format.
 EtcdFacts ReadEtcdFacts(std::string_view metrics);
 
+/// A member's counters after one log entry.
+struct Position {
+  uint64_t index = 0;
+  int64_t revision = 0;
+  int64_t auth_revision = 0;
+};
+/// etcd reads the three values at different moments, and updates the index last. Empty if a value is missing,
+/// or if the member is installing a snapshot.
+std::optional<Position> ReadEtcdPosition(std::string_view metrics);
+
 }  // namespace kvorum::health

@@ -68,6 +68,7 @@ class MemberProblems {
       problems_.push_back(std::move(problem));
     }
     Data(report);
+    Etcd(report);
     Database(report);
     FreeSpace(report);
     IgnoredSettings(report.profile);
@@ -100,6 +101,7 @@ class MemberProblems {
       case MemberState::kCatchingUp:
       case MemberState::kResyncing:
       case MemberState::kWaiting:
+        if (member_.report && member_.report->integrity.differs_from_etcd()) return;
         return Add(Code::kMemberStarting, Severity::kWarning, what,
                    "If this persists, check the member's server log.");
       case MemberState::kStalled:
@@ -124,7 +126,8 @@ class MemberProblems {
   }
 
   void Replication() {
-    const bool differs = member_.report && member_.report->integrity.differs_from_voter;
+    const bool differs = member_.report && (member_.report->integrity.differs_from_voter ||
+                                            member_.report->integrity.differs_from_etcd());
     if (!member_.votes() && !member_.profile().is_replica && !health_.runs_itself() && !differs) {
       Add(Code::kMemberNotVoting, Severity::kNote, fmt::format("{} is a learner and does not vote", name_),
           "Let the learner catch up.", {fmt::format("kvorumctl member promote {:x}", member_.id.value())});
@@ -190,6 +193,29 @@ class MemberProblems {
       Add(Code::kMemberRepaired, Severity::kNote,
           fmt::format("{} has repaired corrupt or lost data (repairs: {})", name_, report.repair.count),
           "The server log gives the cause. If this happens again, replace the member's disk.");
+    }
+  }
+
+  /// FindServingProblems reports an outvoted member.
+  void Etcd(const Report& report) {
+    const EtcdCheck check = report.integrity.etcd;
+    if (check == EtcdCheck::kDisputed) {
+      Add(Code::kDiffersFromEtcd, Severity::kCritical,
+          fmt::format("the data of {} differs from etcd's: {}", name_, report.etcd_detail),
+          report.profile.is_shadow
+              ? "Do not migrate. `kvorumctl shadow report` has the details."
+              : fmt::format("Stop the migration. Either side may have acknowledged writes that the other "
+                            "lacks. Choose one side, and replace the other members: see {}.",
+                            InManual("When the data differs", "guide/migration.md")));
+    }
+    if (check == EtcdCheck::kUnconfirmed || check == EtcdCheck::kSuspect) {
+      const bool is_suspect = check == EtcdCheck::kSuspect;
+      Add(Code::kUnconfirmed, is_suspect ? Severity::kWarning : Severity::kNote,
+          fmt::format("the data of {} is unconfirmed{}: {}. To compare the members, run `kvorumctl endpoint "
+                      "hashkv --cluster`",
+                      name_, is_suspect ? ", and may differ from etcd's" : "", report.etcd_detail),
+          "Before the next step of the migration, check that all members have the same hash, and the same "
+          "value of the metric etcd_debugging_auth_revision.");
     }
   }
 
@@ -392,6 +418,12 @@ std::vector<Problem> FindServingProblems(const Report& report, std::string_view 
                     "correct member, then "
                     "resync the others one at a time, without removing them: see {}.",
                     InManual("Repair", "guide/disaster-recovery.md")));
+  }
+  if (report.integrity.etcd == EtcdCheck::kOutvoted) {
+    add(Code::kDiffersFromEtcd, Severity::kCritical,
+        fmt::format("serves no client, because its data differs from etcd's: {}", report.etcd_detail),
+        "Do not stop or replace another member until this member has resynced from the etcd leader, which "
+        "takes about a minute and the time for a snapshot.");
   }
   if (report.leader == MemberId(0))
     add(Code::kNoLeader, Severity::kCritical, "has no leader", AdviceOn(ClusterHealth::Service::kNoLeader));

@@ -44,6 +44,11 @@ void NoticeBoard::SetLastSnapshot(const LastSnapshot& snapshot) {
   last_snapshot_ = snapshot;
 }
 
+void NoticeBoard::SetEtcdDetail(std::string detail) {
+  const absl::MutexLock lock(&mutex_);
+  etcd_detail_ = std::move(detail);
+}
+
 void NoticeBoard::MarkReady() {
   const absl::MutexLock lock(&mutex_);
   has_been_ready_ = true;
@@ -60,6 +65,7 @@ void NoticeBoard::AddTo(ClusterHealth::Local& local) const {
   local.report.disks = disks_;
   local.report.vitals = vitals_;
   local.report.last_snapshot = last_snapshot_;
+  local.report.etcd_detail = etcd_detail_;
   local.report.reclaims_space = local.leading_for && reclaims_space_;
   local.has_been_ready = has_been_ready_;
 }

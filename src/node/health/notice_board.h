@@ -25,6 +25,7 @@ class NoticeBoard {
   void SetVitals(Vitals vitals);
   void SetReclaimsSpace(bool reclaims_space);
   void SetLastSnapshot(const LastSnapshot& snapshot);
+  void SetEtcdDetail(std::string detail);
   /// See ClusterHealth::Local::has_been_ready.
   void MarkReady();
 
@@ -39,6 +40,7 @@ class NoticeBoard {
   Disks disks_ ABSL_GUARDED_BY(mutex_);
   std::optional<Vitals> vitals_ ABSL_GUARDED_BY(mutex_);
   std::optional<LastSnapshot> last_snapshot_ ABSL_GUARDED_BY(mutex_);
+  std::string etcd_detail_ ABSL_GUARDED_BY(mutex_);
   bool reclaims_space_ ABSL_GUARDED_BY(mutex_) = false;
   bool has_been_ready_ ABSL_GUARDED_BY(mutex_) = false;
 };

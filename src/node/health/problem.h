@@ -36,6 +36,8 @@ enum class Finder : uint8_t { kMembers, kDoctor };
   X(kMemberHung, "member-hung", kMembers)                 \
   X(kMemberCorrupt, "member-corrupt", kMembers)           \
   X(kHashMismatch, "hash-mismatch", kMembers)             \
+  X(kDiffersFromEtcd, "differs-from-etcd", kMembers)      \
+  X(kUnconfirmed, "unconfirmed", kMembers)                \
   X(kMemberRepaired, "member-repaired", kMembers)         \
   X(kFilesKept, "files-kept", kMembers)                   \
   X(kImportKept, "import-kept", kMembers)                 \

@@ -58,6 +58,17 @@ struct Digest {
   uint32_t hash = 0;
 };
 
+/// How a member's data compares with that of the cluster's etcd members. The numbers are the values of the
+/// metric kvorum_server_etcd_check.
+enum class EtcdCheck : uint8_t {
+  kNone,         ///< the cluster has no etcd member
+  kPassed,       ///< every etcd member that responds has the same revision and auth revision
+  kUnconfirmed,  ///< evidence is missing
+  kSuspect,      ///< evidence is missing, and there is a reason to expect a difference
+  kDisputed,     ///< a difference is proven, and no majority of etcd voters decides
+  kOutvoted,     ///< a majority of the voters runs etcd and agrees on other data; the member serves no client
+};
+
 /// How far a member's data can be trusted.
 struct alignas(8) Integrity {
   bool is_copy = false;             ///< the data came from one other member; the rest have not confirmed it
@@ -65,6 +76,9 @@ struct alignas(8) Integrity {
   bool claims_repair = false;       ///< the member is about to stop for a repair
   bool is_doomed = false;           ///< a restart would fail, and no other member could repair this one
   bool differs_from_voter = false;  ///< see repair::LearnerComparison
+  EtcdCheck etcd = EtcdCheck::kNone;
+
+  bool differs_from_etcd() const { return etcd >= EtcdCheck::kDisputed; }
 };
 
 inline constexpr std::string_view kUnrepairableMessage =
@@ -182,6 +196,7 @@ struct Report {
   bool reclaims_space = false;   ///< only from the leader: compactions can keep the database within the quota
   RevisionAges revision_ages{};  ///< only with a retention by age
   std::optional<LastSnapshot> last_snapshot{};
+  std::string etcd_detail{};  ///< for people: the difference from etcd, or why evidence is missing
 
   bool IsOfHistory(const identity::HistoryId& id) const { return !history || identity::Match(*history, id); }
   /// The space for a second database, whose file can be twice the size of the bytes in use.
@@ -190,7 +205,9 @@ struct Report {
   int64_t needed_disk_bytes() const {
     return database_copy_bytes() + (disks.wal_free_bytes ? 0 : disks.wal_growth_bytes);
   }
-  bool is_stalled_or_resyncing() const { return !stall.Why().empty() || (log && log->is_refilling); }
+  bool is_stalled_or_resyncing() const {
+    return !stall.Why().empty() || (log && log->is_refilling) || integrity.etcd == EtcdCheck::kOutvoted;
+  }
 };
 
 }  // namespace kvorum::health

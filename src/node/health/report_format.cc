@@ -52,6 +52,7 @@ void Encode(const Integrity& integrity, kvorumpb::Integrity& encoded) {
   encoded.set_claims_repair(integrity.claims_repair);
   encoded.set_is_doomed(integrity.is_doomed);
   encoded.set_differs_from_voter(integrity.differs_from_voter);
+  encoded.set_etcd_check(static_cast<uint32_t>(integrity.etcd));
 }
 
 Integrity Decode(const kvorumpb::Integrity& encoded) {
@@ -59,7 +60,9 @@ Integrity Decode(const kvorumpb::Integrity& encoded) {
           .has_hash_mismatch = encoded.is_disputed(),
           .claims_repair = encoded.claims_repair(),
           .is_doomed = encoded.is_doomed(),
-          .differs_from_voter = encoded.differs_from_voter()};
+          .differs_from_voter = encoded.differs_from_voter(),
+          .etcd = static_cast<EtcdCheck>(
+              std::min(encoded.etcd_check(), static_cast<uint32_t>(EtcdCheck::kOutvoted)))};
 }
 
 void Encode(const Vitals& vitals, kvorumpb::Vitals& encoded) {
@@ -303,6 +306,7 @@ kvorumpb::MemberReport EncodeReport(const MemberHealth& member) {
   }
   encoded.set_is_hashing(report.is_hashing);
   Encode(report.integrity, *encoded.mutable_integrity());
+  encoded.set_etcd_detail(ToUtf8(report.etcd_detail));
   if (report.history) encoded.set_history(identity::Encode(*report.history));
   for (const std::string& conflict : report.conflicts) encoded.add_conflicts(ToUtf8(conflict));
   encoded.set_data_summary(ToUtf8(report.data_summary));
@@ -382,7 +386,8 @@ Report DecodeReport(const kvorumpb::MemberReport& encoded) {
           .reclaims_space = encoded.makes_room(),
           .revision_ages = std::move(revision_ages),
           .last_snapshot =
-              encoded.has_last_snapshot() ? std::optional(Decode(encoded.last_snapshot())) : std::nullopt};
+              encoded.has_last_snapshot() ? std::optional(Decode(encoded.last_snapshot())) : std::nullopt,
+          .etcd_detail = encoded.etcd_detail().substr(0, kMaxSummaryBytes)};
 }
 
 kvorumpb::MembersResponse EncodeView(const ClusterHealth& health) {

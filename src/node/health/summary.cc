@@ -122,6 +122,7 @@ std::string DetailOf(const ClusterHealth& health, const MemberHealth& member) {
   if (state == MemberState::kUnreachable || state == MemberState::kWaiting) return member.error;
   if (state == MemberState::kStalled) return std::string(member.report->stall.Why());
   if (state == MemberState::kCorrupt) return std::string(kUnrepairableMessage);
+  if (member.report && member.report->integrity.differs_from_etcd()) return "the data differs from etcd's";
   if (state == MemberState::kResyncing) return member.report->repair.reason;
   if (state == MemberState::kPartitioned) return "the member responds, but Raft messages do not get through";
   if (state == MemberState::kLagging)
@@ -136,7 +137,8 @@ std::string DetailOf(const ClusterHealth& health, const MemberHealth& member) {
                ? "hash mismatch with another voter; this member's data is an unconfirmed copy"
                : "hash mismatch with another voter";
   }
-  return member.report && member.report->awaits_vote ? "not ready until promoted to voter" : "";
+  if (member.report && member.report->awaits_vote) return "not ready until promoted to voter";
+  return member.report && member.report->integrity.etcd >= EtcdCheck::kUnconfirmed ? "unconfirmed" : "";
 }
 
 std::string LabelIn(const ClusterHealth& health, const MemberHealth& member) {

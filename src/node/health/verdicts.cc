@@ -10,6 +10,7 @@ namespace {
 
 constexpr std::string_view kAwaitsVote =
     "the cluster needs another voter, and this member has not been promoted yet";
+constexpr std::string_view kDiffersFromEtcd = "the member's data differs from etcd's, and is being resynced";
 
 /// The local member's serving problems. The functions below only choose among them, and word them.
 class LocalProblems {
@@ -39,6 +40,7 @@ std::string WhyUnhealthy(const ClusterHealth& health, const std::set<std::string
   if (serializable) return "";
   if (own.Has(Code::kMemberCorrupt)) return "DAMAGED: " + std::string(kUnrepairableMessage);
   if (own.Has(Code::kHashMismatch)) return "DISPUTED: hash mismatch with another voter";
+  if (own.Has(Code::kDiffersFromEtcd)) return "DISPUTED: " + std::string(kDiffersFromEtcd);
   return own.Has(Code::kNoLeader) ? "RAFT NO LEADER" : "";
 }
 
@@ -46,6 +48,7 @@ std::string_view WhyNotAlive(const ClusterHealth& health) { return LocalProblems
 
 std::string_view WhyCorrupt(const ClusterHealth& health) {
   if (LocalProblems(health).Has(Code::kMemberCorrupt)) return kUnrepairableMessage;
+  if (LocalProblems(health).Has(Code::kDiffersFromEtcd)) return kDiffersFromEtcd;
   const bool corrupt = std::ranges::count(health.alarms, "CORRUPT", &Alarm::name) > 0;
   return corrupt ? "alarm activated: CORRUPT" : "";
 }
@@ -65,6 +68,8 @@ std::string WhyNoHealthyEndpoint(const ClusterHealth& health) {
   if (own.Has(Code::kMemberCorrupt))
     return "kvorum: the member is damaged: " + std::string(kUnrepairableMessage);
   if (own.Has(Code::kHashMismatch)) return "kvorum: the member is disputed: hash mismatch with another voter";
+  if (own.Has(Code::kDiffersFromEtcd))
+    return "kvorum: the member is disputed: " + std::string(kDiffersFromEtcd);
   if (const std::string_view why = own.WhyStalled(); !why.empty())
     return "kvorum: the member is stalled: " + std::string(why);
   return own.Has(Code::kMemberNotVoting) ? "kvorum: the member is not ready: " + std::string(kAwaitsVote)
@@ -109,6 +114,7 @@ std::string WhyNoPause(const ClusterHealth& health) {
 
 std::string_view WhyNotServing(const ClusterHealth& health) {
   const LocalProblems own(health);
+  if (own.Has(Code::kDiffersFromEtcd)) return kDiffersFromEtcd;
   return own.Has(Code::kNoLeader) && !health.local.is_electing && own.WhyStalled().empty() ? "no leader"
                                                                                            : own.WhyStalled();
 }

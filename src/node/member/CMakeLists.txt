@@ -1,6 +1,8 @@
 kvorum_library(member
   SRCS
+    applied_trace.cc
     apply_loop.cc
+    client_hold.cc
     compactor.cc
     compression_switch.cc
     dictionary_guard.cc
@@ -35,6 +37,7 @@ kvorum_library(member
   LIBS kvorum_proto
   TESTS
     byte_limits_test.cc
+    client_hold_test.cc
     crash_test.cc
     found_entries_test.cc
     group_property_test.cc

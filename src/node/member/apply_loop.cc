@@ -8,6 +8,7 @@
 #include "base/status.h"
 #include "node/member/errors.h"
 #include "node/member/failure.h"
+#include "store/apply/contested.h"
 #include "store/apply/entry_view.h"
 #include "store/apply/quick_entry.h"
 #include "store/cluster/v2_store_json.h"
@@ -113,6 +114,7 @@ bool ApplyLoop::ApplyNow(const std::vector<raft::Entry>& entries) {
       }
       if (entry.attachment != nullptr) parts_.compression->OnCompressedEntry();
       parts_.dictionaries->FollowUsers();
+      if (parts_.shared->beside_etcd.is_active.load(std::memory_order_relaxed)) Trace();
       parts_.shared->applied_term.store(entry.term.value(), std::memory_order_relaxed);
       parts_.shared->applied.store(entry.index.value(), std::memory_order_release);
     }
@@ -145,6 +147,7 @@ absl::Status ApplyLoop::ApplyEntry(const raft::Entry& entry) {
     return applied.status();
   }
   apply::EntryApplier::Outcome& outcome = *applied;
+  if (outcome.is_contested || outcome.auth_revision_lead != 0) NoteContested(entry.index.value(), outcome);
   if (outcome.revision != 0) RecordRevision(entry, outcome);
   if (entry.type == raft::EntryType::kNormal && entry.data.empty()) {
     OnFirstOfTerm(entry.term);
@@ -156,6 +159,8 @@ absl::Status ApplyLoop::ApplyEntry(const raft::Entry& entry) {
     Observe(outcome, request.id);
   }
   if (request.done == nullptr) return absl::OkStatus();
+  if (!parts_.shared->beside_etcd.hold.is_open() && !request.is_own && outcome.kind != 0)
+    HoldResponse(request);
   apply::Result& result = outcome.result;
   result.index = entry.index.value();
   result.term = parts_.shared->term.load(std::memory_order_relaxed);
@@ -166,6 +171,33 @@ absl::Status ApplyLoop::ApplyEntry(const raft::Entry& entry) {
   const bool waits_for_core = entry.type != raft::EntryType::kNormal;
   (waits_for_core ? conf_answers_ : answers_).push_back({std::move(request), std::move(result)});
   return absl::OkStatus();
+}
+
+void ApplyLoop::Trace() {
+  if (stopped_ || parts_.shared->installing.load()) return;
+  parts_.shared->beside_etcd.trace.Add(
+      {.index = ports_.backend->applied().index,
+       .revision = parts_.state->store().current_revision(),
+       .auth_revision = static_cast<int64_t>(parts_.state->auth().revision())});
+}
+
+void ApplyLoop::NoteContested(uint64_t index, const apply::EntryApplier::Outcome& outcome) {
+  BesideEtcd& beside = parts_.shared->beside_etcd;
+  const bool has_new_lead = outcome.auth_revision_lead != 0 &&
+                            beside.trace.NoteAuthRevisionLead(outcome.id, outcome.auth_revision_lead);
+  if (!outcome.is_contested && !has_new_lead) return;
+  has_contested_ = true;
+  if (beside.is_active.load()) beside.hold.Hold(index);
+  beside.trace.NoteContested(index, has_new_lead || apply::ChangesUsers(outcome.kind));
+}
+
+void ApplyLoop::HoldResponse(PendingRequest& request) {
+  request.done = [&hold = parts_.shared->beside_etcd.hold,
+                  done = std::move(request.done)](apply::Result result) mutable {
+    hold.Wait([done = std::move(done), result = std::move(result)](absl::Status held) mutable {
+      done(held.ok() ? std::move(result) : apply::Result{.status = std::move(held)});
+    });
+  };
 }
 
 void ApplyLoop::Observe(const apply::EntryApplier::Outcome& outcome, apply::RequestId id) {
@@ -227,7 +259,7 @@ void ApplyLoop::WithData(SnapshotPoint point, absl::AnyInvocable<void(SnapshotPo
 void ApplyLoop::SendSnapshot(raft::Message message) {
   const MemberId to(message.to.value());
   const health::Integrity integrity = parts_.shared->integrity.load();
-  if (integrity.has_hash_mismatch || integrity.differs_from_voter) {
+  if (integrity.has_hash_mismatch || integrity.differs_from_voter || integrity.differs_from_etcd()) {
     KVORUM_LOG(*ports_.logger, kWarn,
                "not sending a snapshot while there is a hash mismatch with another voter",
                LogField::Id("remote-peer-id", to.value()));
@@ -294,7 +326,9 @@ void ApplyLoop::CompactLogIfDue(raft::Term term) {
                             (applied > last_snapshot_ + options_.snapshot_count ||
                              bytes_since_snapshot_ >= options_.snapshot_bytes ||
                              parts_.shared->wants_snapshot.load(std::memory_order_relaxed));
-  const bool hides_start = parts_.state->store().compact_revision() > 0;
+  // A replay of contested entries can give other data than this member has.
+  const bool hides_start =
+      parts_.state->store().compact_revision() > 0 || parts_.was_imported || has_contested_;
   const bool compaction_due = std::exchange(hides_start_, hides_start) != hides_start ||
                               applied >= last_compaction_ + kCompactIntervalEntries ||
                               bytes_since_compaction_ >= compact_interval_bytes_;
@@ -362,6 +396,10 @@ void ApplyLoop::InstallNext() {
               {.term = raft::Term(ports_.backend->applied().term), .index = raft::Index(index)},
               parts_.state->store().current_revision());
         }
+        BesideEtcd& beside = parts_.shared->beside_etcd;
+        beside.awaits_snapshot.store(false);
+        beside.trace.NoteSnapshot(index);
+        if (beside.is_active.load()) Trace();
         last_snapshot_ = last_compaction_ = index;
         bytes_since_compaction_ = compact_interval_bytes_;
         bytes_since_snapshot_ = 0;

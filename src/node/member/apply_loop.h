@@ -32,6 +32,7 @@ class ApplyLoop final : public replication::StateMachine {
     Metrics* metrics = nullptr;
     raft::Index snapshot_index;         ///< where the log begins
     uint64_t bytes_since_snapshot = 0;  ///< of the entries that the database has applied since then
+    bool was_imported = false;          ///< see StartState
     /// Called on the apply executor when this member leads and has applied all entries of earlier terms.
     std::function<void()> on_leading;
   };
@@ -58,6 +59,8 @@ class ApplyLoop final : public replication::StateMachine {
   void Copy(absl::AnyInvocable<void(StateCopy)> done);
   /// DatabaseView::v2_tree as of now. Apply thread only. `done` is not called if the member stops.
   void CopyV2Keys(absl::AnyInvocable<void(Bytes)> done);
+  /// Adds the current position to the AppliedTrace. Apply thread only.
+  void Trace();
 
  private:
   using SnapshotPoint = replication::SnapshotPoint;
@@ -72,6 +75,9 @@ class ApplyLoop final : public replication::StateMachine {
   absl::Status ApplyEntry(const raft::Entry& entry);
   void RecordRevision(const raft::Entry& entry, const apply::EntryApplier::Outcome& outcome);
   void OnFirstOfTerm(raft::Term term);
+  void NoteContested(uint64_t index, const apply::EntryApplier::Outcome& outcome);
+  /// Makes the response wait for the ClientHold.
+  void HoldResponse(PendingRequest& request);
   void Observe(const apply::EntryApplier::Outcome& outcome, apply::RequestId id);
   void DeliverConfChanges();
   void CommitIfDue();
@@ -102,7 +108,8 @@ class ApplyLoop final : public replication::StateMachine {
   uint64_t bytes_since_snapshot_ = 0;
   uint64_t bytes_since_commit_ = 0;
   bool snapshot_running_ = false;
-  bool hides_start_ = false;  // see SnapshotPoint
+  bool hides_start_ = false;    // see SnapshotPoint
+  bool has_contested_ = false;  // a contested entry has been applied since the start
   struct Installation {
     raft::Snapshot snapshot;
     absl::AnyInvocable<void()> installed;

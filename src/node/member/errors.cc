@@ -34,6 +34,10 @@ absl::Status ShadowError() {
   return absl::FailedPreconditionError(
       "kvorum: this member is a shadow and changes nothing; send the request to a voter");
 }
+absl::Status OutvotedError() {
+  return absl::UnavailableError(
+      "kvorum: this member's data differs from etcd's, and is being resynced; use another member");
+}
 absl::Status NoReportError() {
   return absl::UnimplementedError("kvorum: a member that runs etcd does not report its state");
 }

@@ -25,5 +25,6 @@ absl::Status LearnerNotReadyError();  ///< "etcdserver: can only promote a learn
 absl::Status MemberNotFoundError();   ///< "membership: ID not found"
 absl::Status ShadowError();           ///< "kvorum: this member is a shadow …"
 absl::Status NoReportError();         ///< "kvorum: a member that runs etcd does not …"
+absl::Status OutvotedError();         ///< "kvorum: this member's data differs from etcd's …"
 
 }  // namespace kvorum::member

@@ -12,6 +12,7 @@
 #include "consensus/replication/confirmations.h"
 #include "node/health/health_poller.h"
 #include "node/health/notice_board.h"
+#include "node/member/beside_etcd.h"
 #include "node/member/database.h"
 #include "node/member/leases.h"
 #include "node/member/membership.h"
@@ -42,6 +43,7 @@ struct StartState {
   bool heeds_acked_indexes = true;  ///< see replication::AckedIndexes
   health::Repair repair;
   identity::HistoryId history{};
+  bool was_imported = false;  ///< etcd has applied the first entries of the log
 };
 
 /// What a member shows of itself; a copy.
@@ -112,6 +114,10 @@ class Member {
   /// For its report. It sends no snapshot while it is disputed, and takes no write from a client while it is
   /// doomed.
   virtual void SetIntegrity(health::Integrity integrity) = 0;
+  /// While the cluster has an etcd member, this member proposes no contested entry, holds clients after one,
+  /// and traces the entries that it applies.
+  virtual void SetBesideEtcd(bool is_beside_etcd) = 0;
+  virtual BesideEtcd& beside_etcd() = 0;
   /// Writes a snapshot file soon, whether one is due or not.
   virtual void RequestSnapshot() = 0;
   /// See AddressBook.

@@ -175,6 +175,7 @@ absl::Status MemberImpl::OpenLoop(StartState start) {
                                                              .metrics = &metrics_,
                                                              .snapshot_index = start.log->FirstIndex() - 1,
                                                              .bytes_since_snapshot = since_snapshot,
+                                                             .was_imported = start.was_imported,
                                                              .on_leading = [this] { OnLeading(); }},
                                             options_, ports_);
 
@@ -314,6 +315,7 @@ void MemberImpl::Stop(absl::AnyInvocable<void()> done) {
 void MemberImpl::StopParts(absl::AnyInvocable<void()> done) {
   loop_->Stop([this, done = std::move(done)]() mutable {
     apply_loop_->Stop([this, done = std::move(done)]() mutable {
+      shared_->beside_etcd.hold.Stop();
       lease_keeper_->Stop();
       v2_expirer_.Stop();
       dictionaries_.Stop();
@@ -345,6 +347,11 @@ MemberStatus MemberImpl::status() const {
   status.ready = ready_.load(std::memory_order_acquire);
   status.vote = shared_->vote.load(std::memory_order_relaxed);
   return status;
+}
+
+void MemberImpl::SetBesideEtcd(bool is_beside_etcd) {
+  const bool was_beside_etcd = shared_->beside_etcd.is_active.exchange(is_beside_etcd);
+  if (is_beside_etcd && !was_beside_etcd) ports_.apply_executor->Post([this] { apply_loop_->Trace(); });
 }
 
 void MemberImpl::RequestSnapshot() {

@@ -56,6 +56,8 @@ class MemberImpl final : public Member {
   }
   void SetOnlyVoterSince(raft::Index index) override { loop_->SetOnlyVoterSince(index); }
   void SetIntegrity(health::Integrity integrity) override { shared_->integrity.store(integrity); }
+  void SetBesideEtcd(bool is_beside_etcd) override;
+  BesideEtcd& beside_etcd() override { return shared_->beside_etcd; }
   void RequestSnapshot() override;
   void LearnAddress(MemberId id, const std::vector<std::string>& peer_urls) override;
   identity::HistoryId history_id() const override;

@@ -26,9 +26,21 @@ void PeerGate::Receive(raft::Message message) {
   if (IsFromRemoved(message)) return;
   if (message.type == raft::MessageType::kProp && shared_.integrity.load(std::memory_order_relaxed).is_doomed)
     return;
+  if (shared_.beside_etcd.awaits_snapshot.load(std::memory_order_relaxed) && DelaysSnapshot(message)) return;
   if (!checks_acked_indexes_) replication::AckedIndexes::Erase(message);
   if (message.type == raft::MessageType::kHeartbeat) state_.lessor().OnLeaderHeard(election_timeout_ / 2);
   loop_.Receive(std::move(message));
+}
+
+bool PeerGate::DelaysSnapshot(const raft::Message& message) {
+  // Raft still rejects entries after a gap, which makes the leader probe until it has compacted its log.
+  if (message.type == raft::MessageType::kApp) return message.index.value() <= shared_.last_index.load();
+  if (message.type != raft::MessageType::kHeartbeat) return false;
+  // etcd answers each response to a heartbeat with a probe of up to 1 MB, and every read causes a heartbeat.
+  const MonotonicTime now = ports_.clock->Now();
+  if (now < next_heartbeat_at_.load()) return true;
+  next_heartbeat_at_.store(now + election_timeout_ / 3);
+  return false;
 }
 
 bool PeerGate::IsFromRemoved(const raft::Message& message) const {

@@ -41,6 +41,8 @@ class PeerGate final : public PeerReceiver {
   void OnConflict(Conflict conflict) override;
 
  private:
+  /// Whether a member that awaits a snapshot ignores the message. See BesideEtcd.
+  bool DelaysSnapshot(const raft::Message& message);
   bool IsFromRemoved(const raft::Message& message) const;
 
   apply::State& state_;
@@ -51,6 +53,7 @@ class PeerGate final : public PeerReceiver {
   const bool checks_acked_indexes_;
   const Ports& ports_;
   std::atomic<bool> stopping_{false};
+  std::atomic<MonotonicTime> next_heartbeat_at_{};  // while a snapshot is awaited
 };
 
 }  // namespace kvorum::member

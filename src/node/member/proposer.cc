@@ -11,6 +11,7 @@
 #include "node/member/errors.h"
 #include "node/member/v2_space.h"
 #include "store/apply/auth_requests.h"
+#include "store/apply/contested.h"
 #include "store/apply/entry_view.h"
 #include "store/apply/errors.h"
 
@@ -78,6 +79,7 @@ absl::Status Proposer::CheckBacklog(uint64_t max_lag) const {
 }
 
 absl::Status Proposer::CheckLimits(const Proposal& proposal) const {
+  if (shared_.beside_etcd.hold.is_refusing()) return OutvotedError();
   if (shared_.integrity.load(std::memory_order_relaxed).is_doomed && !IsLogin(proposal))
     return apply::CorruptError();
   if (proposal.is_v2) {
@@ -113,7 +115,38 @@ bool Proposer::Register(PendingRequest request, Content content) {
   return false;
 }
 
+bool Proposer::ScreenBesideEtcd(Proposal& proposal, bool is_confirmed) {
+  const std::optional<apply::EntryView> entry =
+      proposal.is_v2 ? std::nullopt : apply::ParseEntry(proposal.entry.view());
+  if (!entry) return true;
+  absl::Status refusal = apply::ForeseeContestedRefusal(state_, *entry);
+  if (refusal.ok()) {
+    if (std::optional<Bytes> renewed = apply::WithCurrentAuthRevision(state_, *entry))
+      proposal.entry = *std::move(renewed);
+    return true;
+  }
+  if (is_confirmed || shared_.ReadsAreConfirmed()) {
+    Refuse(std::move(refusal), std::move(proposal.done));
+    return false;
+  }
+  // This member may not have applied the entry that allows the request.
+  proposal.deadline = std::min(proposal.deadline, ports_.clock->Now() + options_.request_timeout());
+  const MonotonicTime deadline = proposal.deadline;
+  loop_->ConfirmRead(deadline, [this, waiting = std::move(proposal)](absl::Status read) mutable {
+    if (!read.ok()) return waiting.done({.status = std::move(read)});
+    ports_.apply_executor->Post([this, waiting = std::move(waiting)]() mutable {
+      ProposeScreened(std::span(&waiting, 1), /*is_confirmed=*/true);
+    });
+  });
+  return false;
+}
+
 void Proposer::ProposeAll(std::span<Proposal> proposals) {
+  ProposeScreened(proposals, /*is_confirmed=*/false);
+}
+
+void Proposer::ProposeScreened(std::span<Proposal> proposals, bool is_confirmed) {
+  const bool is_beside_etcd = shared_.beside_etcd.is_active.load(std::memory_order_relaxed);
   const MonotonicTime now = ports_.clock->Now();
   const MonotonicTime latest = now + options_.request_timeout();
   absl::InlinedVector<replication::Proposal, kUsualBatch> entries;
@@ -122,6 +155,7 @@ void Proposer::ProposeAll(std::span<Proposal> proposals) {
       Refuse(std::move(limits), std::move(proposal.done));
       continue;
     }
+    if (is_beside_etcd && !ScreenBesideEtcd(proposal, is_confirmed)) continue;
     const MonotonicTime deadline = std::min(proposal.deadline, latest);
     if (!Register({.id = proposal.id,
                    .start = now,
@@ -173,6 +207,20 @@ void Proposer::ProposeAttributes(MembershipForm form, std::string_view attribute
 void Proposer::ProposeLegacyPut(std::string_view path, std::string_view value, apply::Done done) {
   const apply::RequestId id = NextRequestId();
   ProposeEntry(id, apply::BuildLegacyPut(path, value, id), std::move(done));
+}
+
+void Proposer::ProposeNoOps(size_t count) {
+  KVORUM_CHECK(options_.profile.affects_cluster());
+  const MonotonicTime deadline = ports_.clock->Now() + options_.election_timeout;
+  std::vector<replication::Proposal> entries;
+  entries.reserve(count);
+  while (entries.size() < count) {
+    const apply::RequestId id = NextRequestId();
+    entries.push_back({.id = replication::ProposalId(id.value()),
+                       .entry = apply::BuildEntry(apply::RequestKind::kLeaseCheckpoint, "", id, {}),
+                       .deadline = deadline});
+  }
+  loop_->Propose(entries);
 }
 
 void Proposer::ProposeOwnV2(v2store::Request request) {

@@ -29,6 +29,7 @@ class Proposer final : public Writes {
   absl::Status CheckQuota(int64_t cost_bytes) override;
   void ProposeOwn(const apply::Request& request, Leader leader, apply::Done done) override;
   void ProposeLegacyPut(std::string_view path, std::string_view value, apply::Done done) override;
+  void ProposeNoOps(size_t count) override;
 
   /// Proposes this member's own name and client URLs, as the body of a kClusterMemberAttrSet or, in the
   /// legacy form, as JSON. A shadow proposes nothing else.
@@ -52,6 +53,10 @@ class Proposer final : public Writes {
   auth::Caller OwnCaller() const;
   absl::Status CheckLimits(const Proposal& proposal) const;
   absl::Status CheckBacklog(uint64_t max_lag) const;
+  /// Returns false if the entry would be contested (apply/contested.h), and then takes over the proposal.
+  /// `is_confirmed`: a linearizable read has been confirmed since the request arrived.
+  [[nodiscard]] bool ScreenBesideEtcd(Proposal& proposal, bool is_confirmed);
+  void ProposeScreened(std::span<Proposal> proposals, bool is_confirmed);
   /// Says why a request is not proposed.
   void Refuse(absl::Status why, apply::Done done);
   void ProposeEntry(apply::RequestId id, Bytes entry, apply::Done done, Leader leader = Leader::kAny,

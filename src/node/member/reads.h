@@ -33,6 +33,11 @@ class Reads {
     });
   }
 
+  /// As Confirm, but ignores the ClientHold.
+  virtual void ConfirmUnheld(MonotonicTime deadline, absl::AnyInvocable<void(absl::Status)> done) {
+    Confirm(deadline, std::move(done));
+  }
+
   /// As Confirm, but does not wait for this member's apply backlog. Afterwards, only two things are known to
   /// be current: whether a lease exists, unless IsChanging(lease); and the users and roles, unless
   /// AreUsersChanging(). Call those functions before reading the state.

@@ -6,6 +6,7 @@
 
 #include "consensus/replication/shared_state.h"
 #include "node/health/cluster_health.h"
+#include "node/member/beside_etcd.h"
 
 namespace kvorum::member {
 
@@ -22,6 +23,7 @@ struct SharedState : replication::SharedState {
     std::atomic<int64_t> value{0};
   };
   std::array<Count, 16> pending_requests;
+  BesideEtcd beside_etcd;
 };
 
 }  // namespace kvorum::member

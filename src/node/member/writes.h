@@ -71,6 +71,8 @@ class Writes {
   }
   /// Like ProposeOwn, in the form of releases before 3.6 (apply::BuildLegacyPut).
   virtual void ProposeLegacyPut(std::string_view path, std::string_view value, apply::Done done) = 0;
+  /// Proposes entries without an effect on any release, and does not wait for them.
+  virtual void ProposeNoOps(size_t count) = 0;
 
   /// `caller` is empty while authentication is off.
   Proposal NewProposal(const apply::Request& request, const auth::Caller& caller, MonotonicTime deadline,

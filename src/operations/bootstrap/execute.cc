@@ -245,6 +245,9 @@ absl::Status VerifyLog(const Options& options, const IdentityRecord& record, uin
 
 absl::Status Finish(const Options& options, backend::Backend& backend, Prepared& prepared) {
   KVORUM_RETURN_IF_ERROR(ImportDatabase(options, backend, prepared));
+  KVORUM_ASSIGN_OR_RETURN(
+      prepared.start.was_imported,
+      options.wal.env->Exists(fmt::format("{}/{}", prepared.layout.snap_dir, snap::kImportedDatabaseName)));
   const bool empty = prepared.start.log->LastIndex() == Index(0);
   if (empty && backend.applied().index != 0) {
     return absl::FailedPreconditionError(

@@ -73,6 +73,8 @@ absl::StatusOr<bool> HasMismatchedFiles(Env& env, const Layout& layout) {
   return false;
 }
 
+std::string MismatchedSnapshotsPath(const Layout& layout) { return Directories(layout)[1].MismatchPath(); }
+
 absl::StatusOr<bool> HasAside(Env& env, const Layout& layout) {
   for (const Directory& directory : Directories(layout)) {
     KVORUM_ASSIGN_OR_RETURN(const bool exists, env.Exists(directory.Aside().path));

@@ -19,6 +19,8 @@ absl::Status SetDatabaseAside(Env& env, const Layout& layout);
 absl::Status RemoveAside(Env& env, const Layout& layout);
 absl::StatusOr<bool> HasAside(Env& env, const Layout& layout);
 absl::StatusOr<bool> HasMismatchedFiles(Env& env, const Layout& layout);
+/// The directory for the snapshots and databases among OldFiles::kMismatched.
+std::string MismatchedSnapshotsPath(const Layout& layout);
 
 // These remove only files with Kvorum's names, and keep the directories, which may be mount points.
 absl::Status RemoveLog(Env& env, const Layout& layout);

@@ -55,6 +55,12 @@ void LearnerComparison::Tick() {
   // This pause also bounds the cost of a crash loop.
   if (!due_at_)
     due_at_ = now() + recovery::PauseAfter(EstimateCost(member_.database().sizes().in_use_bytes), {});
+  if (member_.beside_etcd().hold.is_refusing()) return;
+  // A snapshot may have ended the difference.
+  const uint64_t snapshot_index = member_.beside_etcd().trace.events().snapshot_index;
+  if (due_at_ != MonotonicTime::max() && std::exchange(snapshot_index_, snapshot_index) != snapshot_index &&
+      differs_ && evidence_ == nullptr)
+    due_at_ = now();
   if (now() < due_at_) return;
   if (!recovery::ComparesWithVoters(member_.health().Current())) return Publish(false);
   due_at_ = MonotonicTime::max();

@@ -51,7 +51,8 @@ class LearnerComparison {
   const std::function<void()> make_due_;
 
   bool differs_ = false;
-  int skipped_hashes_ = 0;               // since the last comparison
+  int skipped_hashes_ = 0;  // since the last comparison
+  uint64_t snapshot_index_ = 0;
   std::optional<MonotonicTime> due_at_;  // empty before the first tick, and MonotonicTime::max() in a round
   MemberId previous_voter_;
   Round round_;

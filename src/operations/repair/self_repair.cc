@@ -39,6 +39,7 @@ absl::Status SelfRepair::Watch(const Parts& parts) {
     kv_comparison_ = std::make_unique<KvComparison>(options_, parts);
   }
   learner_comparison_ = std::make_unique<LearnerComparison>(options_, parts, evidence_.get());
+  etcd_comparison_ = std::make_unique<EtcdComparison>(parts, layout_, OutcomesBesideEtcd());
   files_ = std::make_unique<FileWatch>(options_, parts, layout_, first_snapshot_,
                                        std::bind_front(&SelfRepair::ReportLater, this, Cause::kLog));
   const auto database = [scrub = std::make_shared<backend::Scrub>(parts.backend)](size_t bytes) {
@@ -62,6 +63,19 @@ absl::Status SelfRepair::Watch(const Parts& parts) {
   return absl::OkStatus();
 }
 
+EtcdComparison::Outcomes SelfRepair::OutcomesBesideEtcd() {
+  return {.on_difference =
+              [this](MemberId etcd_member, const std::string& detail) {
+                if (evidence_ == nullptr) return;
+                evidence_->AddComparison({recovery::HashVerdict::Kind::kDifferent, detail},
+                                         parts_.member->current_revision(), etcd_member);
+              },
+          .on_doubtful_member_gone =
+              [this] {
+                if (comparison_ != nullptr) comparison_->AfterScrub();
+              }};
+}
+
 std::string SelfRepair::EncodeShadowRecord() const { return evidence_->record().SerializeAsString(); }
 
 void SelfRepair::SaveEvidence() {
@@ -72,6 +86,13 @@ void SelfRepair::Start(absl::AnyInvocable<void()> ready) {
   peer_memory_->Update();
   if (is_being_repaired_) AwaitResync(0);
   scrubber_->Start();
+  etcd_comparison_->BeforeServing([this, ready = std::move(ready)]() mutable {
+    // An outvoted member serves nothing but its status.
+    parts_.member->beside_etcd().hold.is_refusing() ? ready() : CheckHashes(std::move(ready));
+  });
+}
+
+void SelfRepair::CheckHashes(absl::AnyInvocable<void()> ready) {
   if (!options_.initial_corrupt_check || !is_restart_ || evidence_ != nullptr) return ready();
   kv_comparison_->BeforeServing([this, ready = std::move(ready)](const absl::Status& status) mutable {
     if (!parts_.scheduler->is_running()) return;

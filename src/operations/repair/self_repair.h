@@ -7,6 +7,7 @@
 #include "absl/synchronization/mutex.h"
 #include "operations/bootstrap/repair.h"
 #include "operations/repair/comparison.h"
+#include "operations/repair/etcd_comparison.h"
 #include "operations/repair/file_watch.h"
 #include "operations/repair/kv_comparison.h"
 #include "operations/repair/learner_comparison.h"
@@ -50,6 +51,8 @@ class SelfRepair {
 
  private:
   void ReportLater(Cause cause, const absl::Status& corruption);
+  EtcdComparison::Outcomes OutcomesBesideEtcd();
+  void CheckHashes(absl::AnyInvocable<void()> ready);
   void ConfirmCopy(uint64_t index);
   absl::Status SetCopy(uint64_t index) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void AwaitResync(uint64_t end);
@@ -75,6 +78,7 @@ class SelfRepair {
   std::unique_ptr<Comparison> comparison_;
   std::unique_ptr<KvComparison> kv_comparison_;
   std::unique_ptr<LearnerComparison> learner_comparison_;
+  std::unique_ptr<EtcdComparison> etcd_comparison_;
   std::unique_ptr<FileWatch> files_;
   std::unique_ptr<Scrubber> scrubber_;
 };

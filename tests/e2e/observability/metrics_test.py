@@ -48,6 +48,7 @@ MOVED_ELSEWHERE = {
     "tests/interop/shadow_test.py": "kvorum_server_differs_from_voter kvorum_shadow_comparisons_skipped_total kvorum_shadow_differences_total "
                                     "kvorum_shadow_entries_applied_total kvorum_shadow_etcd_database_bytes kvorum_shadow_etcd_quota_bytes "
                                     "kvorum_shadow_etcd_resident_memory_bytes kvorum_shadow_observed_seconds_total",
+    "tests/support/contested.py": "kvorum_server_etcd_check",
     "tests/support/shadows.py": "kvorum_shadow_comparisons_total",
 }
 SCENARIOS = {}

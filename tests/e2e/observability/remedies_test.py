@@ -337,6 +337,28 @@ def two_members_that_differ(site, flag):
     wait_until(lambda: (found := site.findings()) is not None and "hash-mismatch" not in str(found), "the members agree again")
 
 
+@row("differs-from-etcd", also="mixed-versions")
+def an_etcd_member_with_another_auth_revision(site):
+    etcd, *others = site.make("ekk")
+    etcd.program = "etcd"  # Debian's release accepts a permission for an empty range
+    site.start()
+    site.do("role", "add", "empty")
+    site.cluster.etcdctl("role", "grant-permission", "empty", "read", "b", "a", members=[etcd])
+    yield
+    site.cluster.remove(etcd).kill()
+    site.cluster.add("kvorum")
+    site.cluster.wait_ready(others)
+
+
+@row("unconfirmed", also="not-checked", stays=True)
+def etcd_without_metrics(site):
+    etcd = site.make("ekk")[0]
+    etcd.flags.append(f"--advertise-client-urls={etcd.client_scheme}://127.0.0.1:{cluster.free_port()}")
+    site.start()
+    yield
+    site.do("endpoint", "hashkv")
+
+
 @row("files-kept")
 @row("member-repaired", also="files-kept", stays=True)
 def an_outvoted_member(site):

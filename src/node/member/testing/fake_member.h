@@ -123,6 +123,9 @@ class FakeMember final : public Member, Writes, Leases, Membership, Database {
   void SetAckedIndexes(replication::AckedIndexes::Map) override {}
   void SetOnlyVoterSince(raft::Index) override {}
   void SetIntegrity(health::Integrity) override {}
+  void SetBesideEtcd(bool) override {}
+  member::BesideEtcd& beside_etcd() override { return beside_etcd_; }
+  void ProposeNoOps(size_t) override {}
   void RequestSnapshot() override {}
   void LearnAddress(MemberId, const std::vector<std::string>&) override {}
   identity::HistoryId history_id() const override { return {}; }
@@ -323,6 +326,7 @@ class FakeMember final : public Member, Writes, Leases, Membership, Database {
   health::Stall stall_ ABSL_GUARDED_BY(mutex_);
   std::string last_proposal_ ABSL_GUARDED_BY(mutex_);
   health::NoticeBoard notices_;
+  member::BesideEtcd beside_etcd_;
   ThreadExecutor background_{"fake-catch-up"};
   ThreadExecutor executor_{"fake-member"};
   health::HealthPoller health_{
