@@ -105,7 +105,9 @@ def fill_the_disk(shadow, traffic):
 
 
 def promote(members, shadow, traffic):
-    wait_until(lambda: members.etcdctl("member", "promote", f"{shadow.id:x}", check=False).returncode == 0, "etcd promotes the shadow")
+    # With authentication, a promotion through a follower of etcd 3.4 times out.
+    wait_until(lambda: members.etcdctl("member", "promote", f"{shadow.id:x}", members=[members.leading_member()], check=False).returncode == 0,
+               "etcd promotes the shadow")
     assert wait_until(lambda: shadow.report()["promoted"], "the shadow knows of its promotion")
     assert "shadow-promoted" in str(findings(members, shadow.member))
     with traffic.pause:  # etcd drops the requests that arrive during a transfer

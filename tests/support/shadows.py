@@ -160,10 +160,11 @@ class Production(SecureCluster):
     def leader_id(self) -> int:
         return int(self.statuses()[0].get("leader", 0))
 
+    def leading_member(self) -> cluster.Member:
+        return next(member for member, status in zip(self.members, self.statuses(), strict=True) if status["header"]["member_id"] == status["leader"])
+
     def transfer_leadership(self, to: int) -> None:
-        statuses = self.statuses()
-        leader = next(member for member, status in zip(self.members, statuses, strict=True) if status["header"]["member_id"] == status["leader"])
-        self.etcdctl("move-leader", f"{to:x}", members=[leader])
+        self.etcdctl("move-leader", f"{to:x}", members=[self.leading_member()])
 
     def check_no_alarm(self) -> None:
         assert all(member.alive() for member in self.members)

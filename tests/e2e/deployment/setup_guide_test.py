@@ -259,8 +259,9 @@ deliver 10.0.0.13 | grep -x '10.0.0.13: started'
 eventually kvorumctl status fd00::12
 
 echo 'log-levle: warn' >> 'my site/kvorum.yaml'
-kvorumutl setup --out 'my site'
-fails_with 'did you mean log-level' deliver 10.0.0.13
+fails_with 'did you mean log-level' kvorumutl setup --out 'my site'
+sed 's/^enable-v2: false/log-levle: warn/' 'my site/machines/10.0.0.13.sh' > misspelled.sh
+fails_with 'did you mean log-level' ssh 10.0.0.13 sudo sh < misspelled.sh
 fails ssh 10.0.0.13 sudo grep levle /etc/kvorum/kvorum.yaml
 sed -i /levle/d 'my site/kvorum.yaml'
 kvorumutl setup --out 'my site'
@@ -306,7 +307,11 @@ on 'cat > /etc/kvorum/setup.id' < site/setup.id
 
 cp site/join.secret good.secret
 echo short >> site/join.secret
-refused '/etc/kvorum/join.secret: secret 2'
+fails_with 'site/join.secret: secret 2' kvorumutl setup --out site
+sed "s/$(cat good.secret)/short/" site/machines/10.0.0.11.sh > short.sh
+files > before
+fails_with '/etc/kvorum/join.secret: secret 1' ssh 10.0.0.11 sudo sh < short.sh
+files | cmp - before
 { cat good.secret; openssl rand -hex 32; } > site/join.secret
 openssl req -x509 -newkey rsa:2048 -nodes -keyout new.key -subj /CN=ca -days 3650 >> site/ca.pem
 openssl rand -hex 16 > site/root.password
