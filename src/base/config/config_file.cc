@@ -19,9 +19,9 @@
 namespace kvorum::config {
 namespace {
 
-std::string_view JsonName(const YamlValue& value) {
-  constexpr std::string_view kNames[] = {"null",   "bool",   "number", "number",
-                                         "number", "string", "array",  "object"};
+std::string_view NameOfType(const YamlValue& value) {
+  constexpr std::string_view kNames[] = {"nothing",  "a boolean", "a number", "a number",
+                                         "a number", "a string",  "a list",   "a map"};
   return kNames[value.data.index()];
 }
 
@@ -65,19 +65,26 @@ Kind KindOf(const Flag& flag) {
   return flag.replaced_by.empty() ? flag.kind : FindFlag(flag.replaced_by)->kind;
 }
 
+std::string_view Expected(Kind kind) {
+  if (kind == Kind::kBool) return "true or false";
+  if (kind == Kind::kUint) return "an unsigned 64-bit integer";
+  if (kind == Kind::kUint32) return "an unsigned 32-bit integer";
+  if (kind == Kind::kInt) return "a 64-bit integer";
+  if (kind == Kind::kDuration) return "a duration";
+  return kind == Kind::kList || kind == Kind::kPaths ? "a list of strings" : "a string";
+}
+
 absl::Status TypeError(std::string_view key, int line, std::string_view found, std::string_view wanted,
                        std::string_view hint = "") {
-  return absl::InvalidArgumentError(fmt::format(
-      "error unmarshaling JSON: while decoding JSON: json: cannot unmarshal {} into Go struct field "
-      "configYAML.{} of type {} (line {}{})",
-      found, key, wanted, line, hint));
+  return absl::InvalidArgumentError(
+      fmt::format("{}: expected {}, but found {} (line {}{})", key, wanted, found, line, hint));
 }
 
 absl::Status Unfit(const Flag& flag, const YamlValue& value) {
-  const Kind kind = KindOf(flag);
-  const bool needs_quotes = GoTypeName(kind) == "string" && NumberText(value).has_value();
-  const std::string_view hint = needs_quotes ? "; write it in quotes" : "";
-  return TypeError(flag.file_key, value.line, JsonName(value), GoTypeName(kind), hint);
+  const std::string_view expected = Expected(KindOf(flag));
+  const bool needs_quotes = expected == "a string" && NumberText(value).has_value();
+  return TypeError(flag.file_key, value.line, NameOfType(value), expected,
+                   needs_quotes ? "; write it in quotes" : "");
 }
 
 /// A list as the flag's parser would have been given it.
@@ -89,7 +96,7 @@ absl::StatusOr<std::string> ListText(const Flag& flag, const YamlValue& value) {
   for (const YamlValue& part : *list) {
     if (std::holds_alternative<std::monostate>(part.data)) continue;
     const auto* text = std::get_if<std::string>(&part.data);
-    if (text == nullptr) return TypeError(flag.file_key, part.line, JsonName(part), "string");
+    if (text == nullptr) return TypeError(flag.file_key, part.line, NameOfType(part), "a string");
     if (text->empty() && flag.kind == Kind::kPaths) {
       return absl::InvalidArgumentError(fmt::format(
           "open sink \"\": open : no such file or directory ({}, line {})", flag.file_key, part.line));
@@ -121,7 +128,7 @@ absl::StatusOr<std::string> TextOf(const Flag& flag, const YamlValue& value) {
       const NumberError error =
           is_signed ? ParseInt(*digits, &signed_value) : ParseUint(*digits, max, &natural);
       if (error != NumberError::kNone) {
-        return TypeError(flag.file_key, value.line, "number " + *digits, GoTypeName(kind));
+        return TypeError(flag.file_key, value.line, *digits, Expected(kind));
       }
       return kind == Kind::kDuration ? *digits + "ns" : *digits;
     }
@@ -376,10 +383,9 @@ absl::StatusOr<ConfigFile> ParseConfigFile(std::string_view content, std::vector
   } else if (std::holds_alternative<std::monostate>(yaml.root.data)) {
     reader.NoteEmpty();
   } else {
-    return absl::InvalidArgumentError(fmt::format(
-        "error unmarshaling JSON: while decoding JSON: json: cannot unmarshal {} into Go value of type "
-        "embed.configYAML (line {}: a key ends with a colon and a space)",
-        JsonName(yaml.root), yaml.root.line));
+    return absl::InvalidArgumentError(
+        fmt::format("expected a map of settings, but found {} (line {}: a key ends with a colon and a space)",
+                    NameOfType(yaml.root), yaml.root.line));
   }
   if (yaml.rest_line > 0) reader.IgnoreRest(yaml.rest_line, yaml.rest);
   if (errors == nullptr && !reader.errors().empty()) return reader.errors().front();

@@ -88,18 +88,15 @@ TEST(ConfigFile, SaysWhatHasNoEffect) {
 }
 
 TEST(ConfigFile, RefusesWithLineAndKey) {
-  EXPECT_EQ(
-      ErrorOf("\nheartbeat-interval: soon"),
-      "error unmarshaling JSON: while decoding JSON: json: cannot unmarshal string into Go struct field "
-      "configYAML.heartbeat-interval of type uint (line 2)");
+  EXPECT_EQ(ErrorOf("\nheartbeat-interval: soon"),
+            "heartbeat-interval: expected an unsigned 64-bit integer, but found a string (line 2)");
   EXPECT_EQ(ErrorOf("name: a\nlisten-peer-urls: 1.2.3.4:5"),
             "unexpected error setting up listen-peer-urls: URL scheme must be http, https, unix, or unixs: "
             "1.2.3.4:5; a URL begins with http:// or https:// (line 2)");
   EXPECT_EQ(ErrorOf("name: a\n\tmax-wals: 7"),
-            "error converting YAML to JSON: yaml: line 2: found a tab character that violates indentation "
+            "invalid YAML: line 2: found a tab character that violates indentation "
             "(max-wals)");
-  EXPECT_EQ(ErrorOf("a:\n  b: !!int x"),
-            "error converting YAML to JSON: yaml: line 2: cannot decode !!str `x` as a !!int");
+  EXPECT_EQ(ErrorOf("a:\n  b: !!int x"), "invalid YAML: line 2: cannot decode !!str `x` as a !!int");
   EXPECT_THAT(ErrorOf("socket-options: x"), HasSubstr("invalid socket-options (line 1)"));
 }
 

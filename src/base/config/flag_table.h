@@ -77,9 +77,6 @@ absl::StatusOr<Value> ParseValue(const Flag& flag, std::string_view text);
 /// REQUIRES: `value` is of the flag's kind
 void Assign(const Flag& flag, Value value, Config* config);
 
-/// Go's name of the kind in the errors of its JSON decoder.
-std::string_view GoTypeName(Kind kind);
-
 /// What --enable-pprof says.
 inline constexpr std::string_view kPprofAdvice =
     "--enable-pprof has no effect: there is no Go runtime to profile; use 'perf record -g -p PID' and 'perf "

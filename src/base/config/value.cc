@@ -173,36 +173,4 @@ void Assign(const Flag& flag, Value value, Config* config) {
       flag.target);
 }
 
-std::string_view GoTypeName(Kind kind) {
-  switch (kind) {
-    case Kind::kString:
-    case Kind::kPath:
-      return "string";
-    case Kind::kBool:
-      return "bool";
-    case Kind::kUint:
-      return "uint";
-    case Kind::kUint32:
-      return "uint32";
-    case Kind::kInt:
-      return "int64";
-    case Kind::kDuration:
-      return "time.Duration";
-    case Kind::kUrls:
-      return "string";
-    case Kind::kOptionalUrls:
-      return "string";
-    case Kind::kOrigins:
-      return "string";
-    case Kind::kList:
-    case Kind::kPaths:
-      return "[]string";
-    case Kind::kGates:
-      return "string";
-    case Kind::kIgnored:
-      return "string";
-  }
-  return "string";
-}
-
 }  // namespace kvorum::config

@@ -32,8 +32,7 @@ constexpr size_t kMaxTagPrefixBytes = 256;
 constexpr std::string_view kTagPrefix = "tag:yaml.org,2002:";
 
 absl::Status ErrorAt(int line, std::string_view cause) {
-  return absl::InvalidArgumentError(
-      fmt::format("error converting YAML to JSON: yaml: line {}: {}", line, cause));
+  return absl::InvalidArgumentError(fmt::format("invalid YAML: line {}: {}", line, cause));
 }
 
 /// A node of the syntax tree, before aliases and merges are expanded.

@@ -94,7 +94,7 @@ discovery-config: {client: {auth: {password:hunter2}}}
 
 @pytest.mark.parametrize("text", ["name: [", "discovery-config:\n client:\n  auth:\n   password: *hunter2"], ids=["syntax", "password"])
 def test_a_file_that_is_not_yaml_gives_one_error(tmp_path, text):
-    assert_each_once(check_file(tmp_path, text)[0], "yaml: line")
+    assert_each_once(check_file(tmp_path, text)[0], "invalid YAML: line")
 
 
 def test_flags_and_variables_are_checked(tmp_path):
