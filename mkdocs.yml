@@ -35,7 +35,7 @@ nav:
       - Use the store: [guide/clients.md, guide/console.md]
       - Deploy: [guide/install.md, guide/cluster.md, guide/security.md, guide/production.md, guide/kubernetes.md, guide/helm.md]
       - Change: [guide/shadow.md, guide/migration.md, guide/upgrade.md, guide/members.md]
-      - Operate: [guide/monitoring.md, guide/quotas.md, guide/backup.md]
+      - Operate: [guide/monitoring.md, guide/space.md, guide/backup.md]
       - Fix a problem: [guide/troubleshooting.md, guide/disaster-recovery.md]
   - Reference:
       - Settings: [reference/flags.md, reference/configuration.md, reference/discovery.md]

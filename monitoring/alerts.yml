@@ -230,9 +230,19 @@ groups:
         labels: { severity: warning, source: problems }
         annotations:
           summary: "A prefix in {{ $labels.job }} is close to its quota"
-          description: "At 100% the prefix refuses new keys. `kvorumctl quota list` names the prefix. Delete keys there, or raise the limit."
+          description: "At 100% the prefix refuses new keys and larger values. `kvorumctl quota list` names the prefix. Delete keys there, or raise the limit."
           docs: prefix-quota-exceeded
           manual: See "Prefix quota exceeded" in share/doc/kvorum/manual/guide/troubleshooting.md
+
+      - alert: KvorumLiveDataExceedsQuota
+        expr: max by (job) (kvorum_problem_severity{code="live-data-large"}) >= 2
+        for: 10m
+        labels: { severity: warning, source: problems }
+        annotations:
+          summary: "The live data of {{ $labels.job }} fits its quota only because it is compressed"
+          description: "A Kubernetes API server needs memory for the uncompressed size, and etcd would refuse writes. Delete keys, or raise the quota."
+          docs: database-space-exceeded
+          manual: See "Database space exceeded" in share/doc/kvorum/manual/guide/troubleshooting.md
 
       - alert: KvorumFileDescriptorsAlmostUsed
         expr: kvorum_problem_severity{code="open-files"} >= 2

@@ -171,6 +171,7 @@ tests:
       - { series: 'kvorum_problem_severity{job="kvorum", instance="m1", code="archive-failing"}', values: "3x130" }
       - { series: 'kvorum_problem_severity{job="kvorum", instance="m1", code="archive-cut-short"}', values: "3x130" }
       - { series: 'kvorum_problem_severity{job="kvorum", instance="m1", code="archive-stopped"}', values: "3x130" }
+      - { series: 'kvorum_problem_severity{job="kvorum", instance="m1", code="live-data-large"}', values: "3x130" }
       - { series: 'kvorum_problem_severity{job="kvorum", instance="m1", code="prefix-full"}', values: "3x130" }
       - { series: 'kvorum_problem_severity{job="kvorum", instance="m1", code="flag-differs"}', values: "3x130" }
       # Autopilot is making room on m2, and its disk is worth only a note.
@@ -180,5 +181,5 @@ tests:
     promql_expr_test:
       - expr: count(count by (alertname) (ALERTS{alertstate="firing"} unless ALERTS{instance="m2"}))
         eval_time: 125m
-        exp_samples: [{ labels: "{}", value: 18 }]
+        exp_samples: [{ labels: "{}", value: 19 }]
       - { expr: 'ALERTS{instance="m2"}', eval_time: 125m, exp_samples: [] }

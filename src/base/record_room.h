@@ -7,13 +7,14 @@ namespace kvorum {
 /// The page size of Kvorum's databases, independent of the system's.
 inline constexpr uint32_t kDatabasePageBytes = 4096;
 
-/// Estimates how much one record adds to a database of similar records. Clients use this estimate too.
+/// What the quota counts for a record beside its key and its value. etcd's file needs as much for the
+/// record's slot in a page, so the same records never count more here than there.
+inline constexpr int64_t kRecordOverheadBytes = 16;
+
+/// How much of the quota one revision of a key takes, given the stored size of its mvccpb.KeyValue.
 constexpr int64_t RoomFor(int64_t value_bytes) {
-  constexpr int64_t kPage = kDatabasePageBytes;
-  constexpr int64_t kHalf = kPage / 2;
-  constexpr int64_t kOverhead = 32;  // the revision, the checksum and the slot in a page
-  const int64_t bytes = value_bytes + kOverhead;
-  return bytes <= kHalf ? kPage / (kPage / bytes) : (bytes + kHalf - 1) / kHalf * kHalf + kOverhead;
+  constexpr int64_t kRevisionBytes = 17;
+  return kRevisionBytes + value_bytes + kRecordOverheadBytes;
 }
 
 }  // namespace kvorum

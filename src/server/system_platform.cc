@@ -106,7 +106,7 @@ absl::Status SystemPlatform::DefragmentAtStart() {
   if (config_.bootstrap_defrag_threshold_megabytes == 0) return absl::OkStatus();
   KVORUM_RETURN_IF_ERROR(cluster::FollowStoredSettings(*backend_));
   const backend::Sizes sizes = backend_->sizes();
-  const int64_t freeable = sizes.total_bytes - sizes.in_use_bytes;
+  const int64_t freeable = sizes.reclaimable_bytes();
   const uint64_t threshold = std::min(config_.bootstrap_defrag_threshold_megabytes, kMaxMegabytes) << 20;
   if (freeable < static_cast<int64_t>(threshold)) {
     KVORUM_LOG(*parts_.logger, kInfo, "Skipping defragmentation",

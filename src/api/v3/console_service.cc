@@ -6,8 +6,10 @@
 #include "api/v3/errors.h"
 #include "api/v3/long_read.h"
 #include "api/v3/older_clients.h"
+#include "base/prefix.h"
 #include "base/version.h"
 #include "proto/console.pb.h"
+#include "store/quotas/enforcer.h"
 
 namespace kvorum::api_v3 {
 namespace {
@@ -144,12 +146,32 @@ void SetSize(const reads::Size& size, Out& out) {
   out.set_stored_history_bytes(size.stored_history_bytes);
 }
 
+void ReplyWithFullPrefixes(Call call) {
+  member::Member& member = call.member();
+  const absl::StatusOr<auth::Identity> caller = call.Identify();
+  if (!caller.ok()) return call.Fail(caller.status());
+  if (const auto reach = member.auth().ReachOf(*caller, auth::Access::kRead); !reach.ok())
+    return call.Fail(reach.status());
+  kvorumpb::UsageResponse response;
+  for (const quotas::PrefixUsage& full : member.prefix_quotas().nearly_full()) {
+    if (!member.auth().CheckRange(*caller, auth::Access::kRead, full.prefix, PrefixEnd(full.prefix)).ok())
+      continue;
+    kvorumpb::PrefixQuota::Prefix& out = *response.add_full_prefixes();
+    out.set_name(full.prefix);
+    out.set_keys(full.usage.keys);
+    out.set_bytes(full.usage.bytes);
+    out.set_share(full.share);
+  }
+  call.Reply(member.current_revision(), member.status().term, response.SerializeAsString());
+}
+
 void Usage(Call call) {
   using Order = reads::UsageQuery::Order;
   static_assert(static_cast<int>(Order::kStoredBytes) == kvorumpb::UsageRequest::STORED_BYTES &&
                 static_cast<int>(Order::kStoredHistoryBytes) == kvorumpb::UsageRequest::Order_MAX);
   kvorumpb::UsageRequest request;
   if (!Parse(call.request(), &request)) return call.FailWith(MalformedRequestError());
+  if (request.only_full_prefixes()) return ReplyWithFullPrefixes(std::move(call));
   if (!kvorumpb::UsageRequest::Order_IsValid(request.order()))
     return call.FailWith(absl::InvalidArgumentError("kvorum: unknown order"));
   if (request.depth() < 0) return call.FailWith(absl::InvalidArgumentError("kvorum: the depth is negative"));

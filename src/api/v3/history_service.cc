@@ -93,7 +93,7 @@ kvorumpb::HoldResponse TermsOfHold(member::Member& member) {
     if (peer.votes()) response.set_may_be_ignored(true);
     do_all_stretch = do_all_stretch && peer.profile().maintains_space;
   }
-  response.set_database_bytes_in_use(member.database().sizes().most_in_use());
+  response.set_database_bytes_in_use(member.database().sizes().in_use_bytes);
   response.set_room_bytes(member.database().Room(do_all_stretch));
   return response;
 }

@@ -226,8 +226,7 @@ Problem ProblemOf(const History& history) {
           fmt::format("history fills the quota: about {} are old versions of keys",
                       cli::HumanBytes(static_cast<uint64_t>(history.bytes))),
           "You need not delete keys. To compact in time, run `kvorumctl settings set auto-maintenance on` "
-          "and remove "
-          "any retention, or, except under Kubernetes, set or shorten the auto-compaction-retention.",
+          "and, except under Kubernetes, remove or shorten the auto-compaction-retention.",
           {health::kCompactCommand}};
 }
 

@@ -31,9 +31,7 @@ std::string WeightText(const kvorumpb::Load& client) {
   return fmt::format("{} busy, {} of memory", BusyText(client.busy()), BytesText(client.memory_bytes()));
 }
 
-std::string WrittenText(const kvorumpb::Load& client) { return BytesText(client.total_written_bytes()); }
-
-/// "user alice (12 MB, prefix /jobs/), address 10.0.0.7 (3.1 MB)".
+/// "user alice (12 per second, prefix /jobs/), address 10.0.0.7 (3.1 per second)".
 std::string ClientList(const std::vector<kvorumpb::Load>& clients,
                        std::string (*amount)(const kvorumpb::Load&)) {
   std::vector<std::string> texts;
@@ -43,6 +41,13 @@ std::string ClientList(const std::vector<kvorumpb::Load>& clients,
                                 client.prefix().empty() ? "" : ", prefix ", client.prefix()));
   }
   return cli::ReadableKey(absl::StrJoin(texts, ", "));
+}
+
+/// Names no prefix: a client's prefix comes from the last seconds, but the total from the whole uptime.
+std::string WriterList(const std::vector<kvorumpb::Load>& clients) {
+  return cli::ReadableKey(absl::StrJoin(clients, ", ", [](std::string* out, const kvorumpb::Load& client) {
+    *out += fmt::format("{} ({})", client.name(), BytesText(client.total_written_bytes()));
+  }));
 }
 
 bool IsDenied(const MemberProbe& probe) { return absl::IsPermissionDenied(probe.clients.status()); }
@@ -99,8 +104,7 @@ std::optional<Problem> ExamineWriters(const std::vector<MemberProbe>& probes) {
   }
   return Problem{
       Code::kDatabaseFull, Severity::kNote, MemberId(0),
-      fmt::format("these clients have written most since the members started: {}",
-                  ClientList(writers, &WrittenText)),
+      fmt::format("these clients have written most since the members started: {}", WriterList(writers)),
       "Check whether these clients store more than they should. The sizes include overwritten and deleted "
       "values." +
           (loads.missing.empty() ? "" : fmt::format(" The list does not include {}.", loads.missing))};

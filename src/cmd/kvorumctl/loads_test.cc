@@ -133,8 +133,8 @@ TEST(KvorumctlLoadFindings, NameTheWritersWhenTheQuotaFills) {
   for (MemberProbe& probe : probes)
     AddClient(probe, "user gone", 0, "logs/").set_total_written_bytes(400'000);
   EXPECT_THAT(Examined(probes), IsEmpty());
-  const auto names_writers = ElementsAre(
-      ::testing::_, IsFinding(Severity::kNote, "user gone (800 kB, prefix logs/), user busy (500 kB)"));
+  const auto names_writers =
+      ElementsAre(::testing::_, IsFinding(Severity::kNote, "user gone (800 kB), user busy (500 kB)"));
   for (const Code code : {Code::kNoSpaceAlarm, Code::kDatabaseFull})
     EXPECT_THAT(Examined(probes, {{.code = code, .severity = Severity::kWarning}}), names_writers);
 }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -15,6 +16,7 @@
 #include "cmd/kvorumctl/batch.h"
 #include "cmd/kvorumctl/usage.h"
 #include "fmt/format.h"
+#include "store/settings/quota_rules.h"
 
 namespace kvorum::ctl {
 namespace {
@@ -105,7 +107,7 @@ std::optional<History> MeasureHistory(cli::Connection& connection, const MemberP
   History history{.bytes = full.status.dbsizeinuse(), .revision = full.status.header().revision()};
   const auto subtract = [&](int64_t live_bytes) {
     history.bytes -= live_bytes;
-    // Pages may be half empty.
+    // etcd's pages may be half empty.
     return 5 * history.bytes > 3 * full.status.dbsizeinuse() ? absl::OkStatus() : absl::CancelledError("");
   };
   etcdserverpb::RangeRequest range = PrefixRange("");
@@ -138,11 +140,38 @@ bool IsHalfFull(const health::MemberHealth& member) {
          member.report->database_bytes_in_use >= member.report->quota_bytes / 2;
 }
 
+bool IsShortOfSpace(const health::ClusterHealth& health, const std::vector<Problem>& problems) {
+  const health::MemberHealth* const leader = health.leader();
+  return health::Contains(problems, Code::kDatabaseFull) || health::Contains(problems, Code::kNoSpaceAlarm) ||
+         (leader != nullptr && leader->report && leader->report->space.is_short);
+}
+
+/// The problem stays as it is if the caller may read none of the prefixes, or the member cannot tell.
+void NameFullPrefixes(cli::Connection& connection, Problem& problem) {
+  UsageRequest request;
+  request.set_only_full_prefixes(true);
+  request.set_serializable(true);
+  auto response = connection.Read<kvorumpb::UsageResponse>("/kvorumpb.Console/Usage", request);
+  if (!response.ok() || response->full_prefixes().empty()) return;
+  std::vector<kvorumpb::PrefixQuota::Prefix> prefixes(response->full_prefixes().begin(),
+                                                      response->full_prefixes().end());
+  std::ranges::stable_sort(prefixes, std::greater(), &kvorumpb::PrefixQuota::Prefix::share);
+  prefixes.resize(std::min(prefixes.size(), kMaxNames));
+  problem.what +=
+      "; the fullest that you may read: " +
+      absl::StrJoin(prefixes, ", ", [](std::string* out, const kvorumpb::PrefixQuota::Prefix& prefix) {
+        *out += fmt::format("{} ({}%)", cli::ReadableKey(prefix.name()), settings::PercentOf(prefix.share()));
+      });
+}
+
 }  // namespace
 
 void ExamineSpace(cli::Connection& connection, const health::ClusterHealth& health,
                   const std::vector<MemberProbe>& probes, std::vector<Problem>& problems) {
-  if (std::ranges::none_of(health.members, &IsHalfFull)) return;
+  if (const auto full = std::ranges::find(problems, Code::kPrefixFull, &Problem::code);
+      full != problems.end())
+    NameFullPrefixes(connection, *full);
+  if (!IsShortOfSpace(health, problems) || std::ranges::none_of(health.members, &IsHalfFull)) return;
   const absl::StatusOr<Usage> usage = MeasureChildren(connection, "", UsageRequest::STORED_BYTES);
   const bool sees_all_keys = !IsRestricted(connection);
   const auto full = std::ranges::find_if(probes, [&problems](const MemberProbe& probe) {

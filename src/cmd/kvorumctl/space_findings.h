@@ -8,8 +8,8 @@
 
 namespace kvorum::ctl {
 
-/// If a database is filling up, adds whether live data or history is the cause, and names the keys or
-/// prefixes. Measures nothing while every member uses less than half of its quota.
+/// Names the prefixes that are near their quota. If space is short, also adds whether live data or history is
+/// the cause, and names the keys or prefixes. Sends no request to a healthy cluster.
 void ExamineSpace(cli::Connection& connection, const health::ClusterHealth& health,
                   const std::vector<MemberProbe>& probes, std::vector<Problem>& problems);
 

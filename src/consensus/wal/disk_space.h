@@ -9,7 +9,7 @@
 namespace kvorum::wal {
 
 /// The disk space that the WAL stays within if `keep_segments` are kept (--max-wals), and a snapshot is taken
-/// for each segment's worth of entries (docs/guide/production.md, "Disk space").
+/// for each segment's worth of entries (docs/guide/space.md, "Disk space").
 uint64_t MaxLogBytes(size_t keep_segments = 0);
 
 /// How much the WAL in `directory` may grow until it reaches MaxLogBytes. Unreadable files count as empty.

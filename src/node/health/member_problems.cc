@@ -39,9 +39,12 @@ std::string CheckCommand(const Profile& member) {
 
 /// Whether the leader compacts, defragments and disarms the alarm by itself once keys are deleted.
 bool LeaderFreesSpace(const ClusterHealth& health) {
+  const MemberHealth* const leader = health.leader();
+  const bool overrides_retention =
+      leader != nullptr && leader->report && leader->report->space.overrides_retention;
   return !health.is_paused() && FindMemberWithoutSettings(health) == nullptr &&
          SettingInForce(health, settings::kAutoMaintenance).value_or(0) != 0 &&
-         SettingInForce(health, settings::kRetention) == 0;
+         (SettingInForce(health, settings::kRetention) == 0 || overrides_retention);
 }
 
 class MemberProblems {
@@ -221,13 +224,22 @@ class MemberProblems {
 
   void Database(const Report& report) {
     const MemberHealth* const leader = health_.leader();
-    const bool is_compacted = leader != nullptr && leader->report && leader->report->reclaims_space;
+    const bool is_compacted = leader != nullptr && leader->report && leader->report->space.is_reclaimed;
     const int64_t in_use = report.database_bytes_in_use;
     if (!is_compacted && report.quota_bytes > 0 &&
         static_cast<double>(in_use) > kFullShare * static_cast<double>(report.quota_bytes)) {
       Add(Code::kDatabaseFull, Severity::kWarning,
           fmt::format("{} uses {} of its quota of {}", name_, Size(in_use), Size(report.quota_bytes)),
           RemedyForFullDatabase(health_), CommandsForFullDatabase(health_));
+    }
+    if (report.space.uncompressed_live_bytes > 0) {
+      Add(Code::kLiveDataLarge, Severity::kWarning,
+          fmt::format(
+              "the live data takes {} uncompressed, which exceeds the quota of {}: a Kubernetes API server "
+              "needs memory for that size, and etcd would refuse writes",
+              Size(report.space.uncompressed_live_bytes), Size(report.quota_bytes)),
+          "Delete the keys that you do not need, and limit their prefix with `kvorumctl quota set`.\n"
+          "If the size is intended, raise the quota with `kvorumctl settings set quota-backend-bytes SIZE`.");
     }
     if (report.database_bytes > kFragmentedBytes && in_use > 0 && in_use < report.database_bytes / 2 &&
         !MaintainsSpace(health_, member_)) {

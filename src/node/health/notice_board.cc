@@ -34,9 +34,9 @@ void NoticeBoard::SetVitals(Vitals vitals) {
   vitals_ = std::move(vitals);
 }
 
-void NoticeBoard::SetReclaimsSpace(bool reclaims_space) {
+void NoticeBoard::SetSpace(const SpaceReport& space) {
   const absl::MutexLock lock(&mutex_);
-  reclaims_space_ = reclaims_space;
+  space_ = space;
 }
 
 void NoticeBoard::SetLastSnapshot(const LastSnapshot& snapshot) {
@@ -66,7 +66,7 @@ void NoticeBoard::AddTo(ClusterHealth::Local& local) const {
   local.report.vitals = vitals_;
   local.report.last_snapshot = last_snapshot_;
   local.report.etcd_detail = etcd_detail_;
-  local.report.reclaims_space = local.leading_for && reclaims_space_;
+  local.report.space = local.leading_for ? space_ : SpaceReport();
   local.has_been_ready = has_been_ready_;
 }
 

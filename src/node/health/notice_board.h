@@ -23,7 +23,7 @@ class NoticeBoard {
   void SetAncestors(std::vector<uint64_t> ancestors);
   void SetDisks(const Disks& disks);
   void SetVitals(Vitals vitals);
-  void SetReclaimsSpace(bool reclaims_space);
+  void SetSpace(const SpaceReport& space);
   void SetLastSnapshot(const LastSnapshot& snapshot);
   void SetEtcdDetail(std::string detail);
   /// See ClusterHealth::Local::has_been_ready.
@@ -41,7 +41,7 @@ class NoticeBoard {
   std::optional<Vitals> vitals_ ABSL_GUARDED_BY(mutex_);
   std::optional<LastSnapshot> last_snapshot_ ABSL_GUARDED_BY(mutex_);
   std::string etcd_detail_ ABSL_GUARDED_BY(mutex_);
-  bool reclaims_space_ ABSL_GUARDED_BY(mutex_) = false;
+  SpaceReport space_ ABSL_GUARDED_BY(mutex_);
   bool has_been_ready_ ABSL_GUARDED_BY(mutex_) = false;
 };
 

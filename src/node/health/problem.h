@@ -43,6 +43,7 @@ enum class Finder : uint8_t { kMembers, kDoctor };
   X(kImportKept, "import-kept", kMembers)                 \
   X(kDatabaseFull, "database-full", kMembers)             \
   X(kDatabaseFragmented, "database-fragmented", kMembers) \
+  X(kLiveDataLarge, "live-data-large", kMembers)          \
   X(kDiskFull, "disk-full", kMembers)                     \
   X(kDiskSlow, "disk-slow", kMembers)                     \
   X(kOpenFiles, "open-files", kMembers)                   \

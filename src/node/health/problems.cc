@@ -245,9 +245,9 @@ class ClusterProblems {
     if (percent >= settings::kNearlyFullPercent) {
       Add(Code::kPrefixFull, Severity::kWarning,
           fmt::format("a prefix uses {:.0f}% of its quota{}", percent,
-                      percent >= 100
-                          ? ", so new keys are refused there unless a more specific rule covers them"
-                          : ""),
+                      percent >= 100 ? ", so new keys and larger values are refused there unless a more "
+                                       "specific rule covers them"
+                                     : ""),
           "`kvorumctl quota list` names the prefix. Delete keys there, or raise the limit with `kvorumctl "
           "quota set`.");
     }

@@ -63,7 +63,7 @@ TEST(Problems, AHealthyBusyClusterHasNone) {
     member.report->database_bytes = kQuotaBytes;
     member.report->database_bytes_in_use = member.id == MemberId(2) ? kQuotaBytes / 10 : kQuotaBytes;
   }
-  health.members[0].report->reclaims_space = true;
+  health.members[0].report->space.is_reclaimed = true;
   EXPECT_THAT(Listed(health), IsEmpty());
 }
 
@@ -202,6 +202,9 @@ std::vector<Row> RowsOfMember() {
        [](auto&, auto& m2) { m2.integrity.etcd = EtcdCheck::kOutvoted; },
        {"critical low-tolerance 0", "critical differs-from-etcd 2"}},
       {"VVV", [](auto&, auto& m2) { m2.profile.is_shadow = true; }, {"critical shadow-promoted 2"}},
+      {"VVV",
+       [](auto&, auto& m2) { m2.space.uncompressed_live_bytes = 2 * kQuotaBytes; },
+       {"warning live-data-large 2"}},
       {"VVV", [](auto&, auto& m2) { m2.vitals->keeps_dictionaries = true; }, {"warning dictionaries-kept 2"}},
       {"VVV",
        [](auto& all, auto& m2) {

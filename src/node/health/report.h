@@ -155,6 +155,14 @@ struct LastSnapshot {
   }
 };
 
+/// What the leader knows about the use of the quota.
+struct SpaceReport {
+  bool is_reclaimed = false;            ///< compactions can keep the database within the quota
+  bool is_short = false;                ///< the leader warns, or has compacted ahead of Kubernetes
+  bool overrides_retention = false;     ///< the leader compacts for space despite a retention
+  int64_t uncompressed_live_bytes = 0;  ///< 0 unless the database is compressed, and this exceeds the quota
+};
+
 /// What a member reports about its own state.
 struct Report {
   MemberId leader;  ///< 0 if the member knows no leader
@@ -193,7 +201,7 @@ struct Report {
   settings::Settings settings{};
   WallTime clock{};  ///< when the report was made, to the second; 0 from releases up to 0.3
   std::optional<Vitals> vitals{};
-  bool reclaims_space = false;   ///< only from the leader: compactions can keep the database within the quota
+  SpaceReport space{};           ///< only from the leader
   RevisionAges revision_ages{};  ///< only with a retention by age
   std::optional<LastSnapshot> last_snapshot{};
   std::string etcd_detail{};  ///< for people: the difference from etcd, or why evidence is missing
@@ -201,7 +209,7 @@ struct Report {
   bool IsOfHistory(const identity::HistoryId& id) const { return !history || identity::Match(*history, id); }
   /// The space for a second database, whose file can be twice the size of the bytes in use.
   int64_t database_copy_bytes() const { return 2 * database_bytes_in_use; }
-  /// The free space that the data directory needs (docs/guide/production.md, "Disk space").
+  /// The free space that the data directory needs (docs/guide/space.md, "Disk space").
   int64_t needed_disk_bytes() const {
     return database_copy_bytes() + (disks.wal_free_bytes ? 0 : disks.wal_growth_bytes);
   }

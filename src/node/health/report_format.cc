@@ -314,7 +314,10 @@ kvorumpb::MemberReport EncodeReport(const MemberHealth& member) {
   encoded.set_settings(settings::Encode(report.settings));
   if (report.vitals) Encode(*report.vitals, *encoded.mutable_vitals());
   encoded.set_clock_unix_seconds(UnixSeconds(report.clock));
-  encoded.set_makes_room(report.reclaims_space);
+  encoded.set_makes_room(report.space.is_reclaimed);
+  encoded.set_is_short_of_space(report.space.is_short);
+  encoded.set_overrides_retention(report.space.overrides_retention);
+  encoded.set_uncompressed_live_bytes(report.space.uncompressed_live_bytes);
   for (const RevisionAge& age : report.revision_ages) {
     kvorumpb::RevisionAge& added = *encoded.add_revision_ages();
     added.set_revision(age.revision);
@@ -383,7 +386,10 @@ Report DecodeReport(const kvorumpb::MemberReport& encoded) {
           .settings = settings::Decode(encoded.settings()).value_or(settings::Settings()),
           .clock = TimeOf(encoded.clock_unix_seconds()),
           .vitals = encoded.has_vitals() ? std::optional(Decode(encoded.vitals())) : std::nullopt,
-          .reclaims_space = encoded.makes_room(),
+          .space = {.is_reclaimed = encoded.makes_room(),
+                    .is_short = encoded.is_short_of_space(),
+                    .overrides_retention = encoded.overrides_retention(),
+                    .uncompressed_live_bytes = encoded.uncompressed_live_bytes()},
           .revision_ages = std::move(revision_ages),
           .last_snapshot =
               encoded.has_last_snapshot() ? std::optional(Decode(encoded.last_snapshot())) : std::nullopt,

@@ -26,6 +26,7 @@ kvorum_library(member
     quota_monitor.cc
     renewal_forwarder.cc
     snapshot_installer.cc
+    space_survey.cc
     stall_monitor.cc
     unapplied_changes.cc
     v2_expirer.cc

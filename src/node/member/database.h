@@ -7,6 +7,7 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
 #include "node/member/ports.h"
+#include "node/member/space_use.h"
 #include "store/backend/backend.h"
 #include "store/mvcc/store.h"
 
@@ -30,12 +31,13 @@ class Database {
   /// Calls `done` when a scheduled compaction has removed everything up to `revision`, durably.
   virtual void WaitCompacted(int64_t revision, absl::AnyInvocable<void(absl::Status)> done) = 0;
   virtual int64_t compact_revision() const = 0;
-  /// Estimates the size of the live data. Visits every key, in small batches.
-  virtual void MeasureLiveData(absl::AnyInvocable<void(absl::StatusOr<int64_t> bytes)> done) = 0;
-  /// Finds the revision, from `first` to `last`, at which the records since `first` reach `bytes` in the
-  /// database. The result is `last` if they take less, or after an error.
-  virtual void FindRevisionAfter(int64_t bytes, int64_t first, int64_t last,
-                                 absl::AnyInvocable<void(int64_t revision)> done) = 0;
+  /// Visits every live record in small batches, and the older ones too if `visits_history`.
+  virtual void MeasureSpace(bool visits_history, absl::AnyInvocable<void(absl::StatusOr<SpaceUse>)> done) = 0;
+  /// A counter that never falls. The uncompressed live data has never grown by more than this counter.
+  virtual int64_t growth_bytes() const = 0;
+  virtual bool has_compressed_records() const = 0;
+  /// See apply::Quota::NeedsDefragmentation.
+  virtual bool NeedsDefragmentation() const = 0;
   /// Whether kube-apiserver compacts this cluster.
   virtual bool IsCompactedByKubernetes() const = 0;
   /// The quota that this member enforces, in bytes; negative: none. Initially MemberOptions::quota_bytes.

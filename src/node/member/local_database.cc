@@ -3,7 +3,6 @@
 #include "base/crc32c.h"
 #include "base/status.h"
 #include "node/member/errors.h"
-#include "store/mvcc/record_format.h"
 
 namespace kvorum::member {
 namespace {
@@ -54,42 +53,13 @@ void LocalDatabase::Defragment(absl::AnyInvocable<void(absl::Status)> done) {
   });
 }
 
-void LocalDatabase::MeasureFrom(std::string key, int64_t bytes, Measured done) {
-  constexpr int64_t kKeysPerStep = 256;
-  background_executor_.Post([this, key = std::move(key), bytes, done = std::move(done)]() mutable {
+void LocalDatabase::ContinueSurvey(SpaceSurvey survey, Measured done) {
+  background_executor_.Post([this, survey = std::move(survey), done = std::move(done)]() mutable {
     if (stopped_.load()) return done(StoppedError());
-    absl::StatusOr<mvcc::RangeResult> found = store_.Range({.range = {key, std::string_view("\0", 1)},
-                                                            .limit = kKeysPerStep,
-                                                            .skip_count = true,
-                                                            .check_later = true});
-    if (!found.ok()) return done(found.status());
-    if (found->records.empty()) return done(bytes);
-    for (const std::string_view record : found->records) bytes += backend::RoomFor(std::ssize(record));
-    MeasureFrom(std::move(found->next_key), bytes, std::move(done));
-  });
-}
-
-void LocalDatabase::FindRevisionAfter(int64_t bytes, int64_t first, int64_t last,
-                                      absl::AnyInvocable<void(int64_t)> done) {
-  constexpr int64_t kBytesPerStep = 4 << 20;
-  background_executor_.Post([this, bytes, first, last, done = std::move(done)]() mutable {
-    int64_t read = 0;
-    int64_t reached = first;
-    std::optional<int64_t> next;
-    const auto visit = [&](std::string_view key, std::string_view value) {
-      const std::optional<mvcc::ParsedRevision> parsed = mvcc::ParseRevisionKey(key);
-      if (!parsed || parsed->revision.main > last) return false;
-      if (parsed->revision.main > reached && read >= kBytesPerStep) next = parsed->revision.main;
-      if (next) return false;
-      reached = parsed->revision.main;
-      read += backend::RoomFor(std::ssize(value));
-      return read < bytes;
-    };
-    if (stopped_.load() ||
-        !backend_.NewReadView()->ScanStored(Bucket::kKey, mvcc::RevisionKey({first, 0}).view(), visit).ok())
-      return done(last);
-    if (next) return FindRevisionAfter(bytes - read, *next, last, std::move(done));
-    done(read >= bytes ? reached : last);
+    absl::StatusOr<std::optional<SpaceUse>> use = survey.Step();
+    if (!use.ok()) return done(use.status());
+    if (*use) return done(**std::move(use));
+    ContinueSurvey(std::move(survey), std::move(done));
   });
 }
 

@@ -8,13 +8,14 @@
 #include "node/member/compactor.h"
 #include "node/member/database.h"
 #include "node/member/metrics.h"
+#include "node/member/space_survey.h"
 
 namespace kvorum::member {
 
 /// Implements Database by posting each request to the appropriate thread.
 class LocalDatabase final : public Database {
  public:
-  using Measured = absl::AnyInvocable<void(absl::StatusOr<int64_t>)>;
+  using Measured = absl::AnyInvocable<void(absl::StatusOr<SpaceUse>)>;
 
   /// Borrows everything.
   LocalDatabase(apply::State* state, ApplyLoop* apply_loop, Compactor* compactor, Metrics* metrics,
@@ -37,9 +38,12 @@ class LocalDatabase final : public Database {
   void Defragment(absl::AnyInvocable<void(absl::Status)> done) override;
   bool is_defragmenting() const { return defragmentations_.load() > 0; }
   int64_t compact_revision() const override { return store_.compact_revision(); }
-  void MeasureLiveData(Measured done) override { MeasureFrom(std::string(1, '\0'), 0, std::move(done)); }
-  void FindRevisionAfter(int64_t bytes, int64_t first, int64_t last,
-                         absl::AnyInvocable<void(int64_t)> done) override;
+  void MeasureSpace(bool visits_history, Measured done) override {
+    ContinueSurvey(SpaceSurvey(&store_, &backend_, visits_history), std::move(done));
+  }
+  int64_t growth_bytes() const override { return store_.growth().bytes; }
+  bool has_compressed_records() const override { return backend_.compression().has_compressed_records(); }
+  bool NeedsDefragmentation() const override { return quota_.NeedsDefragmentation(); }
   bool IsCompactedByKubernetes() const override {
     return store_.CountKeys({.key = "compact_rev_key", .end = ""}) > 0;
   }
@@ -61,7 +65,7 @@ class LocalDatabase final : public Database {
   void CopyState(absl::AnyInvocable<void(StateCopy)> done) override { apply_loop_.Copy(std::move(done)); }
 
  private:
-  void MeasureFrom(std::string key, int64_t bytes, Measured done);
+  void ContinueSurvey(SpaceSurvey survey, Measured done);
 
   mvcc::Store& store_;
   apply::RevisionTimes& times_;

@@ -251,7 +251,8 @@ void MemberImpl::Start(absl::AnyInvocable<void()> ready) {
   KVORUM_LOG(*ports_.logger, kInfo, "starting etcd server", LogField::Id("local-member-id", id().value()),
              {"local-server-version", kApiVersion}, LogField::Id("cluster-id", cluster_id().value()),
              {"cluster-version", version.empty() ? "to_be_decided" : version.substr(0, version.rfind('.'))});
-  FollowQuotas();
+  // Only the apply thread may change how the store tracks sizes.
+  ports_.apply_executor->Post([this] { FollowQuotas(); });
   apply_loop_->Start();
   health_.Start();
   stalls_.Start();
@@ -379,7 +380,8 @@ void MemberImpl::RaiseNoSpace() {
   // A member that is catching up may not know the cluster's quota yet.
   if (!ready_.load() || !profile().affects_cluster()) return state_.quota().RaiseEnded();
   KVORUM_LOG(*ports_.logger, kWarn, "database space exceeded", {"quota-bytes", state_.quota().limit_bytes()},
-             {"database-bytes", ports_.backend->sizes().total_bytes});
+             {"database-bytes", ports_.backend->sizes().in_use_bytes},
+             {"file-bytes", ports_.backend->sizes().file_bytes});
   std::string request;
   wire::AppendUint(request, 1, 1);  // ACTIVATE
   wire::AppendUint(request, 2, id().value());

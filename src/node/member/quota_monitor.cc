@@ -14,7 +14,7 @@ constexpr std::chrono::seconds kPauseBetweenSurveys(1);
 
 }  // namespace
 
-QuotaMonitor::QuotaMonitor(const quotas::Enforcer* quotas, Executor* executor, metrics::Registry* metrics,
+QuotaMonitor::QuotaMonitor(quotas::Enforcer* quotas, Executor* executor, metrics::Registry* metrics,
                            Logger* logger)
     : quotas_(*quotas),
       executor_(*executor),
@@ -60,11 +60,15 @@ void QuotaMonitor::StepAfter(std::chrono::nanoseconds delay) {
 void QuotaMonitor::Publish(const std::vector<quotas::RuleUsage>& rules) {
   double fullest = 0;
   std::vector<std::string> nearly_full;
+  std::vector<quotas::PrefixUsage> prefixes;
   for (const quotas::RuleUsage& found : rules) {
     if (found.fullest.empty()) continue;
     const quotas::PrefixUsage& first = found.fullest.front();
     fullest = std::max(fullest, first.share);
     if (found.nearly_full == 0) continue;
+    for (const quotas::PrefixUsage& prefix : found.fullest) {
+      if (settings::PercentOf(prefix.share) >= settings::kNearlyFullPercent) prefixes.push_back(prefix);
+    }
     nearly_full.push_back(found.rule.pattern);
     if (std::ranges::count(nearly_full_rules_, found.rule.pattern) > 0) continue;
     KVORUM_LOG(logger_, kWarn, "a prefix is near its quota", {"prefix", first.prefix},
@@ -72,6 +76,7 @@ void QuotaMonitor::Publish(const std::vector<quotas::RuleUsage>& rules) {
                {"keys", first.usage.keys}, {"bytes", first.usage.bytes});
   }
   nearly_full_rules_ = std::move(nearly_full);
+  quotas_.SetNearlyFull(std::move(prefixes));
   fullest_percent_.Set(settings::PercentOf(fullest));
 }
 

@@ -18,8 +18,7 @@ namespace kvorum::member {
 class QuotaMonitor {
  public:
   /// Borrows everything. `executor` may wait for the disk, and must stop before the monitor is destroyed.
-  QuotaMonitor(const quotas::Enforcer* quotas, Executor* executor, metrics::Registry* metrics,
-               Logger* logger);
+  QuotaMonitor(quotas::Enforcer* quotas, Executor* executor, metrics::Registry* metrics, Logger* logger);
 
   /// Begins a new survey soon, because the rules have changed.
   void Restart();
@@ -30,7 +29,7 @@ class QuotaMonitor {
   void StepAfter(std::chrono::nanoseconds delay);
   void Publish(const std::vector<quotas::RuleUsage>& rules);
 
-  const quotas::Enforcer& quotas_;
+  quotas::Enforcer& quotas_;
   Executor& executor_;
   Logger& logger_;
   metrics::Gauge& rules_;

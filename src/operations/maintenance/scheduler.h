@@ -19,12 +19,14 @@ enum class Lane : uint8_t {
   kMembers,
   kStalledLeader,  ///< has its own lane, because other tasks do not finish on a stalled leader
   kMeasuring,
+  kUncompressedSize,
   kCompacting,
   kDefragmenting,
   kDisarming,
   // On every member.
   kScrub,
   kEtcdQuota,
+  kFileLimit,
   kHashes,
   kFileNames,
   kRepair,

@@ -18,6 +18,8 @@ constexpr std::chrono::seconds kRecordInterval(5);
 constexpr std::chrono::hours kDefragmentationTimeout(1);
 /// A task that is not urgent runs for at most a tenth of the time.
 constexpr int kPauseFactor = 9;
+/// The same for a hundredth of the time.
+constexpr int kRarePauseFactor = 99;
 
 int64_t PercentOf(int64_t part, int64_t whole) { return part / std::max<int64_t>(whole / 100, 1); }
 
@@ -37,8 +39,9 @@ void SpaceKeeper::FollowSettings(const health::ClusterHealth& health) {
   const std::optional<int64_t> maintains = health::SettingInForce(health, settings::kAutoMaintenance);
   const std::optional<int64_t> retention = health::SettingInForce(health, settings::kRetention);
   // While a setting is unknown, nothing is compacted, and nothing is refused for lack of a compaction.
+  // A retention promises no history under Kubernetes, whose API server compacts anyway.
   const bool is_ruled_out = maintains.value_or(member_.options().profile.maintains_space ? 1 : 0) == 0 ||
-                            retention.value_or(0) != 0;
+                            (retention.value_or(0) != 0 && !database.IsCompactedByKubernetes());
   const std::optional<health::QuotaBesideEtcd> beside = health::DecideQuotaBesideEtcd(health);
   database.LeaveQuotaToEtcd(beside && !beside->is_enforced);
   space_.quota = beside ? beside->bytes : quota.value_or(database.quota_bytes());
@@ -66,49 +69,89 @@ void SpaceKeeper::FollowEtcd(const health::ClusterHealth& health) {
                                   [end = std::move(end)](const apply::Result&) mutable { end(); });
 }
 
+void SpaceKeeper::LimitFile(const health::ClusterHealth& health) {
+  if (health.is_paused() || health.local.report.is_starting || health.local.report.is_defragmenting ||
+      !IsFree(Lane::kFileLimit) || !member_.database().NeedsDefragmentation())
+    return;
+  KVORUM_LOG(*ports_.logger, kInfo, "defragmenting, because the database file is approaching its limit",
+             {"file-bytes", member_.database().sizes().file_bytes});
+  const auto outcome = std::make_shared<absl::Status>();  // shared by the steps of the task
+  auto end = Begin(Lane::kFileLimit, "", 1, [this, outcome] {
+    if (!outcome->ok()) ports_.scheduler->Pause(Lane::kFileLimit, kPauseAfterFailure);
+  });
+  member_.database().Defragment([outcome, end = std::move(end)](absl::Status status) mutable {
+    *outcome = std::move(status);
+    end();
+  });
+}
+
+void SpaceKeeper::WatchUncompressedSize() {
+  const member::Database& database = member_.database();
+  const int64_t growth = database.growth_bytes() - measured_.growth_bytes;
+  const bool has_changed = growth > 0 || member_.current_revision() != measured_.revision;
+  if (!has_changed || measured_.uncompressed_live_bytes + growth <= space_.quota ||
+      !IsFree(Lane::kUncompressedSize))
+    return;
+  Measure(/*visits_history=*/false, [end = Begin(Lane::kUncompressedSize, "", kRarePauseFactor, nullptr)](
+                                        const member::SpaceUse*) mutable { end(); });
+}
+
 void SpaceKeeper::Tick(const health::ClusterHealth& health) {
   FollowSettings(health);
   FollowEtcd(health);
+  LimitFile(health);
+  const bool leads = health.local.leading_for && space_.quota > 0;
+  health::SpaceReport report;
+  if (leads && member_.database().has_compressed_records()) {
+    WatchUncompressedSize();
+    if (measured_.uncompressed_live_bytes > space_.quota)
+      report.uncompressed_live_bytes = measured_.uncompressed_live_bytes;
+  }
+  // The next term must not begin with an old result.
+  if (!leads) measured_ = {};
   const health::MemberHealth* const self = health.Find(health.local.id);
-  if (health.local.leading_for && space_.quota > 0 &&
-      (space_.may_compact || (self != nullptr && health::MaintainsSpace(health, *self)))) {
-    Lead(health);
+  if (leads && (space_.may_compact || (self != nullptr && health::MaintainsSpace(health, *self)))) {
+    report.is_short = Lead(health);
   } else {
     space_ = {.may_compact = false};
     member_.notices().SetActivity(health::NoticeBoard::Topic::kSpace, "");
   }
-  member_.notices().SetReclaimsSpace(space_.may_compact && !space_.is_paused && !space_.held &&
-                                     !space_.IsLiveDataLarge());
+  report.is_reclaimed = space_.may_compact && !space_.is_paused && !space_.held && !space_.IsLiveDataLarge();
+  report.overrides_retention = space_.may_compact && space_.is_kubernetes;
+  member_.notices().SetSpace(report);
   if (live_bytes_ != nullptr) live_bytes_->Set(space_.live.value_or(0));
 }
 
-void SpaceKeeper::Lead(const health::ClusterHealth& health) {
+void SpaceKeeper::ReadSpace() {
   space_.held = member_.database().held_revision();
-  space_.in_use = health.local.report.database_bytes_in_use;
-  space_.in_use_after = std::min(space_.in_use_after, space_.in_use);
+  space_.in_use = member_.database().sizes().in_use_bytes;
   space_.revision = member_.current_revision();
   space_.compacted = member_.database().compact_revision();
+}
+
+bool SpaceKeeper::Lead(const health::ClusterHealth& health) {
+  ReadSpace();
   space_.is_kubernetes = member_.database().IsCompactedByKubernetes();
   space_.has_alarm = std::ranges::count(health.alarms, "NOSPACE", &health::Alarm::name) > 0;
-  std::erase_if(defragmented_, [&health](const auto& entry) { return health.Find(entry.first) == nullptr; });
-  // A defragmentation that compresses shrinks live data, too.
-  const bool has_shrunk =
-      space_.in_use != measured_in_use_ && PercentOf(space_.in_use, space_.live.value_or(0)) < 90;
+  std::erase_if(next_defragmentations_,
+                [&health](const auto& entry) { return health.Find(entry.first) == nullptr; });
+  // A commit or a defragmentation that compresses shrinks live data, too.
+  const bool has_shrunk = space_.in_use < measured_.in_use && space_.in_use < space_.live;
   if (!space_.NeedsMeasuring()) {
     space_.live.reset();
-  } else if (IsFree(Lane::kMeasuring) && (!space_.live || measured_at_ != space_.revision || has_shrunk)) {
-    Measure();
+  } else if (IsFree(Lane::kMeasuring) &&
+             (!space_.live || measured_.revision != space_.revision || has_shrunk)) {
+    Measure(/*visits_history=*/false, [end = Begin(Lane::kMeasuring, "", kPauseFactor, nullptr)](
+                                          const member::SpaceUse*) mutable { end(); });
   }
   // A call to a machine that has lost power would block the lane until kDefragmentationTimeout expires.
   if (const health::MemberHealth* member = health.Find(defragmenting_);
       member == nullptr || !(member->answers || member->is_healthy()))
     EndDefragmentation(absl::UnavailableError("the member is unreachable"));
   if (!health.is_paused()) {
-    if (const std::optional<int64_t> revision = DecideCompaction(space_);
-        revision && IsFree(Lane::kCompacting))
-      CompactJustEnough(*revision);
+    if (MayNeedCompaction(space_) && IsFree(Lane::kCompacting)) MeasureAndCompact();
     const health::MemberHealth* const bloated =
-        DecideDefragmentation(health, space_, defragmented_, ports_.executor->clock().Now());
+        DecideDefragmentation(health, next_defragmentations_, ports_.executor->clock().Now());
     if (bloated != nullptr && IsFree(Lane::kDefragmenting)) Defragment(*bloated);
     if (const std::optional<health::Alarm> alarm = DecideNoSpaceDisarm(health, space_);
         alarm && IsFree(Lane::kDisarming)) {
@@ -131,11 +174,13 @@ void SpaceKeeper::Lead(const health::ClusterHealth& health) {
     next_warning_ = now + kWarningInterval;
     KVORUM_LOG(*ports_.logger, kWarn, "the database is filling up", {"reason", activity});
   }
+  const bool is_short = !activity.empty();
   for (const auto& [lane, text] : activities_) {
     if (!text.empty()) activity = text;
   }
   if (space_.has_alarm) activity.insert(0, activity.empty() ? "writes are refused" : "writes are refused; ");
   member_.notices().SetActivity(health::NoticeBoard::Topic::kSpace, std::move(activity));
+  return is_short;
 }
 
 std::string SpaceKeeper::Warning(const health::ClusterHealth& health) const {
@@ -178,45 +223,41 @@ Actions::Done SpaceKeeper::Begin(Lane lane, std::string activity, int pause_fact
   return [this, end = std::move(end)]() mutable { ports_.executor->Post(std::move(end)); };
 }
 
-void SpaceKeeper::Measure() {
-  const auto live = std::make_shared<absl::StatusOr<int64_t>>();
-  measured_in_use_ = space_.in_use;
-  auto end = Begin(Lane::kMeasuring, "", kPauseFactor, [this, live, revision = space_.revision] {
-    if (!live->ok()) return;
-    space_.live = **live;
-    measured_at_ = revision;
-  });
-  member_.database().MeasureLiveData([live, end = std::move(end)](absl::StatusOr<int64_t> bytes) mutable {
-    *live = std::move(bytes);
-    end();
-  });
-}
-
-void SpaceKeeper::CompactJustEnough(int64_t estimate) {
-  const auto target = std::make_shared<int64_t>(estimate);  // shared by the steps of the task
-  auto end = Begin(Lane::kCompacting, "", 0, [this, target, before = space_] {
-    space_.in_use_after =
-        LeftByCompaction(before, member_.database().sizes().in_use_bytes, member_.current_revision());
-    space_.took_all = *target == before.revision;
-    space_.compacted_by_leader = *target;
-  });
-  // The oldest records may be live and free nothing, and a second attempt needs room.
-  if (!space_.is_kubernetes || space_.has_alarm || space_.in_use >= space_.quota || space_.IsLiveDataLarge())
-    return Compact(estimate, std::move(end));
-  member_.database().FindRevisionAfter(
-      ExcessHistory(space_), std::max<int64_t>(space_.compacted, 1) + 1, estimate,
-      [this, target, end = std::move(end)](int64_t found) mutable {
-        ports_.executor->Post([this, target, found, end = std::move(end)]() mutable {
-          *target = found;
-          space_.may_compact ? Compact(found, std::move(end)) : end();
+void SpaceKeeper::Measure(bool visits_history, absl::AnyInvocable<void(const member::SpaceUse*)> then) {
+  member::Database& database = member_.database();
+  const Measurement begun{.revision = member_.current_revision(),
+                          .in_use = database.sizes().in_use_bytes,
+                          .growth_bytes = database.growth_bytes()};
+  database.MeasureSpace(
+      visits_history, [this, begun, then = std::move(then)](absl::StatusOr<member::SpaceUse> use) mutable {
+        ports_.executor->Post([this, begun, use = std::move(use), then = std::move(then)]() mutable {
+          if (!use.ok()) return then(nullptr);
+          measured_ = begun;
+          measured_.uncompressed_live_bytes = use->uncompressed_live_bytes;
+          space_.live = use->live_bytes;
+          then(&*use);
         });
       });
+}
+
+void SpaceKeeper::MeasureAndCompact() {
+  Measure(/*visits_history=*/true, [this, began = ports_.executor->clock().Now(),
+                                    end = Begin(Lane::kCompacting, "", 0, nullptr)](
+                                       const member::SpaceUse* use) mutable {
+    ReadSpace();
+    const bool may_act = use != nullptr && !space_.is_paused && member_.status().is_leader;
+    if (const std::optional<int64_t> revision = may_act ? DecideCompaction(space_, *use) : std::nullopt)
+      return Compact(*revision, std::move(end));
+    ports_.scheduler->Pause(Lane::kCompacting, ports_.executor->clock().Now() - began);
+    end();
+  });
 }
 
 void SpaceKeeper::Compact(int64_t revision, Actions::Done end) {
   Announce(Lane::kCompacting, fmt::format("compacting {}to revision {}: {}% of the quota is in use",
                                           space_.is_kubernetes ? "ahead of Kubernetes, " : "", revision,
                                           PercentOf(space_.in_use, space_.quota)));
+  space_.compacted_by_leader = revision;
   if (ports_.on_compact) ports_.on_compact(revision);
   ports_.actions->Compact(revision,
                           [this, revision, end = std::move(end)](const absl::Status& status) mutable {
@@ -257,9 +298,7 @@ void SpaceKeeper::EndDefragmentation(const absl::Status& outcome) {
                LogField::Id("member-id", defragmenting_.value()), {"error", std::string(outcome.message())});
     // An unreachable member gets no back-off, so it is defragmented as soon as it returns.
     if (member != nullptr && member->answers)
-      defragmented_[defragmenting_].not_before = ports_.executor->clock().Now() + kPauseAfterFailure;
-  } else if (member != nullptr && member->report) {
-    defragmented_[defragmenting_] = {.size = member->report->database_bytes};
+      next_defragmentations_[defragmenting_] = ports_.executor->clock().Now() + kPauseAfterFailure;
   }
   std::exchange(end_defragmentation_, nullptr)();
 }

@@ -46,10 +46,16 @@ class SpaceKeeper {
 
   /// Records a quota that was taken from etcd, or stops a member whose quota is too small.
   void FollowEtcd(const health::ClusterHealth& health);
-  void Lead(const health::ClusterHealth& health);
-  void Measure();
-  /// Compacts to `estimate`, or less far if the oldest revisions are large enough.
-  void CompactJustEnough(int64_t estimate);
+  /// Defragments this member's database before the file reaches its limit, even without auto-maintenance.
+  void LimitFile(const health::ClusterHealth& health);
+  /// Measures the live data if it may exceed the quota when uncompressed.
+  void WatchUncompressedSize();
+  /// Returns whether space is short.
+  bool Lead(const health::ClusterHealth& health);
+  void ReadSpace();
+  /// Calls `then` on the executor, with null after an error.
+  void Measure(bool visits_history, absl::AnyInvocable<void(const member::SpaceUse*)> then);
+  void MeasureAndCompact();
   void Compact(int64_t revision, Actions::Done end);
   void Defragment(const health::MemberHealth& member);
   /// Does nothing unless a defragmentation is running.
@@ -60,9 +66,15 @@ class SpaceKeeper {
   member::Member& member_;
   metrics::Gauge* live_bytes_ = nullptr;
   Space space_;
-  int64_t measured_at_ = 0;  // the revision at the last measurement
-  int64_t measured_in_use_ = 0;
-  std::map<MemberId, Defragmented> defragmented_;
+  /// The last measurement of the live data, and the database at the start of that measurement.
+  struct Measurement {
+    int64_t revision = 0;
+    int64_t in_use = 0;
+    int64_t growth_bytes = 0;
+    int64_t uncompressed_live_bytes = 0;
+  };
+  Measurement measured_;
+  std::map<MemberId, MonotonicTime> next_defragmentations_;
   // The sequence number, member and pending completion callback of the latest defragmentation.
   uint64_t defragmentations_ = 0;
   MemberId defragmenting_;

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "base/check.h"
 #include "base/planted_bug.h"
 #include "node/health/cluster_settings.h"
 #include "store/apply/quota.h"
@@ -17,12 +16,11 @@ struct CompactionLimits {
   int start;         ///< compact once this much is in use
   int goal;          ///< the use that a compaction aims for
   int rest_divisor;  ///< history keeps at least the space that live data leaves, divided by this
-  int tolerance;     ///< compact again without new writes if this much more history remains than was meant to
 };
 /// Starts before the warning at 80%.
-constexpr CompactionLimits kUsualLimits{.start = 70, .goal = 55, .rest_divisor = 4, .tolerance = 25};
-/// Starts as late as is safe: from 90%, a member with a strict quota may refuse writes (apply::Quota::Fits).
-constexpr CompactionLimits kKubernetesLimits{.start = 85, .goal = 75, .rest_divisor = 2, .tolerance = 10};
+constexpr CompactionLimits kUsualLimits{.start = 70, .goal = 55, .rest_divisor = 4};
+/// Starts late, because the API server expects recent history.
+constexpr CompactionLimits kKubernetesLimits{.start = 85, .goal = 75, .rest_divisor = 2};
 
 /// Returns the member's report if the member has a quota, and either is maintained or lets its database grow
 /// while the leader compacts. Otherwise returns null.
@@ -34,49 +32,37 @@ const health::Report* ReportOf(const health::ClusterHealth& health, const health
              : nullptr;
 }
 
+/// The bytes of history that a compaction should free now; 0 if no compaction is due.
+int64_t ExcessHistory(const Space& space, int64_t live, int64_t history) {
+  const CompactionLimits& limits = space.is_kubernetes ? kKubernetesLimits : kUsualLimits;
+  if (!space.may_compact || space.revision <= std::max<int64_t>(space.compacted, 1) ||
+      (space.held && *space.held <= space.compacted) || live + history < Percent(space.quota, limits.start))
+    return 0;
+  // No compaction would make the data fit, and the quota may be a mistake.
+  if (live > space.quota || IsPlanted(PlantedBug::kHistoryKept)) return 0;
+  const int64_t kept =
+      std::max(Percent(space.quota, limits.goal) - live, (space.quota - live) / limits.rest_divisor);
+  const bool is_urgent = space.has_alarm || live + history >= space.quota;
+  const int64_t min_excess =
+      is_urgent ? 1 : std::clamp(kept / 2, Percent(space.quota, 1), Percent(space.quota, 5));
+  return history - kept >= min_excess ? history - kept : 0;
+}
+
 }  // namespace
 
-int64_t ExcessHistory(const Space& space) {
-  const CompactionLimits& limits = space.is_kubernetes ? kKubernetesLimits : kUsualLimits;
-  const int64_t live = space.live.value_or(0);
-  return space.in_use - live -
-         std::max({Percent(space.quota, limits.goal) - live, (space.quota - live) / limits.rest_divisor,
-                   int64_t{0}});
+bool MayNeedCompaction(const Space& space) {
+  return space.live && ExcessHistory(space, *space.live, space.in_use - *space.live) > 0;
 }
 
-std::optional<int64_t> DecideCompaction(const Space& space) {
-  const int64_t revisions = space.revision - std::max<int64_t>(space.compacted, 1);
-  const CompactionLimits& limits = space.is_kubernetes ? kKubernetesLimits : kUsualLimits;
-  if (!space.may_compact || !space.live || revisions <= 0 ||
-      space.in_use < Percent(space.quota, limits.start))
-    return std::nullopt;
-  // No compaction would make the data fit, and the quota may be a mistake.
-  if (*space.live > space.quota) return std::nullopt;
-  if (IsPlanted(PlantedBug::kHistoryKept)) return std::nullopt;
-  const int64_t history = space.in_use - *space.live;
-  const int64_t kept = history - ExcessHistory(space);
-  const bool is_over = space.in_use >= space.quota;
-  const bool has_grown = space.in_use >= space.in_use_after + Percent(space.quota, 5);
-  const bool fell_short =
-      !space.took_all && (is_over || history >= kept + Percent(space.quota, limits.tolerance));
-  if (history <= kept || !(has_grown || fell_short || space.has_alarm)) return std::nullopt;
-  // Assume that all revisions have the same size. If they do not, another compaction follows.
-  const double share =
-      std::max(1 - static_cast<double>(kept) / static_cast<double>(history), is_over ? 0.5 : 0.1);
-  const int64_t target = space.revision - static_cast<int64_t>((1 - share) * static_cast<double>(revisions));
-  KVORUM_CHECK(target > space.compacted && target <= space.revision, "compacting to {}", target);
-  if (!space.held || target <= *space.held) return target;
-  return *space.held > space.compacted ? space.held : std::nullopt;
+std::optional<int64_t> DecideCompaction(const Space& space, const member::SpaceUse& use) {
+  const int64_t excess = ExcessHistory(space, use.live_bytes, use.history_bytes);
+  if (excess == 0) return std::nullopt;
+  const int64_t target = std::min(use.RevisionThatFrees(excess), space.held.value_or(INT64_MAX));
+  return target > space.compacted ? std::optional(target) : std::nullopt;
 }
 
-int64_t LeftByCompaction(const Space& before, int64_t in_use, int64_t revision) {
-  const int64_t bytes_a_revision =
-      (before.in_use - before.live.value_or(0)) / std::max<int64_t>(before.revision - before.compacted, 1);
-  return std::clamp<int64_t>(in_use - (revision - before.revision) * bytes_a_revision, 0, before.in_use);
-}
-
-const health::MemberHealth* DecideDefragmentation(const health::ClusterHealth& health, const Space& space,
-                                                  const std::map<MemberId, Defragmented>& last,
+const health::MemberHealth* DecideDefragmentation(const health::ClusterHealth& health,
+                                                  const std::map<MemberId, MonotonicTime>& not_before,
                                                   MonotonicTime now) {
   const auto is_busy = [](const health::MemberHealth& member) {
     return member.report && member.report->is_defragmenting;
@@ -85,16 +71,13 @@ const health::MemberHealth* DecideDefragmentation(const health::ClusterHealth& h
   const health::MemberHealth* chosen = nullptr;
   for (const health::MemberHealth& member : health.members) {
     const health::Report* const report = ReportOf(health, &member);
-    const Defragmented before = last.contains(member.id) ? last.at(member.id) : Defragmented{};
-    if (report == nullptr || !member.is_healthy() || now < before.not_before) continue;
+    const bool must_wait = not_before.contains(member.id) && now < not_before.at(member.id);
+    if (report == nullptr || !member.is_healthy() || must_wait) continue;
     const int64_t quota = report->quota_bytes;
     const int64_t size = report->database_bytes;
     const int64_t free = size - report->database_bytes_in_use;
-    // Nearly empty pages count as in use, so only a defragmentation shows how much space they waste. Pinned
-    // history does fill its pages.
-    const bool has_grown = !space.held && size >= before.size + Percent(quota, 10);
     const bool is_due = (size >= Percent(quota, 80) && free >= Percent(quota, 15)) ||
-                        (size >= quota && has_grown) || (free >= size / 2 && free >= Percent(quota, 25));
+                        (free >= size / 2 && free >= Percent(quota, 25));
     if (is_due && (chosen == nullptr || size > chosen->report->database_bytes)) chosen = &member;
   }
   return chosen;

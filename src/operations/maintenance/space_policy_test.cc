@@ -1,7 +1,6 @@
 #include "operations/maintenance/space_policy.h"
 
 #include <deque>
-#include <numeric>
 
 #include "gtest/gtest.h"
 #include "node/health/testing/cluster_from_letters.h"
@@ -10,60 +9,61 @@
 namespace kvorum::maintenance {
 namespace {
 
+/// Each revision after the first frees one byte, and the quota is 1000 bytes.
+std::optional<int64_t> Decide(int64_t live, int64_t history, Space space = {}) {
+  member::SpaceUse use{.live_bytes = live, .history_bytes = history};
+  for (int64_t i = 1; i <= history; ++i) use.steps.push_back({.revision = 1 + i, .bytes = 1});
+  space.quota = 1000;
+  space.revision = 1 + history;
+  return DecideCompaction(space, use);
+}
+
 TEST(SpacePolicy, KeepsAsMuchHistoryAsFits) {
-  const auto decide = [](int64_t in_use, int64_t live, int64_t in_use_after = 0) {
-    return DecideCompaction(
-        {.quota = 1000, .in_use = in_use, .live = live, .revision = 1001, .in_use_after = in_use_after});
-  };
-  EXPECT_EQ(decide(690, 100), std::nullopt);
-  EXPECT_EQ(decide(700, 100), 251);
-  EXPECT_EQ(decide(840, 800), std::nullopt);
-  EXPECT_EQ(decide(900, 800), 501);
-  EXPECT_EQ(decide(900, 800, 880), std::nullopt);
-  EXPECT_EQ(decide(1100, 1000), 1001);
-  EXPECT_EQ(DecideCompaction({.quota = 1000, .in_use = 990, .live = 0, .revision = 9, .may_compact = false}),
-            std::nullopt);
+  EXPECT_EQ(Decide(100, 590), std::nullopt);
+  EXPECT_EQ(Decide(100, 600), 151);
+  EXPECT_EQ(Decide(800, 70), std::nullopt);
+  EXPECT_EQ(Decide(800, 100), 51);
+  EXPECT_EQ(Decide(1000, 100), 101);
+  EXPECT_EQ(Decide(0, 990, {.may_compact = false}), std::nullopt);
 }
 
 TEST(SpacePolicy, LeavesCompactionToKubernetesWhileThereIsRoom) {
-  const auto decide = [](int64_t in_use, int64_t live) {
-    return DecideCompaction(
-        {.quota = 1000, .in_use = in_use, .live = live, .revision = 1001, .is_kubernetes = true});
-  };
-  EXPECT_EQ(decide(840, 50), std::nullopt);
-  EXPECT_EQ(decide(850, 50), 126);
-  EXPECT_EQ(decide(890, 800), std::nullopt);
-  EXPECT_EQ(decide(1000, 800), 501);
+  EXPECT_EQ(Decide(50, 790, {.is_kubernetes = true}), std::nullopt);
+  EXPECT_EQ(Decide(50, 800, {.is_kubernetes = true}), 101);
+  EXPECT_EQ(Decide(800, 140, {.is_kubernetes = true}), std::nullopt);
+  EXPECT_EQ(Decide(800, 200, {.is_kubernetes = true}), 101);
 }
 
 /// A database with a constant amount of live data, and a leader that follows the policy.
 struct Model {
   void Write(int64_t history_bytes) {
-    history.push_back(history_bytes);
-    ++space.revision;
+    history.push_back({.revision = ++space.revision, .bytes = history_bytes});
     space.in_use += history_bytes;
   }
 
   void Compact(int64_t revision) {
-    const auto end = history.begin() + (revision - space.compacted);
-    space.in_use -= std::accumulate(history.begin(), end, int64_t{0});
-    history.erase(history.begin(), end);
+    for (; !history.empty() && history.front().revision <= revision; history.pop_front())
+      space.in_use -= history.front().bytes;
     space.compacted = revision;
-    space.in_use_after = std::min(space.in_use_after, space.in_use);
   }
 
-  void Lead() {
-    while (const std::optional<int64_t> revision = DecideCompaction(space)) {
-      RC_ASSERT(space.in_use >= space.quota / 100 * (space.is_kubernetes ? 85 : 70));
-      const Space before = space;
-      Compact(*revision);
-      space.in_use_after = LeftByCompaction(before, space.in_use, space.revision);
-      space.took_all = *revision == space.revision;
-    }
+  void Lead(int64_t live) {
+    if (!MayNeedCompaction(space)) return;
+    RC_ASSERT(space.in_use >= space.quota / 100 * (space.is_kubernetes ? 85 : 70));
+    const std::optional<int64_t> revision =
+        DecideCompaction(space, {.live_bytes = live,
+                                 .history_bytes = space.in_use - live,
+                                 .steps = {history.begin(), history.end()}});
+    RC_ASSERT(revision.has_value());
+    // Only the last revision of the compaction may cut into the history's share.
+    Compact(revision.value_or(0) - 1);
+    RC_ASSERT(space.in_use - live >= (space.quota - live) / (space.is_kubernetes ? 2 : 4));
+    Compact(revision.value_or(0));
+    RC_ASSERT(!MayNeedCompaction(space));
   }
 
   Space space;
-  std::deque<int64_t> history{};  // the bytes that compacting each further revision frees
+  std::deque<member::SpaceUse::Step> history{};
 };
 
 RC_GTEST_PROP(SpacePolicyProperty, HistoryNeverFillsTheQuota, (bool is_kubernetes)) {
@@ -79,7 +79,7 @@ RC_GTEST_PROP(SpacePolicyProperty, HistoryNeverFillsTheQuota, (bool is_kubernete
     const int64_t bytes = *rc::gen::element<int64_t>(1, 100, 5'000, 60'000, 400'000);
     for (int writes = *rc::gen::inRange(1, 500); writes > 0; --writes) {
       model.Write(bytes);
-      model.Lead();
+      model.Lead(live);
       RC_ASSERT(model.space.in_use < kQuota);
     }
     if (is_kubernetes && *rc::gen::inRange(0, 4) == 0)
@@ -87,36 +87,14 @@ RC_GTEST_PROP(SpacePolicyProperty, HistoryNeverFillsTheQuota, (bool is_kubernete
   }
 }
 
-TEST(SpacePolicy, ABurstDuringACompactionIsCompactedNext) {
-  const Space before{.quota = 1000, .in_use = 980, .live = 180, .revision = 100};
-  Space after{.quota = 1000, .in_use = 990, .live = 180, .revision = 155, .compacted = 54};
-  after.in_use_after = LeftByCompaction(before, after.in_use, after.revision);
-  EXPECT_EQ(after.in_use_after, 550);
-  EXPECT_TRUE(DecideCompaction(after));
-  // A compaction that gained nothing is not repeated.
-  EXPECT_EQ(LeftByCompaction(before, 980, 100), 980);
-}
-
-TEST(SpacePolicy, GoesOnWhenTheNewestRevisionHasAllTheHistory) {
-  Space space{
-      .quota = 1000, .in_use = 990, .live = 180, .revision = 12, .compacted = 11, .in_use_after = 990};
-  EXPECT_EQ(DecideCompaction(space), 12);
-  space.took_all = true;
-  EXPECT_EQ(DecideCompaction(space), std::nullopt);
-}
-
 TEST(SpacePolicy, KeepsTheHistoryWhileTheLiveDataExceedsTheQuota) {
-  Space space{.quota = 1000, .in_use = 3000, .live = 1001, .revision = 100, .has_alarm = true};
-  EXPECT_EQ(DecideCompaction(space), std::nullopt);
-  space.live = 900;
-  EXPECT_TRUE(DecideCompaction(space));
+  EXPECT_EQ(Decide(1001, 2000, {.has_alarm = true}), std::nullopt);
+  EXPECT_TRUE(Decide(900, 2000, {.has_alarm = true}));
 }
 
 TEST(SpacePolicy, SparesWhatIsHeld) {
-  Space space{.quota = 1000, .in_use = 700, .live = 100, .revision = 1001, .held = 100};
-  EXPECT_EQ(DecideCompaction(space), 100);
-  space.compacted = 100;
-  EXPECT_EQ(DecideCompaction(space), std::nullopt);
+  EXPECT_EQ(Decide(100, 600, {.held = 100}), 100);
+  EXPECT_EQ(Decide(100, 600, {.compacted = 100, .held = 100}), std::nullopt);
 }
 
 TEST(SpacePolicy, ClearsTheAlarmOfAMemberThatGoesAlongWithTheOthers) {
@@ -131,15 +109,14 @@ TEST(SpacePolicy, AFailedDefragmentationDelaysOnlyItsMember) {
   health::ClusterHealth health = health::testing::ClusterFromLetters("VV");
   for (health::MemberHealth& member : health.members) {
     member.report = {.database_bytes = 1100,
-                     .database_bytes_in_use = 1090,
+                     .database_bytes_in_use = 900,
                      .quota_bytes = 1000,
                      .profile = {.maintains_space = true}};
   }
   const MonotonicTime later = MonotonicTime{} + std::chrono::seconds(1);
-  const std::map<MemberId, Defragmented> last = {{health.members[0].id, {.not_before = later}}};
-  EXPECT_EQ(DecideDefragmentation(health, {}, last, {}), &health.members[1]);
-  EXPECT_EQ(DecideDefragmentation(health, {}, last, later), &health.members[0]);
-  EXPECT_EQ(DecideDefragmentation(health, {.held = 5}, last, later), nullptr);
+  const std::map<MemberId, MonotonicTime> last = {{health.members[0].id, later}};
+  EXPECT_EQ(DecideDefragmentation(health, last, {}), &health.members[1]);
+  EXPECT_EQ(DecideDefragmentation(health, last, later), &health.members[0]);
 }
 
 TEST(SpacePolicy, DefragmentsOneAtATimeAndClearsTheAlarmAfterwards) {
@@ -150,14 +127,14 @@ TEST(SpacePolicy, DefragmentsOneAtATimeAndClearsTheAlarmAfterwards) {
                      .quota_bytes = 1000,
                      .profile = {.maintains_space = true}};
   }
-  EXPECT_EQ(DecideDefragmentation(health, {}, {}, {}), nullptr);
+  EXPECT_EQ(DecideDefragmentation(health, {}, {}), nullptr);
   health.members[1].report->database_bytes = 1300;
   health.alarms.push_back({.member = MemberId(2), .name = "NOSPACE"});
   const Space space{.quota = 1000, .may_compact = false};
-  EXPECT_EQ(DecideDefragmentation(health, {}, {}, {}), &health.members[1]);
+  EXPECT_EQ(DecideDefragmentation(health, {}, {}), &health.members[1]);
   EXPECT_FALSE(DecideNoSpaceDisarm(health, space));
   health.members[2].report->is_defragmenting = true;
-  EXPECT_EQ(DecideDefragmentation(health, {}, {}, {}), nullptr);
+  EXPECT_EQ(DecideDefragmentation(health, {}, {}), nullptr);
   health.members[1].report->database_bytes = 550;
   EXPECT_TRUE(DecideNoSpaceDisarm(health, space));
   EXPECT_FALSE(DecideNoSpaceDisarm(health, {.quota = 1000, .live = 990}));

@@ -90,7 +90,7 @@ absl::Status NewCluster::Compress(backend::Backend& database) const {
                           cluster::ReadCompressionChoice(*database.NewReadView()));
   choice.requested = options_.compression;
   choice.was_compressed = database.compression().is_enabled();
-  if (!choice.was_compressed) choice.source_bytes = PlainBytes(database.sizes().total_bytes);
+  if (!choice.was_compressed) choice.source_bytes = PlainBytes(database.sizes().in_use_bytes);
   // The setting, and the data for training dictionaries, are known only after the replay.
   if (rebuilt_ && backend::ShouldCompress(choice)) {
     database.compression().SetEnabled(true);
@@ -99,7 +99,7 @@ absl::Status NewCluster::Compress(backend::Backend& database) const {
     const absl::Status copied = AwaitStatus([&database](auto done) { database.Defragment(done); });
     if (!absl::IsResourceExhausted(copied)) KVORUM_RETURN_IF_ERROR(copied);
   }
-  if (const StoredBytes bytes(database.sizes().total_bytes);
+  if (const StoredBytes bytes(database.sizes().in_use_bytes);
       choice.quota > StoredBytes(0) && bytes >= choice.quota) {
     KVORUM_LOG(logger_, kWarn,
                fmt::format("the restored database exceeds the quota, so writes will be refused; {}raise "

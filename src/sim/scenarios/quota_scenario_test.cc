@@ -131,7 +131,7 @@ void FloodWithAFault(Scene& scene, Flood& flood) {
   scene.network().HealAll();
 }
 
-/// docs/guide/quotas.md, "Accuracy"
+/// docs/guide/space.md, "Accuracy"
 TEST(QuotaScenario, OnlyWritesInProgressOvershootALimit) {
   Scene scene({.serves_apis = true});
   int overshoots = 0;

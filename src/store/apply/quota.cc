@@ -10,6 +10,7 @@ Quota::Quota(int64_t limit_bytes, MemberId local, backend::Backend* backend, con
     : limit_bytes_(Effective(limit_bytes)),
       local_(local),
       backend_(backend),
+      initial_file_bytes_(backend->sizes().file_bytes),
       alarms_(alarms),
       raise_(std::move(raise)),
       is_strict_(std::move(is_strict)) {}
@@ -19,12 +20,11 @@ bool Quota::Fits(PlainBytes cost) {
   const int64_t strict_limit = limit_bytes();
   if (strict_limit < 0 || cost_bytes == 0) return true;
   const backend::Sizes sizes = backend_->sizes();
-  if (sizes.total_bytes + cost_bytes < strict_limit) return true;
-  const int64_t limit = CurrentLimit();
-  if (limit < 0 || sizes.total_bytes + cost_bytes < limit) return true;
-  // Free pages are used before the file grows, unless they are too scattered for large values.
-  const bool has_free_pages = sizes.in_use_bytes + cost_bytes < limit - limit / 10;
-  if (has_free_pages && sizes.total_bytes - limit < limit / 4) return true;
+  const auto fits = [&](int64_t limit) {
+    return limit < 0 || (sizes.in_use_bytes + cost_bytes < limit &&
+                         sizes.file_bytes <= std::max(MaxFileBytes(limit), initial_file_bytes_));
+  };
+  if (fits(strict_limit) || fits(CurrentLimit())) return true;
   if (raising_.exchange(true, std::memory_order_acq_rel)) return false;
   const std::vector<Alarm> raised = alarms_->List(AlarmType::kNoSpace);
   const Alarm own{.member = local_, .type = AlarmType::kNoSpace};
@@ -34,6 +34,14 @@ bool Quota::Fits(PlainBytes cost) {
     raise_();
   }
   return false;
+}
+
+bool Quota::NeedsDefragmentation() const {
+  const int64_t limit = CurrentLimit();
+  if (limit < 0) return false;
+  const backend::Sizes sizes = backend_->sizes();
+  const int64_t max_file_bytes = MaxFileBytes(limit);
+  return sizes.file_bytes >= max_file_bytes / 4 * 3 && sizes.reclaimable_bytes() >= max_file_bytes / 16;
 }
 
 }  // namespace kvorum::apply

@@ -11,7 +11,7 @@
 
 namespace kvorum::apply {
 
-/// The limit on the database's size (docs/internals/etcd/v3-api.md, "Quota"). Thread-safe.
+/// The limit on the database's records, and the wider limit on its file (docs/guide/space.md). Thread-safe.
 class Quota {
  public:
   /// A negative `limit_bytes` means no limit, and 0 the default. `raise` proposes this member's NOSPACE
@@ -25,6 +25,9 @@ class Quota {
   bool Fits(PlainBytes cost);
   /// Reports that the proposal from `raise` has finished, so that Fits may call `raise` again.
   void RaiseEnded() { raising_.store(false, std::memory_order_release); }
+
+  /// Whether the file is approaching its limit, and a defragmentation would make room.
+  bool NeedsDefragmentation() const;
 
   /// Negative: no limit.
   void SetLimit(int64_t limit_bytes) { limit_bytes_.store(limit_bytes, std::memory_order_relaxed); }
@@ -42,7 +45,7 @@ class Quota {
   int64_t Room(bool may_stretch) const {
     const int64_t limit = may_stretch ? CurrentLimit() : enforced_bytes();
     if (limit < 0) return 0;
-    return std::max<int64_t>(limit - limit / 10 - backend_->sizes().most_in_use(), 1);
+    return std::max<int64_t>(limit - limit / 10 - backend_->sizes().in_use_bytes, 1);
   }
 
   /// Whether more than four fifths of the current limit are in use.
@@ -63,6 +66,11 @@ class Quota {
   static int64_t Effective(int64_t limit_bytes) { return limit_bytes == 0 ? int64_t{2} << 30 : limit_bytes; }
 
  private:
+  /// The minimum leaves a small database room for its dictionaries and for the pages that commits copy.
+  static int64_t MaxFileBytes(int64_t limit_bytes) {
+    return std::min(limit_bytes, INT64_MAX / 2) + std::clamp(limit_bytes, int64_t{16} << 20, INT64_MAX / 2);
+  }
+
   int64_t CurrentLimit() const {
     const int64_t limit = enforced_bytes();
     return limit >= 0 && stretches_.load(std::memory_order_relaxed) && !is_strict_() ? Stretched(limit)
@@ -72,6 +80,7 @@ class Quota {
   std::atomic<int64_t> limit_bytes_;
   const MemberId local_;
   backend::Backend* const backend_;
+  const int64_t initial_file_bytes_;  // a file that was over its limit at startup only must not grow
   const AlarmStore* const alarms_;
   const std::function<void()> raise_;
   const std::function<bool()> is_strict_;

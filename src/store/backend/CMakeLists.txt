@@ -26,6 +26,7 @@ kvorum_library(backend
     page_parity.cc
     record_pack.cc
     record_stream.cc
+    record_totals.cc
     records.cc
     rewriter.cc
     salvaged_file.cc

@@ -122,16 +122,18 @@ class ReadView {
   std::forward_list<std::string> kept_;
 };
 
+/// See docs/guide/space.md, "What the quota counts".
 struct Sizes {
-  /// Of the file, half pages counted as such (docs/internals/formats.md, "Database directory"): what the
-  /// quota counts.
-  int64_t total_bytes = 0;
-  int64_t in_use_bytes = 0;     ///< the same without pages that are free
-  int64_t uncounted_bytes = 0;  ///< what the file takes beyond `total_bytes`
-  int64_t buffered_bytes = 0;   ///< of `in_use_bytes`, not committed yet
+  int64_t total_bytes = 0;     ///< DB SIZE: `in_use_bytes`, plus what a defragmentation would reclaim
+  int64_t in_use_bytes = 0;    ///< the records, which is what the quota counts
+  int64_t other_bytes = 0;     ///< of `in_use_bytes`, committed outside Bucket::kKey
+  int64_t buffered_bytes = 0;  ///< of `in_use_bytes`, not committed yet
+  int64_t file_bytes = 0;      ///< the real file
+  int64_t free_bytes = 0;      ///< the free pages of the file
 
-  /// Records take up to twice their size once they are in pages.
-  int64_t most_in_use() const { return in_use_bytes + buffered_bytes; }
+  int64_t reclaimable_bytes() const { return total_bytes - in_use_bytes; }
+  /// Estimates the file after a defragmentation.
+  int64_t packed_bytes() const { return file_bytes + buffered_bytes - reclaimable_bytes(); }
 };
 
 inline constexpr uint32_t kPageBytes = kDatabasePageBytes;

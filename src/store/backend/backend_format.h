@@ -35,10 +35,9 @@ inline constexpr std::string_view kMinEpochKey = "dictionary-epoch";
 /// Of Bucket::kMeta, written by mvcc/. Like a key of Bucket::kKey, the value begins with a revision.
 inline constexpr std::string_view kCompactedKey = "finishedCompactRev";
 
-/// The record in the same table that tells the HalfPages (records.h) as of one transaction: its number,
-/// `count` and `peak`, each 8 bytes big-endian. Where another transaction was the last one, a program that
-/// does not know the record wrote it.
-inline constexpr std::string_view kHalfPagesKey = "half_pages";
+/// In the unnamed table, with a checksum: the number of a transaction, and the RecordTotals as of that
+/// transaction, each 8 bytes big-endian. If another transaction was the last one, the totals are out of date.
+inline constexpr std::string_view kRecordTotalsKey = "record_totals";
 
 /// Records of Bucket::kKey from this size on have a summary in the unnamed table, under this prefix and their
 /// key: the record's size as a varint, then the record without its field kValueField.

@@ -263,9 +263,11 @@ void Committer::UpdateSizes(LmdbEnv& env) {
 }
 
 void Committer::TakeSizes(const Sizes& sizes) {
-  total_bytes_.store(sizes.total_bytes, std::memory_order_relaxed);
+  reclaimable_bytes_.store(sizes.reclaimable_bytes(), std::memory_order_relaxed);
   in_use_bytes_.store(sizes.in_use_bytes, std::memory_order_relaxed);
-  uncounted_bytes_.store(sizes.uncounted_bytes, std::memory_order_relaxed);
+  other_bytes_.store(sizes.other_bytes, std::memory_order_relaxed);
+  file_bytes_.store(sizes.file_bytes, std::memory_order_relaxed);
+  free_bytes_.store(sizes.free_bytes, std::memory_order_relaxed);
   metrics_.total_bytes.Set(sizes.total_bytes);
   metrics_.in_use_bytes.Set(sizes.in_use_bytes);
 }
@@ -273,10 +275,15 @@ void Committer::TakeSizes(const Sizes& sizes) {
 Sizes Committer::sizes() const {
   const auto buffered = static_cast<int64_t>(backlog_.bytes());
   const int64_t in_use = in_use_bytes_.load(std::memory_order_relaxed) + buffered;
-  return {.total_bytes = std::max(total_bytes_.load(std::memory_order_relaxed), in_use),
+  // The buffered records will fill free pages first.
+  const int64_t reclaimable =
+      std::max<int64_t>(reclaimable_bytes_.load(std::memory_order_relaxed) - buffered, 0);
+  return {.total_bytes = in_use + reclaimable,
           .in_use_bytes = in_use,
-          .uncounted_bytes = uncounted_bytes_.load(std::memory_order_relaxed),
-          .buffered_bytes = buffered};
+          .other_bytes = other_bytes_.load(std::memory_order_relaxed),
+          .buffered_bytes = buffered,
+          .file_bytes = file_bytes_.load(std::memory_order_relaxed),
+          .free_bytes = free_bytes_.load(std::memory_order_relaxed)};
 }
 
 std::optional<MonotonicTime> Committer::committing_since() const {

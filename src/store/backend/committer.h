@@ -74,9 +74,11 @@ class Committer {
   Metrics metrics_;
 
   std::atomic<MonotonicTime> committing_since_{MonotonicTime()};
-  std::atomic<int64_t> total_bytes_{0};
+  std::atomic<int64_t> reclaimable_bytes_{0};
   std::atomic<int64_t> in_use_bytes_{0};
-  std::atomic<int64_t> uncounted_bytes_{0};
+  std::atomic<int64_t> other_bytes_{0};
+  std::atomic<int64_t> file_bytes_{0};
+  std::atomic<int64_t> free_bytes_{0};
 
   // Owned by the committer's thread.
   bool lock_failed_ = false;

@@ -68,7 +68,7 @@ absl::Status DatabaseBuilder::PutPosition(AppliedPosition position) {
     KVORUM_RETURN_IF_ERROR(PutRecord(env_->TableOf(txn, Bucket::kMeta), key, value.view(), Place::kAnywhere));
   }
   std::move(abort).Cancel();
-  return env_->CommitWrite(txn);
+  return env_->CommitWrite(txn, Packing::kTight);
 }
 
 absl::StatusOr<std::shared_ptr<LmdbEnv>> DatabaseBuilder::Finish(AppliedPosition position) {

@@ -40,10 +40,7 @@ absl::Status PutMainRecord(const Table& keys, std::string_view name, std::string
 }
 
 absl::Status PutCheckedMainRecord(const Table& keys, std::string_view name, std::string_view content) {
-  HalfPages uncounted;
-  Table main = MainTableOf(keys);
-  main.half_pages = &uncounted;
-  return PutRecord(main, name, content, Place::kAnywhere);
+  return PutRecord(MainTableOf(keys), name, content, Place::kAnywhere);
 }
 
 }  // namespace

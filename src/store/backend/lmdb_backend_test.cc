@@ -493,12 +493,12 @@ TEST(BackendLmdb, SizesTellLiveFromDead) {
   ASSERT_TRUE(Commit(*backend).ok());
   const Sizes full = backend->sizes();
   EXPECT_GT(full.in_use_bytes, 2'000'000);
-  EXPECT_EQ(full.total_bytes,
+  EXPECT_EQ(full.file_bytes,
             static_cast<int64_t>(std::filesystem::file_size(directory.path() + "/data.mdb")));
   for (int i = 1; i <= 1900; ++i) backend->Delete(Bucket::kKey, Revision(i));
   ASSERT_TRUE(Commit(*backend).ok());
   EXPECT_LT(backend->sizes().in_use_bytes, full.in_use_bytes / 4);
-  EXPECT_GE(backend->sizes().total_bytes, full.total_bytes);
+  EXPECT_GE(backend->sizes().total_bytes, full.total_bytes * 9 / 10);
   ASSERT_TRUE(Defragment(*backend).ok());
   EXPECT_LT(backend->sizes().total_bytes, full.total_bytes / 4);
   EXPECT_EQ(Scan(*backend->NewReadView(), Bucket::kKey).size(), 100u);

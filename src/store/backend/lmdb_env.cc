@@ -22,7 +22,6 @@
 #include "store/backend/backend_format.h"
 #include "store/backend/file_check.h"
 #include "store/backend/lmdb_format.h"
-#include "store/backend/summaries.h"
 #include "store/backend/tree_pages.h"
 
 namespace kvorum::backend {
@@ -35,7 +34,8 @@ constexpr off_t kLockFileBytes = off_t{64} * (kMaxReaders + 64);
 constexpr mode_t kFileMode = 0600;
 /// Where only few pages are read or written; address space.
 constexpr uint64_t kSmallMapBytes = 1 << 20;
-constexpr size_t kHalfPagesBytes = 24;
+/// Every commit copies some pages, so even a new copy has about this much free space.
+constexpr int64_t kWorkingBytes = 128 << 10;
 
 std::string DataPath(const std::string& directory) { return fmt::format("{}/{}", directory, kDataFile); }
 
@@ -156,7 +156,7 @@ absl::StatusOr<std::shared_ptr<LmdbEnv>> LmdbEnv::Open(const std::string& direct
   env->map_size_bytes_ = map_size_bytes;
   KVORUM_RETURN_IF_ERROR(env->OpenTables(0));
   KVORUM_RETURN_IF_ERROR(env->LoadCompression());
-  KVORUM_RETURN_IF_ERROR(env->LoadHalfPages());
+  KVORUM_RETURN_IF_ERROR(env->LoadTotals());
   KVORUM_RETURN_IF_ERROR(env->OpenBypass());
   KVORUM_RETURN_IF_ERROR(env->RememberRoots());
   return env;
@@ -245,45 +245,63 @@ ColdValues LmdbEnv::FindCold(std::span<const std::string_view> values) {
   return ColdValues(values, bypass_.get(), {map_, file_bytes});
 }
 
-absl::Status LmdbEnv::LoadHalfPages() {
-  MDB_envinfo info;
-  mdb_env_info(env_, &info);
+absl::Status LmdbEnv::LoadTotals() {
   MDB_stat stat;
   mdb_env_stat(env_, &stat);
   page_bytes_ = stat.ms_psize;
   KVORUM_ASSIGN_OR_RETURN(MDB_txn * txn, BeginRead());
   const absl::Cleanup end = [&] { EndRead(txn); };
-  MDB_val key = ValueOf(kHalfPagesKey);
-  MDB_val value;
-  const int rc = CallLmdb(mdb_get, txn, kMainTable, &key, &value);
-  if (rc != 0 && rc != MDB_NOTFOUND) return LmdbError(rc, "read", data_path_);
-  const std::string_view found(static_cast<const char*>(value.mv_data), rc == 0 ? value.mv_size : 0);
-  const auto number = [&](size_t i) { return DecodeBigEndian64(found.substr(8 * i, 8)); };
-  if (found.size() == kHalfPagesBytes && number(0) == info.me_last_txnid &&
-      number(1) <= std::min<uint64_t>(number(2), info.me_last_pgno)) {
-    half_pages_ = {.count = static_cast<int64_t>(number(1)), .peak = static_cast<int64_t>(number(2))};
+  const std::optional<std::string_view> record =
+      GetRecord(MainTableOf(TableOf(txn, Bucket::kKey)), kRecordTotalsKey).value_or(std::nullopt);
+  if (const std::optional<RecordTotals> stored = RecordTotals::Decode(record.value_or(""), mdb_txn_id(txn))) {
+    totals_ = *stored;
   } else {
-    for (const MDB_dbi table : tables_) KVORUM_RETURN_IF_ERROR(CountHalfPages(txn, table));
-    half_pages_.peak = half_pages_.count + 2 * SummaryPages(txn);
+    for (size_t i = 0; i < kBucketCount; ++i)
+      KVORUM_RETURN_IF_ERROR(CountRecords(txn, static_cast<Bucket>(i)));
   }
-  committed_half_pages_ = half_pages_;
+  committed_totals_ = totals_;
   return absl::OkStatus();
 }
 
-absl::Status LmdbEnv::CountHalfPages(MDB_txn* txn, MDB_dbi table) {
-  MDB_stat stat;
-  int rc = CallLmdb(mdb_stat, txn, table, &stat);
-  if (rc != 0) return LmdbError(rc, "read", data_path_);
-  if (stat.ms_overflow_pages == 0) return absl::OkStatus();
+absl::Status LmdbEnv::CountRecords(MDB_txn* txn, Bucket bucket) {
   MDB_cursor* cursor = nullptr;
-  if ((rc = CallLmdb(mdb_cursor_open, txn, table, &cursor)) != 0) return LmdbError(rc, "read", data_path_);
+  int rc = CallLmdb(mdb_cursor_open, txn, TableOf(txn, bucket).dbi, &cursor);
+  if (rc != 0) return LmdbError(rc, "read", data_path_);
   const absl::Cleanup close = [&] { mdb_cursor_close(cursor); };
   MDB_val key;
   MDB_val value;
-  while ((rc = CallLmdb(mdb_cursor_get, cursor, &key, &value, MDB_NEXT)) == 0) {
-    if (EndsInHalfPage(key.mv_size, value.mv_size, page_bytes_)) ++half_pages_.count;
-  }
+  while ((rc = CallLmdb(mdb_cursor_get, cursor, &key, &value, MDB_NEXT)) == 0)
+    totals_.Add(bucket, key.mv_size, value.mv_size, page_bytes_);
   return rc == MDB_NOTFOUND ? absl::OkStatus() : LmdbError(rc, "read", data_path_);
+}
+
+absl::StatusOr<LmdbEnv::PageCounts> LmdbEnv::CountPages(MDB_txn* txn) const {
+  PageCounts pages{.used = 2};  // the meta pages
+  const auto count = [&](MDB_dbi dbi) {
+    MDB_stat stat;
+    const int rc = CallLmdb(mdb_stat, txn, dbi, &stat);
+    if (rc != 0) return LmdbError(rc, "read", data_path_);
+    pages.used += stat.ms_branch_pages + stat.ms_leaf_pages + stat.ms_overflow_pages;
+    if (dbi > kMainTable) pages.leaves += stat.ms_leaf_pages;
+    return absl::OkStatus();
+  };
+  KVORUM_RETURN_IF_ERROR(count(kFreePagesTable));
+  KVORUM_RETURN_IF_ERROR(count(kMainTable));
+  for (const MDB_dbi dbi : tables_) KVORUM_RETURN_IF_ERROR(count(dbi));
+  return pages;
+}
+
+absl::Status LmdbEnv::WriteTotals(MDB_txn* txn, Packing packing) {
+  if (packing == Packing::kTight || totals_.packing_loss_bytes > 0) {
+    KVORUM_ASSIGN_OR_RETURN(const PageCounts pages, CountPages(txn));
+    const int64_t slack =
+        std::max(static_cast<int64_t>(pages.leaves * page_bytes_), totals_.packed_leaf_bytes) -
+        totals_.packed_leaf_bytes;
+    totals_.packing_loss_bytes =
+        packing == Packing::kTight ? slack : std::min(totals_.packing_loss_bytes, slack);
+  }
+  return PutRecord(MainTableOf(TableOf(txn, Bucket::kKey)), kRecordTotalsKey, totals_.Encode(mdb_txn_id(txn)),
+                   Place::kAnywhere);
 }
 
 absl::StatusOr<MDB_txn*> LmdbEnv::BeginRead() {
@@ -318,31 +336,19 @@ absl::StatusOr<MDB_txn*> LmdbEnv::BeginWrite() {
   MDB_txn* txn = nullptr;
   const int rc = mdb_txn_begin(env_, nullptr, 0, &txn);
   if (rc != 0) return LmdbError(rc, "write to", data_path_);
-  half_pages_ = committed_half_pages_;
+  totals_ = committed_totals_;
   return txn;
 }
 
-absl::Status LmdbEnv::CommitWrite(MDB_txn* txn) {
-  if (absl::Status written = compression_.BeforeCommit(TableOf(txn, Bucket::kKey)); !written.ok()) {
-    mdb_txn_abort(txn);
-    return written;
-  }
-  half_pages_.peak = std::max(half_pages_.peak, half_pages_.count + 2 * SummaryPages(txn));
-  std::array<char, kHalfPagesBytes> record;
+absl::Status LmdbEnv::CommitWrite(MDB_txn* txn, Packing packing) {
+  absl::Cleanup abort = [txn] { mdb_txn_abort(txn); };
+  KVORUM_RETURN_IF_ERROR(compression_.BeforeCommit(TableOf(txn, Bucket::kKey)));
+  KVORUM_RETURN_IF_ERROR(WriteTotals(txn, packing));
+  std::move(abort).Cancel();
   const size_t id = mdb_txn_id(txn);
-  EncodeBigEndian64(id, record.data());
-  EncodeBigEndian64(static_cast<uint64_t>(half_pages_.count), record.data() + 8);
-  EncodeBigEndian64(static_cast<uint64_t>(half_pages_.peak), record.data() + 16);
-  MDB_val key = ValueOf(kHalfPagesKey);
-  MDB_val value = {.mv_size = record.size(), .mv_data = record.data()};
-  int rc = CallLmdb(mdb_put, txn, kMainTable, &key, &value, 0);
-  if (rc != 0) {
-    mdb_txn_abort(txn);
-    return LmdbError(rc, "write to", data_path_);
-  }
-  rc = CallLmdb(mdb_txn_commit, txn);
+  const int rc = CallLmdb(mdb_txn_commit, txn);
   if (rc != 0) return LmdbError(CauseOfFailedCommit(rc, data_path_), "commit to", data_path_);
-  committed_half_pages_ = half_pages_;
+  committed_totals_ = totals_;
   OnCommit(id);
   return RememberRoots();
 }
@@ -452,30 +458,23 @@ absl::StatusOr<std::string> LmdbEnv::LastKey() {
 absl::StatusOr<Sizes> LmdbEnv::ReadSizes() {
   KVORUM_ASSIGN_OR_RETURN(MDB_txn * txn, BeginRead());
   const absl::Cleanup end = [&] { EndRead(txn); };
-  uint64_t pages = 2;  // the meta pages
-  const auto count = [&](MDB_dbi dbi) {
-    MDB_stat stat;
-    const int rc = CallLmdb(mdb_stat, txn, dbi, &stat);
-    if (rc != 0) return LmdbError(rc, "read", data_path_);
-    pages += stat.ms_branch_pages + stat.ms_leaf_pages + stat.ms_overflow_pages;
-    return absl::OkStatus();
-  };
-  KVORUM_RETURN_IF_ERROR(count(kFreePagesTable));
-  KVORUM_RETURN_IF_ERROR(count(kMainTable));
-  for (const MDB_dbi dbi : tables_) KVORUM_RETURN_IF_ERROR(count(dbi));
-  // The counts have no checksum. The file's size limits the results, so that a corrupt count on one member
-  // does not raise NOSPACE for the cluster. The data does not depend on the counts.
-  const uint64_t half_page = page_bytes_ / 2;
+  KVORUM_ASSIGN_OR_RETURN(const PageCounts pages, CountPages(txn));
+  // LMDB's counts of pages and sizes of records have no checksum. The file's size limits the results, so that
+  // a corrupt number on one member does not raise NOSPACE for the cluster.
   const auto file = static_cast<int64_t>(UsedFileBytes(env_));
-  const auto within_file = [file](uint64_t bytes) {
-    return static_cast<int64_t>(std::min(bytes, static_cast<uint64_t>(file)));
+  const auto bytes_of = [&](uint64_t count) {
+    return static_cast<int64_t>(std::min<uint64_t>(count, file / page_bytes_) * page_bytes_);
   };
-  const int64_t in_use = within_file((pages - static_cast<uint64_t>(SummaryPages(txn))) * page_bytes_) -
-                         within_file(half_page * static_cast<uint64_t>(committed_half_pages_.count));
-  // The pages that the most there ever were stood in may have others' whole ones now.
-  const int64_t total =
-      std::max(file - within_file(half_page * static_cast<uint64_t>(committed_half_pages_.peak)), in_use);
-  return Sizes{.total_bytes = total, .in_use_bytes = in_use, .uncounted_bytes = file - total};
+  const RecordTotals& totals = committed_totals_;
+  const int64_t in_use = std::clamp<int64_t>(totals.key_bytes + totals.other_bytes, 0, file);
+  const int64_t free = file - bytes_of(pages.used);
+  const int64_t slack =
+      std::max<int64_t>(bytes_of(pages.leaves) - totals.packed_leaf_bytes - totals.packing_loss_bytes, 0);
+  return Sizes{.total_bytes = std::clamp(in_use + free + slack - kWorkingBytes, in_use, file),
+               .in_use_bytes = in_use,
+               .other_bytes = std::clamp<int64_t>(totals.other_bytes, 0, in_use),
+               .file_bytes = file,
+               .free_bytes = free};
 }
 
 bool LmdbEnv::IsSupplantedAt(const std::string& path) const {

@@ -29,6 +29,9 @@ enum class Durability : uint8_t {
 /// With readers, a write transaction holds a lock that only the thread which began it may give back.
 enum class Readers : uint8_t { kAny, kNone };
 
+/// The last commit of a copy says kTight, because a defragmentation could not pack the records better.
+enum class Packing : uint8_t { kUnknown, kTight };
+
 enum class WaitFor : uint8_t { kNothing, kWhatWasBegun, kAll };
 
 /// An open LMDB environment with our tables, and a pool of read transactions, so that a new view costs no
@@ -61,7 +64,7 @@ class LmdbEnv {
   void EndRead(MDB_txn* txn);
   absl::StatusOr<MDB_txn*> BeginWrite();
   /// Ends `txn` in any case.
-  absl::Status CommitWrite(MDB_txn* txn);
+  absl::Status CommitWrite(MDB_txn* txn, Packing packing = Packing::kUnknown);
 
   Table TableOf(MDB_txn* txn, Bucket bucket) {
     return {.txn = txn,
@@ -69,7 +72,7 @@ class LmdbEnv {
             .bucket = bucket,
             .path = data_path_,
             .page_bytes = page_bytes_,
-            .half_pages = &half_pages_,
+            .totals = &totals_,
             .compression = &compression_};
   }
   FileCompression& compression() { return compression_; }
@@ -114,9 +117,15 @@ class LmdbEnv {
   absl::Status LoadCompression();
   absl::Status OpenBypass();
   absl::Status RememberRoots();
-  /// From the file's record, or by a look at every record of the tables with large values.
-  absl::Status LoadHalfPages();
-  absl::Status CountHalfPages(MDB_txn* txn, MDB_dbi table);
+  /// Reads the file's record of the totals, or else counts all records.
+  absl::Status LoadTotals();
+  absl::Status CountRecords(MDB_txn* txn, Bucket bucket);
+  absl::Status WriteTotals(MDB_txn* txn, Packing packing);
+  struct PageCounts {
+    uint64_t used = 0;
+    uint64_t leaves = 0;  ///< of the named tables
+  };
+  absl::StatusOr<PageCounts> CountPages(MDB_txn* txn) const;
 
   std::string data_path_;
   MDB_env* env_ = nullptr;
@@ -130,8 +139,8 @@ class LmdbEnv {
   FileCompression compression_;
 
   // Of whoever writes.
-  HalfPages half_pages_;  ///< within the transaction
-  HalfPages committed_half_pages_;
+  RecordTotals totals_;  ///< within the transaction
+  RecordTotals committed_totals_;
   /// A map of the file beside LMDB's, which does not tell its own: it is the file's pages that are locked.
   char* locked_map_ = nullptr;
   uint64_t locked_bytes_ = 0;

@@ -45,7 +45,7 @@ TEST_F(LmdbEnvTest, ReadsThatHaveEndedKeepNoOldPages) {
   for (MDB_txn* txn : {Begin(), Begin()}) ReadAndEnd(txn);
   const std::string value(10'000, 'v');
   for (int i = 0; i < 500; ++i) Write(value);
-  EXPECT_LT(env_->ReadSizes().value().total_bytes, 1 << 20);
+  EXPECT_LT(env_->ReadSizes().value().file_bytes, 1 << 20);
 }
 
 }  // namespace

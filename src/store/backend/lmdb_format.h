@@ -75,6 +75,12 @@ std::optional<T> Load(std::string_view bytes, size_t at = 0) {
   return value;
 }
 
+/// As in mdb_node_add: a record of more than about half a page has its value in overflow pages.
+constexpr bool HasOwnPages(size_t key_bytes, size_t value_bytes, size_t page_bytes) {
+  const size_t max_node_bytes = ((page_bytes - sizeof(PageHead)) / 2 & ~size_t{1}) - sizeof(uint16_t);
+  return sizeof(NodeHead) + key_bytes + value_bytes > max_node_bytes;
+}
+
 constexpr uint64_t OverflowPages(uint64_t value_bytes, size_t page_bytes) {
   return (sizeof(PageHead) + value_bytes + page_bytes - 1) / page_bytes;
 }

@@ -224,7 +224,8 @@ class MemoryBackendImpl final : public MemoryBackend {
 
   Sizes sizes() const override {
     absl::MutexLock lock(&mutex_);
-    return {.total_bytes = total_, .in_use_bytes = in_use_};
+    return {
+        .total_bytes = total_, .in_use_bytes = in_use_, .file_bytes = total_, .free_bytes = total_ - in_use_};
   }
 
   void Replace(std::unique_ptr<ReadView> content, AppliedPosition position, Done done) override {

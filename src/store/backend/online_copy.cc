@@ -54,8 +54,7 @@ absl::Status OnlineCopy::Run(uint64_t spare_bytes) {
 }
 
 absl::Status OnlineCopy::CheckRoom(uint64_t spare_bytes) const {
-  if (!source_->compression().is_used()) return absl::OkStatus();
-  // How large the records become is not known before, and the copy must leave room for commits.
+  // The size of the copy is only estimated before, and the copy must leave room for commits.
   std::error_code error;
   const uint64_t available = std::filesystem::space(target_->data_path(), error).available;
   const uint64_t copied = std::filesystem::file_size(target_->data_path(), error);
@@ -94,7 +93,7 @@ absl::Status OnlineCopy::Step() {
     }
   }
   std::move(abort).Cancel();
-  return target_->CommitWrite(write);
+  return target_->CommitWrite(write, bucket_ == kBucketCount ? Packing::kTight : Packing::kUnknown);
 }
 
 bool OnlineCopy::Reached(Bucket bucket, std::string_view key) const {

@@ -42,18 +42,11 @@ absl::StatusOr<std::string_view> Unchecked(const Table& table, std::string_view 
   return stored.substr(0, stored.size() - kChecksumBytes);
 }
 
-/// As mdb_node_add has it: what is no more than about half a page stands among others.
-bool HasOwnPages(size_t key_bytes, size_t stored_bytes, size_t page_bytes) {
-  const size_t most_among_others =
-      ((page_bytes - sizeof(lmdb::PageHead)) / 2 & ~size_t{1}) - sizeof(uint16_t);
-  return sizeof(lmdb::NodeHead) + key_bytes + stored_bytes > most_among_others;
-}
-
 /// LMDB frees as many pages as the first of them says. They may be more than the value needs, if it has
 /// replaced a longer one.
 absl::Status CheckOwnPages(const Table& table, std::string_view key, const MDB_val& stored) {
   constexpr uint64_t kMostSparePages = 4096;
-  if (!HasOwnPages(key.size(), stored.mv_size, table.page_bytes)) return absl::OkStatus();
+  if (!lmdb::HasOwnPages(key.size(), stored.mv_size, table.page_bytes)) return absl::OkStatus();
   uint32_t pages = 0;
   std::memcpy(&pages, static_cast<const char*>(stored.mv_data) - sizeof(pages), sizeof(pages));
   const uint64_t needed = lmdb::OverflowPages(stored.mv_size, table.page_bytes);
@@ -61,25 +54,24 @@ absl::Status CheckOwnPages(const Table& table, std::string_view key, const MDB_v
   return DamagedRecord(table, key, "wrong number of pages");
 }
 
-void UncountHalfPage(const Table& table, std::string_view key, size_t stored_bytes) {
-  if (table.half_pages->count > 0 && EndsInHalfPage(key.size(), stored_bytes, table.page_bytes)) {
-    --table.half_pages->count;
-  }
+void Uncount(const Table& table, std::string_view key, size_t stored_bytes) {
+  if (table.totals != nullptr) table.totals->Remove(table.bucket, key.size(), stored_bytes, table.page_bytes);
 }
 
 /// What is in the place of `key` is about to be overwritten.
 absl::Status UncountOld(const Table& table, std::string_view key) {
-  if (table.half_pages->count == 0) return absl::OkStatus();
+  if (table.totals == nullptr) return absl::OkStatus();
   MDB_val k = ValueOf(key);
   MDB_val v;
   const int rc = CallLmdb(mdb_get, table.txn, table.dbi, &k, &v);
-  if (rc == 0) UncountHalfPage(table, key, v.mv_size);
+  if (rc == 0) Uncount(table, key, v.mv_size);
   return rc == 0 || rc == MDB_NOTFOUND ? absl::OkStatus() : LmdbError(rc, "read", table.path);
 }
 
 absl::Status PutStored(const Table& table, std::string_view key, std::string_view value, unsigned flags) {
   if ((flags & MDB_APPEND) == 0) KVORUM_RETURN_IF_ERROR(UncountOld(table, key));
-  if (EndsInHalfPage(key.size(), value.size() + kChecksumBytes, table.page_bytes)) ++table.half_pages->count;
+  if (table.totals != nullptr)
+    table.totals->Add(table.bucket, key.size(), value.size() + kChecksumBytes, table.page_bytes);
   MDB_val k = ValueOf(key);
   MDB_val v = {.mv_size = value.size() + kChecksumBytes, .mv_data = nullptr};
   const int rc = CallLmdb(mdb_put, table.txn, table.dbi, &k, &v, flags | MDB_RESERVE);
@@ -103,7 +95,7 @@ absl::Status DeleteStored(const Table& table, std::string_view key) {
   }
   if (rc == MDB_NOTFOUND) return absl::OkStatus();
   if (rc != 0) return LmdbError(rc, "delete from", table.path);
-  UncountHalfPage(table, key, v.mv_size);
+  Uncount(table, key, v.mv_size);
   const bool may_have_summary = table.bucket == Bucket::kKey && v.mv_size >= kSummarizedBytes;
   return may_have_summary ? DeleteSummary(table, key) : absl::OkStatus();
 }
@@ -229,12 +221,6 @@ absl::Status LmdbError(int code, std::string_view action, std::string_view path)
   }
 }
 
-bool EndsInHalfPage(size_t key_bytes, size_t stored_bytes, size_t page_bytes) {
-  if (!HasOwnPages(key_bytes, stored_bytes, page_bytes)) return false;
-  const size_t in_last_page = (sizeof(lmdb::PageHead) + stored_bytes) % page_bytes;
-  return in_last_page != 0 && in_last_page <= page_bytes / 2;
-}
-
 absl::Status PutRecord(const Table& table, std::string_view key, std::string_view value, Place place,
                        const compression::CompressedValue* offered) {
   if (key.size() > kMaxPlainKeyBytes) return ChangeBag(table, key, value);
@@ -354,7 +340,7 @@ absl::Status RecordCursor::Step(MDB_cursor_op operation, std::string_view from) 
   if (rc == MDB_NOTFOUND) return absl::OkStatus();
   if (rc != 0) return LmdbError(rc, "read", table_.path);
   if (v.mv_size < table_.page_bytes) {
-    if (!HasOwnPages(k.mv_size, v.mv_size, table_.page_bytes)) {
+    if (!lmdb::HasOwnPages(k.mv_size, v.mv_size, table_.page_bytes)) {
       PrefetchLaterPage(k.mv_data, k.mv_size + v.mv_size, table_.page_bytes);
     } else if (values_ != Values::kSummaries) {
       PrefetchLaterPage(v.mv_data, v.mv_size, table_.page_bytes);

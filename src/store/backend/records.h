@@ -11,6 +11,7 @@
 #include "store/backend/backend.h"
 #include "store/backend/compressed_record.h"
 #include "store/backend/inside_lmdb.h"
+#include "store/backend/record_totals.h"
 
 namespace kvorum::backend {
 
@@ -41,17 +42,6 @@ std::string_view MainRecord(MDB_txn* txn, std::string_view name);
 /// The status of an error code of LMDB or the system: "ACTION PATH: cause".
 absl::Status LmdbError(int code, std::string_view action, std::string_view path);
 
-/// Values that have pages of their own, and fill at most half of the last one. That half is not counted into
-/// the database's size: etcd's file has no such rest, and the same data has to fit into the same quota.
-struct HalfPages {
-  int64_t count = 0;
-  /// The most there ever were in this file, which does not shrink: their pages may be free now. The pages of
-  /// summaries, which etcd's file has not either, count twice here.
-  int64_t peak = 0;
-};
-/// Whether a record with `stored_bytes` of value and checksum is one of them.
-bool EndsInHalfPage(size_t key_bytes, size_t stored_bytes, size_t page_bytes);
-
 class FileCompression;
 
 /// A table within a transaction. Borrowed; a handful of words, passed by value.
@@ -61,7 +51,7 @@ struct Table {
   Bucket bucket;
   std::string_view path;  ///< for error texts
   size_t page_bytes;
-  HalfPages* half_pages;  ///< follows what is written; not to be looked at by readers
+  RecordTotals* totals;  ///< follows the writes, and is not for readers; null for the table of tables
   FileCompression* compression;
 };
 
@@ -69,6 +59,7 @@ struct Table {
 inline Table MainTableOf(Table table) {
   table.dbi = kMainTable;
   table.bucket = Bucket::kMeta;  // whose records are neither summarized nor compressed
+  table.totals = nullptr;
   return table;
 }
 

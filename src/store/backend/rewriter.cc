@@ -40,7 +40,7 @@ bool IsWorthRecompressing(ReadView& content, const NewestDictionary& own, const 
   std::error_code error;
   const uintmax_t bytes = std::filesystem::file_size(content.file(), error);
   return own.min_epoch != 0 && !error &&
-         std::cmp_greater(bytes, sizes.in_use_bytes + sizes.in_use_bytes / 4) &&
+         std::cmp_greater(bytes, sizes.packed_bytes() + sizes.packed_bytes() / 4) &&
          std::filesystem::space(content.file(), error).available > 2 * bytes;
 }
 
@@ -150,10 +150,7 @@ absl::StatusOr<uint64_t> Rewriter::CheckSpaceForCopy() const {
   // A copy that fills the disk would make the next commit fail, which is final.
   std::error_code error;
   const std::filesystem::space_info space = std::filesystem::space(options_.directory, error);
-  const Sizes database = committer_.sizes();
-  // Half pages, which are not counted, at most double what is in use.
-  auto live = static_cast<uint64_t>(database.in_use_bytes +
-                                    std::min(database.uncounted_bytes, database.in_use_bytes));
+  auto live = static_cast<uint64_t>(std::max<int64_t>(committer_.sizes().packed_bytes(), 0));
   // The old dictionaries are not copied.
   const std::shared_ptr<LmdbEnv> env = backlog_.env();
   for (const compression::SharedDictionary& dictionary : env->compression().dictionaries().all())
@@ -171,15 +168,13 @@ absl::Status Rewriter::CheckQuota(LmdbEnv& copy) const {
   if (quota <= StoredBytes(0) || !backlog_.env()->compression().is_used()) return absl::OkStatus();
   KVORUM_ASSIGN_OR_RETURN(const Sizes before, backlog_.env()->ReadSizes());
   KVORUM_ASSIGN_OR_RETURN(const Sizes after, copy.ReadSizes());
-  // As in apply::Quota, a larger file accepts writes while enough of its pages are free.
-  const bool did_fit = StoredBytes(before.total_bytes) < quota ||
-                       StoredBytes(before.in_use_bytes) < quota - quota.value() / 10;
-  if (StoredBytes(after.total_bytes) < quota || (!did_fit && after.in_use_bytes <= before.total_bytes))
+  const bool did_fit = StoredBytes(before.in_use_bytes) < quota;
+  if (StoredBytes(after.in_use_bytes) < quota || (!did_fit && after.in_use_bytes <= before.total_bytes))
     return absl::OkStatus();
   return absl::ResourceExhaustedError(
       fmt::format("defragment {}: the database would grow to {} bytes, which exceeds the quota of {}, and "
                   "was left as it is. Raise the quota{}",
-                  options_.directory, after.total_bytes, quota,
+                  options_.directory, after.in_use_bytes, quota,
                   backlog_.compresses() ? "" : ", or turn compression on again"));
 }
 

@@ -4,16 +4,19 @@
 #include <future>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include <filesystem>
 
 #include "absl/cleanup/cleanup.h"
 #include "base/env.h"
+#include "base/random.h"
 #include "base/testing/temp_directory.h"
 #include "gtest/gtest.h"
 #include "store/backend/backend_format.h"
 #include "store/backend/lmdb_backend.h"
 #include "store/backend/lmdb_env.h"
+#include "store/backend/lmdb_format.h"
 #include "store/backend/records.h"
 
 namespace kvorum::backend {
@@ -59,45 +62,57 @@ void DeleteRecords(Backend& backend) {
   Await(&Backend::Commit, backend);
 }
 
-void ExpectSame(const Sizes& a, const Sizes& b) {
-  EXPECT_EQ(a.total_bytes, b.total_bytes);
-  EXPECT_EQ(a.in_use_bytes, b.in_use_bytes);
-  EXPECT_EQ(a.uncounted_bytes, b.uncounted_bytes);
+TEST(BackendSizes, CountRecordsAndNotPages) {
+  for (const int64_t value_bytes : {10, 1400, 2100, 4146}) {
+    SCOPED_TRACE(value_bytes);
+    TempDirectory directory;
+    auto backend = Open(directory);
+    PutRecords(*backend, value_bytes);
+    const Sizes filled = backend->sizes();
+    EXPECT_EQ(filled.in_use_bytes - filled.other_bytes, kRecords * RoomFor(value_bytes));
+    EXPECT_EQ(filled.reclaimable_bytes(), 0);
+    DeleteRecords(*backend);
+    backend.reset();
+    backend = Open(directory);
+    EXPECT_EQ(backend->sizes().in_use_bytes, filled.other_bytes);
+  }
 }
 
-// The size includes the overflow pages, the nodes in the leaves, and a few other pages.
-TEST(BackendSizes, CountTheLastPageOfALargeValueByHalves) {
-  TempDirectory directory;
-  auto backend = Open(directory);
-  const int64_t empty = backend->sizes().in_use_bytes;
-  PutRecords(*backend, 4 * kKiB + 50);
-  const Sizes filled = backend->sizes();
-  EXPECT_GE(filled.in_use_bytes - empty, kRecords * 6 * kKiB);
-  EXPECT_LE(filled.in_use_bytes - empty, kRecords * 6 * kKiB * 103 / 100);
-  EXPECT_EQ(filled.uncounted_bytes, kRecords * 2 * kKiB);
-  EXPECT_GE(filled.total_bytes + filled.uncounted_bytes,
-            static_cast<int64_t>(PosixEnv().FileSize(directory.path() + "/data.mdb").value()));
-
-  // The pages are free now, but the reported file size stays about the same.
-  DeleteRecords(*backend);
-  const Sizes emptied = backend->sizes();
-  EXPECT_LT(emptied.in_use_bytes, empty + 16 * kKiB);
-  EXPECT_LT(emptied.total_bytes, filled.total_bytes + 32 * kKiB);
-  backend.reset();
-  backend = Open(directory);
-  ExpectSame(backend->sizes(), emptied);
-
-  Await(&Backend::Defragment, *backend);
-  EXPECT_EQ(backend->sizes().uncounted_bytes, 0);
-  EXPECT_LT(backend->sizes().total_bytes, empty + 32 * kKiB);
+// Tools defragment while the two sizes differ, so the difference must be real.
+TEST(BackendSizes, ADefragmentationReclaimsWhatTheSizesPromise) {
+  const std::vector<std::vector<size_t>> mixtures = {
+      {900}, {2100}, {2000, 30}, {1320, 1320, 1990}, {10, 9000, 300}};
+  for (const std::vector<size_t>& value_bytes : mixtures) {
+    SCOPED_TRACE(value_bytes.front());
+    TempDirectory directory;
+    auto backend = Open(directory);
+    constexpr uint64_t kCount = 4000;
+    for (uint64_t i = 1; i <= kCount; ++i)
+      backend->Put(Bucket::kKey, Revision(i),
+                   Bytes::Copy(std::string(value_bytes[i % value_bytes.size()], 'v')));
+    Await(&Backend::Commit, *backend);
+    Random random(1);
+    for (uint64_t i = 1; i <= kCount; ++i) {
+      if (random.OneIn(1, 2)) backend->Delete(Bucket::kKey, Revision(i));
+    }
+    Await(&Backend::Commit, *backend);
+    const Sizes sparse = backend->sizes();
+    Await(&Backend::Defragment, *backend);
+    backend.reset();
+    const Sizes packed = Open(directory)->sizes();
+    EXPECT_EQ(packed.in_use_bytes, sparse.in_use_bytes);
+    EXPECT_EQ(packed.reclaimable_bytes(), 0);
+    // How mixed sizes will pack is not known before the copy.
+    EXPECT_NEAR(sparse.packed_bytes(), packed.file_bytes,
+                packed.file_bytes / (value_bytes.size() == 1 ? 10 : 3));
+  }
 }
 
 TEST(BackendSizes, AreTheSameOfAFileThatAnEarlierReleaseWrote) {
   TempDirectory directory;
   auto backend = Open(directory);
   PutRecords(*backend, 4 * kKiB + 50);
-  PutRecords(*backend, 3 * kKiB);  // overwrites them: one page each, more than half full
-  EXPECT_GE(backend->sizes().in_use_bytes, kRecords * 4 * kKiB);
+  PutRecords(*backend, 100);  // overwrites the records
   PutRecords(*backend, 9 * kKiB);
   const Sizes sizes = backend->sizes();
   backend.reset();
@@ -116,11 +131,11 @@ TEST(BackendSizes, AreTheSameOfAFileThatAnEarlierReleaseWrote) {
   mdb_env_close(env);
 
   backend = Open(directory);
-  EXPECT_NEAR(backend->sizes().in_use_bytes, sizes.in_use_bytes, 8 * kKiB);
-  EXPECT_EQ(backend->sizes().uncounted_bytes, kRecords * 2 * kKiB);
+  EXPECT_EQ(backend->sizes().in_use_bytes, sizes.in_use_bytes);
+  EXPECT_EQ(backend->sizes().other_bytes, sizes.other_bytes);
 }
 
-// EndsInHalfPage repeats LMDB's rule for when a value gets overflow pages.
+// HasOwnPages repeats LMDB's rule for when a value gets overflow pages.
 TEST(BackendSizes, KnowWhatLmdbGivesPagesOfItsOwn) {
   TempDirectory directory;
   ASSERT_TRUE(LmdbEnv::Create(directory.path()).ok());
@@ -136,8 +151,8 @@ TEST(BackendSizes, KnowWhatLmdbGivesPagesOfItsOwn) {
       MDB_stat stat;
       ASSERT_EQ(mdb_stat(txn, table.dbi, &stat), 0);
       const size_t stored = value_bytes + kChecksumBytes;
-      const bool in_half = stat.ms_overflow_pages == 1 && stored + 16 <= stat.ms_psize / 2;
-      ASSERT_EQ(EndsInHalfPage(key_bytes, stored, stat.ms_psize), in_half) << key_bytes << " " << value_bytes;
+      ASSERT_EQ(lmdb::HasOwnPages(key_bytes, stored, stat.ms_psize), stat.ms_overflow_pages == 1)
+          << key_bytes << " " << value_bytes;
     }
   }
 }
@@ -168,7 +183,7 @@ TEST(BackendSizes, LocksWhatTheFileHasInMemory) {
   auto backend = Open(directory, /*lock_in_memory=*/true);
   PutRecords(*backend, 4 * kKiB);
   const Sizes sizes = backend->sizes();
-  const int64_t file = (sizes.total_bytes + sizes.uncounted_bytes) / kKiB;
+  const int64_t file = sizes.file_bytes / kKiB;
   EXPECT_GE(LockedKiB() - before, file * 9 / 10);
   EXPECT_LE(LockedKiB() - before, file);
   backend.reset();

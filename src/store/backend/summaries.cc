@@ -49,13 +49,6 @@ std::optional<std::string_view> FindSummary(const Table& keys, std::string_view 
   return summary;
 }
 
-int64_t SummaryPages(MDB_txn* txn) {
-  MDB_stat stat{};
-  if (CallLmdb(mdb_stat, txn, kMainTable, &stat) != 0) return 0;
-  return static_cast<int64_t>(stat.ms_branch_pages + stat.ms_leaf_pages) -
-         1;  // minus the page of table names
-}
-
 ReadAround::ReadAround(const Table& keys) : map_(MapOf(keys)) {
   MDB_envinfo info{};
   mdb_env_info(mdb_txn_env(keys.txn), &info);

@@ -20,9 +20,6 @@ absl::Status DeleteSummary(const Table& keys, std::string_view key);
 /// Returns nullopt if the summary is missing, corrupt, or for a record of another size.
 std::optional<std::string_view> FindSummary(const Table& keys, std::string_view key, size_t record_bytes);
 
-/// How many pages the summaries take.
-int64_t SummaryPages(MDB_txn* txn);
-
 /// Switches the kernel's read-around, which loads hundreds of kilobytes at each page fault. Read-around helps
 /// a scan of whole records, but makes a scan of summaries read the values. One file can have runs of both, so
 /// the setting follows the recently scanned records. The destructor enables read-around again.

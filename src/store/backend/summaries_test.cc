@@ -143,11 +143,11 @@ TEST_F(Summaries, TakeNothingOfTheQuota) {
     Put(std::to_string(kCount + i), KeyValue(std::string(400, 'n'), std::string(3000, 'v')));
   Reopen();
   const Sizes filled = backend().sizes();
-  EXPECT_GT(filled.uncounted_bytes, kCount * 400);
+  EXPECT_GT(filled.file_bytes - kCount * kPage, kCount * 400);
   EXPECT_LT(filled.in_use_bytes, (kCount + 20) * kPage);
   for (int i = 0; i < kCount; ++i) backend().Delete(Bucket::kKey, std::to_string(kCount + i));
   Reopen();
-  EXPECT_LT(backend().sizes().total_bytes, filled.total_bytes + 30 * kPage);
+  EXPECT_LT(backend().sizes().in_use_bytes, kPage);
 }
 
 }  // namespace

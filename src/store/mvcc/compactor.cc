@@ -18,7 +18,7 @@ constexpr size_t kItemsPerStep = 10'000;
 int64_t MaxCopiedPages(const backend::Sizes& sizes) {
   constexpr int64_t kPageBytes = 4096;
   constexpr int64_t kMinPages = 32;
-  const int64_t bytes = std::max((sizes.total_bytes - sizes.in_use_bytes) / 4, sizes.total_bytes / 100);
+  const int64_t bytes = std::max(sizes.free_bytes / 4, sizes.file_bytes / 100);
   return std::max(bytes / kPageBytes, kMinPages);
 }
 

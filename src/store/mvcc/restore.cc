@@ -154,6 +154,7 @@ void StoreImpl::Take(Content* content) {
   oldest_stored_.store(compacted, std::memory_order_release);
   live_keys_.store(index_.live_count(), std::memory_order_relaxed);
   RestartSizing();
+  AddGrowth({.bytes = backend_->sizes().in_use_bytes * int64_t{backend::CompressedRecord::kMaxRatio}});
   metrics_.keys.Set(key_count());
   metrics_.current_revision.Set(current_revision());
   metrics_.compact_revision.Set(compacted);

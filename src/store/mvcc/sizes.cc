@@ -88,6 +88,11 @@ absl::StatusOr<bool> StoreImpl::MeasureSizesStep() {
   return sizing_.from.has_value();
 }
 
+bool StoreImpl::lacks_sizes() const {
+  const absl::ReaderMutexLock lock(&mutex_);
+  return sizing_.from.has_value();
+}
+
 Usage StoreImpl::UsageOf(const KeyRange& range) {
   const absl::ReaderMutexLock lock(&mutex_);
   return {.keys = index_.Count(range, INT64_MAX), .bytes = index_.SumSizes(range)};

@@ -104,6 +104,8 @@ struct HashResult {
 struct RevisionSize {
   std::string_view key;
   bool is_live = false;  ///< otherwise history: an old value, or a deletion
+  bool is_deletion = false;
+  int64_t revision = 0;
   int64_t plain_bytes = 0;
   int64_t stored_bytes = 0;  ///< after compression
 };
@@ -161,11 +163,13 @@ class Store {
   /// Looks up a few hundred of the missing sizes, without decompressing a value. Returns true if more are
   /// missing. Thread-safe; may wait for the disk. Errors: DataLoss.
   virtual absl::StatusOr<bool> MeasureSizesStep() = 0;
+  /// Whether MeasureSizesStep has work left. Thread-safe.
+  virtual bool lacks_sizes() const = 0;
   /// The live data in a range, perhaps with a part of the open transaction. Thread-safe; takes no longer for
   /// many keys. REQUIRES: !range.single()
   virtual Usage UsageOf(const KeyRange& range) = 0;
-  /// Counters that never fall. While sizes are tracked, no range has grown by more than these counters.
-  /// Thread-safe, without a lock.
+  /// Counters that never fall. No range has grown by more than these counters since the store was
+  /// empty. Thread-safe, without a lock.
   virtual Usage growth() const = 0;
 
   struct ChangeView {

@@ -51,6 +51,7 @@ class StoreImpl final : public Store, public WatchHistory {
   int64_t CountKeysToWalk(const KeyRange& range, int64_t revision) override;
   void TrackSizes(bool is_wanted) override;
   absl::StatusOr<bool> MeasureSizesStep() override;
+  bool lacks_sizes() const override;
   Usage UsageOf(const KeyRange& range) override;
   Usage growth() const override { return {.keys = grown_keys_.load(), .bytes = grown_bytes_.load()}; }
   absl::Status VisitChanges(int64_t from, int64_t to,

@@ -64,6 +64,8 @@ class SizeBatch {
     for (const Entry& record : records_) {
       visit({.key = keys.substr(record.key_offset, record.key_bytes),
              .is_live = record.is_live,
+             .is_deletion = record.item.tombstone != 0,
+             .revision = record.item.main,
              .plain_bytes = record.plain_bytes,
              .stored_bytes = record.stored_bytes});
     }

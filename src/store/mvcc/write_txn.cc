@@ -53,8 +53,7 @@ void StoreImpl::Txn::Put(std::string_view key, std::string_view value, LeaseId l
   }
   Bytes record = EncodeRecord(record_of(put.life));
   // After the index has changed, so that whoever sees the growth also sees the key.
-  if (store_.tracks_sizes_)
-    store_.AddGrowth({.keys = put.life.version == 1 ? 1 : 0, .bytes = static_cast<int64_t>(record.size())});
+  store_.AddGrowth({.keys = put.life.version == 1 ? 1 : 0, .bytes = static_cast<int64_t>(record.size())});
   store_.backend_->Put(backend::Bucket::kKey, RevisionKey(revision).view(), record);
   store_.BindLease(put.key, lease);
   ++puts_;

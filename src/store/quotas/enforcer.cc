@@ -7,6 +7,7 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "absl/container/inlined_vector.h"
+#include "absl/functional/function_ref.h"
 #include "absl/strings/escaping.h"
 #include "base/prefix.h"
 #include "base/status.h"
@@ -24,6 +25,15 @@ constexpr size_t kMaxCachedPrefixes = 3'500;  // fills a table of 4,096 slots
 /// A longer prefix is not cached, and is shortened in messages.
 constexpr size_t kMaxPrefixBytes = 256;
 
+/// A write may grow the values of a full prefix by this much, which is ample for a deletion timestamp, a
+/// finalizer or a renewal.
+constexpr int64_t kSmallGrowthBytes = 512;
+/// The revisions, the version and the lease of two records differ by less than this in size.
+constexpr int64_t kMaxMetadataBytes = 48;
+
+/// How far small growth may take a prefix beyond `rule.bytes`.
+int64_t HeadroomOf(const Rule& rule) { return std::max<int64_t>(rule.bytes / 20, 16 << 10); }
+
 /// What a request would add to one prefix.
 struct Demand {
   Match match;
@@ -40,15 +50,27 @@ bool Exceeds(const Rule& rule, const mvcc::Usage& usage) {
 
 /// Names no usage, because the caller may be unable to read the other keys of the prefix. The prefix and the
 /// pattern repeat only parts of the caller's own key.
-absl::Status QuotaExceededError(const Demand& total) {
-  const Rule& rule = *total.match.rule;
-  const std::string limit = ExceedsKeys(rule, total.usage)
+absl::Status QuotaExceededError(const Demand& demand, const mvcc::Usage& total) {
+  const Rule& rule = *demand.match.rule;
+  const bool creates = demand.usage.keys > 0;
+  const std::string limit = creates && ExceedsKeys(rule, total)
                                 ? fmt::format("--keys {}", rule.keys)
                                 : fmt::format("--bytes {}", settings::kSizeSyntax.format(rule.bytes));
-  return absl::ResourceExhaustedError(
-      fmt::format("kvorum: prefix quota exceeded: {} has no room for new keys (quota {} {}); delete keys "
-                  "there, or raise the quota",
-                  Quoted(total.match.prefix), Quoted(rule.pattern), limit));
+  return absl::ResourceExhaustedError(fmt::format(
+      "kvorum: prefix quota exceeded: {} has no room for {} (quota {} {}); delete keys "
+      "there, or raise the quota",
+      Quoted(demand.match.prefix), creates ? "new keys" : "larger values", Quoted(rule.pattern), limit));
+}
+
+bool IsSmallGrowth(const Demand& demand) {
+  return demand.usage.keys == 0 && demand.usage.bytes <= kSmallGrowthBytes;
+}
+
+/// Whether a prefix may reach `total` through `demand`.
+bool IsAllowed(const Demand& demand, const mvcc::Usage& total) {
+  const Rule& rule = *demand.match.rule;
+  if (demand.usage.keys > 0) return !Exceeds(rule, total);
+  return rule.bytes <= 0 || total.bytes - rule.bytes <= (IsSmallGrowth(demand) ? HeadroomOf(rule) : 0);
 }
 
 }  // namespace
@@ -60,36 +82,94 @@ class Enforcer::Rules {
 
   const Matcher& matcher() const { return matcher_; }
 
-  /// A prefix that the new keys among `puts` would take over a limit, with the usage that would result.
-  std::optional<Demand> FindExcess(Puts puts) const {
+  /// Reads only the index, and may return false for puts that fit.
+  bool SurelyFit(Puts puts) const {
+    const auto fits = [this](const Demand& demand) {
+      return IsKnownToFit(demand) || IsAllowed(demand, demand.usage + Measure(demand.match.prefix));
+    };
     // Most requests fit even if all their keys are new, and so need not look the keys up.
-    if (!FindExcess(puts, /*counts_updates=*/true)) return std::nullopt;
-    return FindExcess(puts, /*counts_updates=*/false);
+    return std::ranges::all_of(DemandsOf(puts, [this](const auto& put) { return UsageOfNew(put); }), fits) ||
+           std::ranges::all_of(DemandsOf(puts, [this](const auto& put) { return EstimateGrowth(put); }),
+                               fits);
+  }
+
+  /// Errors: ResourceExhausted; those of the store.
+  absl::Status Admit(Puts puts) const {
+    absl::Status status;
+    const Demands demands = DemandsOf(puts, [&](const apply::PutRequestView& put) {
+      const absl::StatusOr<mvcc::Usage> growth = ReadGrowth(put);
+      status.Update(growth.status());
+      return growth.value_or(mvcc::Usage());
+    });
+    KVORUM_RETURN_IF_ERROR(status);
+    for (const Demand& demand : demands) {
+      if (demand.usage == mvcc::Usage()) continue;
+      const bool is_partial = store_.lacks_sizes();
+      const mvcc::Usage usage = Measure(demand.match.prefix);
+      if (IsAllowed(demand, usage + demand.usage)) continue;
+      if (!IsSmallGrowth(demand) || !(is_partial || FitsAboveLowestUsage(demand, usage.bytes)))
+        return QuotaExceededError(demand, usage + demand.usage);
+    }
+    return absl::OkStatus();
   }
 
  private:
-  std::optional<Demand> FindExcess(Puts puts, bool counts_updates) const {
-    absl::InlinedVector<Demand, 1> demands;
+  using Demands = absl::InlinedVector<Demand, 1>;
+
+  /// One demand for each prefix with a rule.
+  Demands DemandsOf(Puts puts, absl::FunctionRef<mvcc::Usage(const apply::PutRequestView&)> growth_of) const {
+    Demands each;
     for (const apply::PutRequestView* put : puts) {
-      // These puts fail if the key does not exist.
-      if (put->ignore_value || put->ignore_lease) continue;
-      const Match match = matcher_.Find(put->key);
-      if (match.rule == nullptr || (!counts_updates && store_.CountKeys({.key = put->key, .end = {}}) > 0))
-        continue;
-      demands.push_back({.match = match, .usage = UsageOfNew(*put)});
+      if (put->ignore_value) continue;
+      if (const Match match = matcher_.Find(put->key); match.rule != nullptr)
+        each.push_back({.match = match, .usage = growth_of(*put)});
     }
-    if (demands.size() > 1)
-      std::ranges::sort(demands, {}, [](const Demand& demand) { return demand.match.prefix; });
-    for (size_t i = 0; i < demands.size(); ++i) {
-      Demand& demand = demands[i];
-      if (i + 1 < demands.size() && demands[i + 1].match.prefix == demand.match.prefix) {
-        demands[i + 1].usage = demands[i + 1].usage + demand.usage;
-      } else if (!IsKnownToFit(demand)) {
-        demand.usage = demand.usage + Measure(demand.match.prefix);
-        if (Exceeds(*demand.match.rule, demand.usage)) return demand;
-      }
+    if (each.size() <= 1) return each;
+    std::ranges::sort(each, {}, [](const Demand& demand) { return demand.match.prefix; });
+    Demands sums;
+    for (const Demand& demand : each) {
+      if (sums.empty() || sums.back().match.prefix != demand.match.prefix)
+        sums.push_back({.match = demand.match, .usage = {}});
+      sums.back().usage = sums.back().usage + demand.usage;
     }
-    return std::nullopt;
+    return sums;
+  }
+
+  /// Too high while the index lacks the key's size.
+  mvcc::Usage EstimateGrowth(const apply::PutRequestView& put) const {
+    const std::string end = std::string(put.key) + '\0';
+    const mvcc::Usage old = store_.UsageOf({.key = put.key, .end = end});
+    if (old.keys == 0) return UsageOfNew(put);
+    return {.bytes = std::max<int64_t>(UsageOfNew(put).bytes - old.bytes, 0)};
+  }
+
+  /// An update that keeps the length of the value has no growth, even if its revisions take more bytes.
+  absl::StatusOr<mvcc::Usage> ReadGrowth(const apply::PutRequestView& put) const {
+    KVORUM_ASSIGN_OR_RETURN(
+        const mvcc::RangeResult old,
+        store_.Range({.range = {.key = put.key, .end = {}}, .check_later = true, .is_uncounted = true}));
+    // A put that keeps the lease fails if the key does not exist.
+    if (old.records.empty()) return put.ignore_lease ? mvcc::Usage() : UsageOfNew(put);
+    int64_t growth = UsageOfNew(put).bytes - static_cast<int64_t>(old.SizeOf(0));
+    // The old value is read only if it is about as small as the request.
+    if (growth > -kMaxMetadataBytes) {
+      std::string buffer;
+      KVORUM_ASSIGN_OR_RETURN(const std::string_view encoded, old.Read(0, buffer));
+      if (const std::optional<mvcc::Record> record = mvcc::ParseRecord(encoded))
+        growth = std::ssize(put.value) - std::ssize(record->value);
+    }
+    return mvcc::Usage{.bytes = std::max<int64_t>(growth, 0)};
+  }
+
+  /// A prefix can be far beyond a limit that is new. So that its objects can still be deleted, such a prefix
+  /// gets its headroom above the lowest usage that this member has seen here.
+  bool FitsAboveLowestUsage(const Demand& demand, int64_t usage_bytes) const {
+    const absl::MutexLock lock(&mutex_);
+    if (lowest_usages_.size() > kMaxCachedPrefixes) lowest_usages_.clear();
+    const std::string name(demand.match.prefix.substr(0, kMaxPrefixBytes));
+    int64_t& lowest = lowest_usages_.try_emplace(name, usage_bytes).first->second;
+    lowest = std::min(lowest, usage_bytes);
+    return usage_bytes + demand.usage.bytes <= lowest + HeadroomOf(*demand.match.rule);
   }
 
   mvcc::Usage UsageOfNew(const apply::PutRequestView& put) const {
@@ -108,8 +188,7 @@ class Enforcer::Rules {
     const absl::MutexLock lock(&mutex_);
     const auto found =
         baselines_.find(absl::string_view(demand.match.prefix.data(), demand.match.prefix.size()));
-    return found != baselines_.end() &&
-           !Exceeds(*demand.match.rule, found->second + store_.growth() + demand.usage);
+    return found != baselines_.end() && IsAllowed(demand, found->second + store_.growth() + demand.usage);
   }
 
   mvcc::Usage Measure(std::string_view prefix) const {
@@ -129,12 +208,14 @@ class Enforcer::Rules {
   mutable absl::Mutex mutex_;
   /// Invariant: a prefix's usage is at most its baseline plus Store::growth.
   mutable absl::flat_hash_map<std::string, mvcc::Usage> baselines_ ABSL_GUARDED_BY(mutex_);
+  mutable absl::flat_hash_map<std::string, int64_t> lowest_usages_ ABSL_GUARDED_BY(mutex_);
 };
 
 Enforcer::Enforcer(mvcc::Store* store, metrics::Registry* metrics)
     : store_(*store),
-      refused_(metrics->NewCounter("kvorum_prefix_quota_refused_total",
-                                   "Writes that were refused because a prefix had no room for new keys.")),
+      refused_(metrics->NewCounter(
+          "kvorum_prefix_quota_refused_total",
+          "Writes that were refused because a prefix had no room for new keys or larger values.")),
       rules_(std::make_shared<Rules>(store, std::vector<Rule>())) {}
 
 bool Enforcer::Follow(const settings::Settings& settings) {
@@ -157,7 +238,7 @@ std::shared_ptr<const Enforcer::Rules> Enforcer::rules() const {
 
 bool Enforcer::Fits(const apply::PutRequestView& put) const {
   const apply::PutRequestView* const only = &put;
-  return !rules()->FindExcess(Puts(&only, 1));
+  return rules()->SurelyFit(Puts(&only, 1));
 }
 
 bool Enforcer::Fits(const apply::TxnRequestView& txn) const {
@@ -165,7 +246,7 @@ bool Enforcer::Fits(const apply::TxnRequestView& txn) const {
   apply::ForEachOp(txn, [&puts](const apply::RequestOpView& op) {
     if (op.kind == apply::RequestOpView::Kind::kPut) puts.push_back(&op.put);
   });
-  return !rules()->FindExcess(Puts(puts.data(), puts.size()));
+  return rules()->SurelyFit(Puts(puts.data(), puts.size()));
 }
 
 absl::Status Enforcer::Check(const apply::TxnRequestView& txn) const {
@@ -174,19 +255,29 @@ absl::Status Enforcer::Check(const apply::TxnRequestView& txn) const {
     const int64_t revision = store_.current_revision();
     KVORUM_ASSIGN_OR_RETURN(const std::vector<const apply::PutRequestView*> puts,
                             apply::ChosenPuts(store_, txn));
-    const std::optional<Demand> excess = current->FindExcess(puts);
-    if (!excess) return absl::OkStatus();
+    absl::Status verdict = current->Admit(puts);
+    if (!absl::IsResourceExhausted(verdict)) return verdict;
     // If a key was deleted after its comparison, a conditional update looks like a creation. A second attempt
     // sees the comparison fail.
     if (attempt == 1 && store_.current_revision() != revision) continue;
     refused_.Add();
-    return QuotaExceededError(*excess);
+    return verdict;
   }
 }
 
 Survey Enforcer::BeginSurvey(std::string_view pattern) const {
   const std::shared_ptr<const Rules> current = rules();
   return {&store_, std::shared_ptr<const Matcher>(current, &current->matcher()), pattern};
+}
+
+std::vector<PrefixUsage> Enforcer::nearly_full() const {
+  const absl::MutexLock lock(&mutex_);
+  return nearly_full_;
+}
+
+void Enforcer::SetNearlyFull(std::vector<PrefixUsage> prefixes) {
+  const absl::MutexLock lock(&mutex_);
+  nearly_full_ = std::move(prefixes);
 }
 
 std::string Quoted(std::string_view prefix) {

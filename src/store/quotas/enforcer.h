@@ -18,7 +18,7 @@
 namespace kvorum::quotas {
 
 /// Checks writes against the prefix quotas, with the data that this member has applied. Writes that are still
-/// on their way are not counted, so they can overshoot a limit (docs/guide/quotas.md, "Accuracy").
+/// on their way are not counted, so they can overshoot a limit (docs/guide/space.md, "Accuracy").
 /// Permissions are not checked. Thread-safe.
 class Enforcer {
  public:
@@ -34,12 +34,16 @@ class Enforcer {
   bool SurelyFits(const apply::PutRequestView& put) const { return !has_rules() || Fits(put); }
   bool SurelyFits(const apply::TxnRequestView& txn) const { return !has_rules() || Fits(txn); }
 
-  /// Evaluates the comparisons. Errors: ResourceExhausted, which names the prefix, if the keys that `txn`
-  /// would create exceed a limit; those of the store.
+  /// Evaluates the comparisons. Errors: ResourceExhausted, which names the prefix, if `txn` would
+  /// grow a prefix beyond a limit; those of the store.
   absl::Status Check(const apply::TxnRequestView& txn) const;
 
   /// A survey of all current rules, or of the one with `pattern`. The survey must not outlive the store.
   Survey BeginSurvey(std::string_view pattern = "") const;
+
+  /// The prefixes that the last complete survey found nearly full.
+  std::vector<PrefixUsage> nearly_full() const;
+  void SetNearlyFull(std::vector<PrefixUsage> prefixes);
 
  private:
   class Rules;
@@ -55,6 +59,7 @@ class Enforcer {
   std::vector<Rule> followed_;  // owned by the writer
   mutable absl::Mutex mutex_;
   std::shared_ptr<const Rules> rules_ ABSL_GUARDED_BY(mutex_);  // see rules(); never null
+  std::vector<PrefixUsage> nearly_full_ ABSL_GUARDED_BY(mutex_);
 };
 
 /// A prefix or a pattern for a message: in quotes, escaped, and shortened if it is very long.

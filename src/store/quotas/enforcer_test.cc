@@ -37,7 +37,9 @@ class Limited {
 
   /// Writes the key if the quotas allow that.
   bool Put(std::string_view key, std::string_view value = "") {
-    const bool fits = enforcer_.SurelyFits(apply::PutRequestView{.key = key, .value = value});
+    apply::TxnRequestView txn;
+    txn.success.push_back({.kind = Kind::kPut, .put = {.key = key, .value = value}});
+    const bool fits = enforcer_.SurelyFits(txn.success.front().put) || enforcer_.Check(txn).ok();
     if (fits) Force(key, value);
     return fits;
   }
@@ -106,6 +108,40 @@ TEST(Enforcer, ATransactionIsJudgedByTheKeysThatItWouldCreate) {
   EXPECT_TRUE(limited.enforcer().Check(update).ok());
   update.compare.front().number = 0;
   EXPECT_FALSE(limited.enforcer().Check(update).ok());
+}
+
+TEST(Enforcer, AFullPrefixRefusesLargeGrowth) {
+  Limited limited({{.pattern = "/*/", .bytes = 10'000, .keys = 1}});
+  ASSERT_TRUE(limited.Put("/a/k"));
+  EXPECT_TRUE(limited.Put("/a/k", std::string(9'900, 'v')));
+  EXPECT_FALSE(limited.Put("/a/k", std::string(10'500, 'v')));
+  EXPECT_TRUE(limited.Put("/a/k", std::string(10'400, 'v')));
+  const std::string large(20'000, 'v');
+  apply::TxnRequestView txn;
+  txn.success.push_back({.kind = Kind::kPut, .put = {.key = "/a/k", .value = large, .ignore_lease = true}});
+  EXPECT_FALSE(limited.enforcer().SurelyFits(txn));
+  EXPECT_THAT(std::string(limited.enforcer().Check(txn).message()),
+              HasSubstr(R"(no room for larger values (quota "/*/" --bytes 10000))"));
+}
+
+TEST(Enforcer, SmallGrowthHasACeilingEvenFarBeyondTheLimit) {
+  constexpr size_t kLimit = 1'000'000;
+  for (const size_t initial : {kLimit - 100, 3 * kLimit}) {
+    Limited limited({{.pattern = "/a/", .bytes = kLimit}});
+    limited.Force("/a/large", std::string(initial, 'v'));
+    limited.Force("/a/k");
+    limited.Surveyed();
+    std::string value;
+    while (value.size() < kLimit && limited.Put("/a/k", value + std::string(500, 'v')))
+      value.append(500, 'v');
+    EXPECT_GE(value.size(), kLimit / 20 - 1000);
+    EXPECT_LE(value.size(), kLimit / 10 + 1000);
+    // Renewals pass while the version and the revision gain bytes, and open no way for more growth.
+    while (limited.Put("/a/k", value + 'v')) value += 'v';
+    for (int i = 0; i < 200; ++i) ASSERT_TRUE(limited.Put("/a/k", value));
+    EXPECT_FALSE(limited.Put("/a/k", value + 'v'));
+    EXPECT_TRUE(limited.Put("/a/k", "smaller"));
+  }
 }
 
 TEST(Enforcer, AnErrorStaysShortText) {

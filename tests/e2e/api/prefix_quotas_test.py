@@ -103,6 +103,7 @@ def test_bytes_are_uncompressed_live_data_after_a_restart_a_snapshot_and_a_resto
         (fullest,) = quotas(Tool([member], members.folder))["/t/*/"]["fullest"]
         assert fullest["bytes"] == int(usage["bytes"]) and 3 * len(value) < fullest["bytes"] < 3 * len(value) + 200
         assert "--bytes 500000" in refusal(member, "kv/put", put("/t/a/fourth", value))
+        assert "no room for larger values" in refusal(member, "kv/put", put("/t/a/third", 2 * value))
 
     for member in members.members:
         wait_until(lambda member=member: metric(member, "kvorum_prefix_quota_max_used_percent") == 78, "the member measures by itself")
@@ -132,6 +133,10 @@ def test_only_administrators_see_names():
         assert "permission denied" in refusal(member, "kv/txn", if_revision("secret/b", 0, ["ann/x/b"]), token)
         assert "user name is empty" in refusal(member, "kv/put", put("secret/b"))
         wait_until(lambda: "prefix-full" in problems(tool, "--user=ann:ann"), "the problem is reported")
+        wait_until(lambda: "secret/ (100%)" in tool.run("doctor", "--user=root:root", status=None), "doctor names the prefix")
+        said = tool.run("doctor", "--user=ann:ann", status=None)
+        assert "ann/x/ (100%)" in said and "secret" not in said, said
+        assert "user name is empty" in refusal(member, "console/usage", {"only_full_prefixes": True})
         view = call(member, "console/members", token=token)
         encoded = [base64.b64decode(one["settings"]).decode("latin-1") for one in (view, *view["members"])]
         public = [request(member.client_port, "GET", path)[1] for path in ("/metrics", "/health")]

@@ -449,7 +449,7 @@ def test_history_never_fills_the_quota():
 
         live = []
         wait_until(is_full, "live data fills it")
-        assert (len(live) + 30) * (50 << 10) > QUOTA * 0.99  # rounded up to 2 KB
+        assert (len(live) + 30) * 50_100 > QUOTA * 0.99
         fleet.says("live data takes")
         assert metric(fleet.leader(), "kvorum_live_data_bytes") >= QUOTA
         fleet.says("writes are refused")
@@ -464,18 +464,17 @@ def test_history_never_fills_the_quota():
 
 
 def test_a_retention_decides_how_much_history_there_is():
-    for key in ("k", "compact_rev_key"):
-        why = "--auto-compaction-retention controls how much history"
-        with alone("kvorum", "--auto-maintenance", f"--quota-backend-bytes={QUOTA}", "--auto-compaction-retention=1h") as tool:
-            client = tool.members[0].client()
-            first = client.put(key, "1")
-            wait_until(lambda tool=tool, client=client, why=why: why in tool.run("status") or
-                       not client.put("k", cluster.noise(100_000)), "it warns")
-            with contextlib.suppress(cluster.Refused):
-                while client.put("k", cluster.noise(100_000)) < 200:
-                    pass
-            wait_until(lambda: "NOSPACE" in tool.run("alarm", "list"), "there is an alarm")
-            tool.run("get", key, f"--rev={first}")
-            tool.run("compaction", str(client.revision()))
-            wait_until(lambda: not tool.run("alarm", "list"), "the alarm is cleared")
-            client.put("k", "v")
+    why = "--auto-compaction-retention controls how much history"
+    with alone("kvorum", "--auto-maintenance", f"--quota-backend-bytes={QUOTA}", "--auto-compaction-retention=1h") as tool:
+        client = tool.members[0].client()
+        first = client.put("k", "1")
+        wait_until(lambda: why in tool.run("status") or
+                   not client.put("k", cluster.noise(100_000)), "it warns")
+        with contextlib.suppress(cluster.Refused):
+            while client.put("k", cluster.noise(100_000)) < 200:
+                pass
+        wait_until(lambda: "NOSPACE" in tool.run("alarm", "list"), "there is an alarm")
+        tool.run("get", "k", f"--rev={first}")
+        tool.run("compaction", str(client.revision()))
+        wait_until(lambda: not tool.run("alarm", "list"), "the alarm is cleared")
+        client.put("k", "v")

@@ -47,7 +47,7 @@ def test_large_old_revisions_are_compacted_only_as_far_as_needed():
         (member,) = tool.members
         client = member.client()
         client.put("compact_rev_key", "0")
-        large = [client.put(HOT, cluster.noise(100_000)) for _ in range(QUOTA * 86 // 100 // 102_400)]
+        large = [client.put(HOT, cluster.noise(100_000)) for _ in range(QUOTA * 86 // 100 // 100_000)]
         for number in range(1000):
             client.put("/registry/leases/node", str(number))
         tool.run("settings", "set", "auto-maintenance", "on")
@@ -55,7 +55,8 @@ def test_large_old_revisions_are_compacted_only_as_far_as_needed():
         tool.run("get", HOT, f"--rev={large[len(large) // 2]}")
 
 
-@pytest.mark.parametrize("flags", [[], ["--leave-for-etcd"]], ids=["a_full_cluster_recovers", "a_full_cluster_of_kubeadm_recovers"])
+@pytest.mark.parametrize("flags", [[], ["--leave-for-etcd"], ["--auto-compaction-retention=8"]],
+                         ids=["a_full_cluster_recovers", "a_full_cluster_of_kubeadm_recovers", "a_full_cluster_with_a_retention_recovers"])
 def test_turning_the_setting_on(flags):
     with alone("kvorum", FLAG, *flags) as tool:
         client = tool.members[0].client()

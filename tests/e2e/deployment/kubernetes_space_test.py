@@ -1,9 +1,10 @@
-"""Under a real kube-apiserver, neither an object that is rewritten without end nor a flooded resource stops the cluster."""
+"""Under a real kube-apiserver, neither rewritten nor growing objects nor a flooded resource stop the cluster."""
 
 import concurrent.futures
 import contextlib
 import http.client
 import json
+import random
 import re
 import ssl
 import threading
@@ -25,6 +26,7 @@ OBJECT_BYTES = 400_000
 WIDGET_BYTES = 50_000
 TIMEOUT_SECONDS = 5 * cluster.PATIENCE
 MAPS = "/api/v1/namespaces/default/configmaps"
+ACCOUNTS = "/api/v1/namespaces/default/serviceaccounts"
 LEASES = "/apis/coordination.k8s.io/v1/namespaces/default/leases"
 WIDGETS = "/apis/example.com/v1/namespaces/default/widgets"
 WIDGET_DEFINITION = {"metadata": {"name": "widgets.example.com"}, "spec": {
@@ -98,24 +100,71 @@ def follow_counter(api, stop):
                     assert int(event["object"]["data"]["count"]) == count, "the watch has missed a change"
 
 
-def test_one_object_is_rewritten_for_ten_times_the_quota_beside_a_flood(new_cluster):
-    members = new_cluster(["kvorum"] * 3, [f"--quota-backend-bytes={QUOTA}", "--unsafe-no-fsync", *cluster.STABLE_LEADER]).start()
-    tool, api, stop = Tool(members.members, members.folder), Api(cluster.free_port()), threading.Event()
-    tool.run("settings", "set", "auto-maintenance", "on")
-    tool.run("quota", "set", "/registry/*/", f"--bytes={PREFIX_QUOTA}")
+def grow(api):
+    """Creates small objects, and then tries to fill them with twice as much as the database can hold. Returns the number of refusals."""
+    names = [f"s{number}" for number in range(2 * QUOTA // OBJECT_BYTES)]
+    for name in names:
+        api.call("POST", ACCOUNTS, {"metadata": {"name": name, "finalizers": ["example.com/keep"]}})
+    refusals = 0
+    for size in (OBJECT_BYTES // 2, OBJECT_BYTES // 100):
+        for name in names:
+            account = api.call("GET", f"{ACCOUNTS}/{name}")
+            account["metadata"].setdefault("annotations", {})[f"report{size}"] = cluster.noise(size)
+            with api.request("PUT", f"{ACCOUNTS}/{name}", account) as response:
+                body = response.read()
+                assert response.status == 200 or b"no room for larger values" in body, body[:500]
+                refusals += response.status != 200
+    for name in names:
+        assert api.call("DELETE", f"{ACCOUNTS}/{name}")["metadata"]["deletionTimestamp"]
+    for name in names:
+        account = api.call("GET", f"{ACCOUNTS}/{name}")
+        api.call("PUT", f"{ACCOUNTS}/{name}", account | {"metadata": account["metadata"] | {"finalizers": []}})
+    return refusals
+
+
+@contextlib.contextmanager
+def api_server(members, compaction_interval):
+    api = Api(cluster.free_port())
     command = [program("kube-apiserver"), *api_server_flags(Path(members.folder), [member.endpoint for member in members.members]),
                "--bind-address=127.0.0.1", "--advertise-address=127.0.0.1", "--endpoint-reconciler-type=none", f"--secure-port={api.port}",
-               "--etcd-compaction-interval=20s"]
-    with Process(command, members.folder), concurrent.futures.ThreadPoolExecutor() as threads, contextlib.ExitStack() as cleanup:
-        cleanup.callback(stop.set)
+               f"--etcd-compaction-interval={compaction_interval}"]
+    with Process(command, members.folder):
         wait_until(lambda: api.serves("/readyz") and api.serves("/api/v1/namespaces/default"), "the API server is ready", TIMEOUT_SECONDS)
+        yield api
+
+
+def test_an_ordinary_load_loses_no_history(new_cluster):
+    """Random updates leave the pages half empty, while the records take little more than half of the quota."""
+    quota, chance = QUOTA // 4, random.Random(1)
+    members = new_cluster(["kvorum"], [f"--quota-backend-bytes={quota}", "--auto-maintenance", "--unsafe-no-fsync", "--compression=false"]).start()
+    tool, (member,) = Tool(members.members, members.folder), members.members
+    with api_server(members, "1s") as api:
+        wait_until(lambda: tool.run("get", "compact_rev_key"), "the API server compacts", TIMEOUT_SECONDS)
+        names = [f"m{number}" for number in range(quota // 2 // 1200)]
+        for name in names:
+            api.call("POST", MAPS, {"metadata": {"name": name}, "data": {"v": cluster.noise(850)}})
+        for name in chance.choices(names, k=2 * len(names)):
+            api.call("PUT", f"{MAPS}/{name}", {"metadata": {"name": name}, "data": {"v": cluster.noise(850)}})
+    assert int(member.status()["dbSizeInUse"]) > quota // 2
+    assert "ahead of Kubernetes" not in cluster.tail(member.log_path, 100_000) and not tool.run("alarm", "list")
+
+
+def test_one_object_is_rewritten_for_ten_times_the_quota_beside_a_flood(new_cluster):
+    members = new_cluster(["kvorum"] * 3, [f"--quota-backend-bytes={QUOTA}", "--auto-compaction-retention=8", "--unsafe-no-fsync",
+                                           *cluster.STABLE_LEADER]).start()
+    tool, stop = Tool(members.members, members.folder), threading.Event()
+    tool.run("settings", "set", "auto-maintenance", "on")
+    tool.run("quota", "set", "/registry/*/", f"--bytes={PREFIX_QUOTA}", "--keys=200000")
+    tool.run("quota", "set", "/registry/leases/", "--keys=unlimited")
+    with api_server(members, "20s") as api, concurrent.futures.ThreadPoolExecutor() as threads, contextlib.ExitStack() as cleanup:
+        cleanup.callback(stop.set)
         api.call("POST", "/apis/apiextensions.k8s.io/v1/customresourcedefinitions", WIDGET_DEFINITION)
         wait_until(lambda: api.serves(WIDGETS), "the custom resource is served", TIMEOUT_SECONDS)
         count = 0
         api.call("POST", MAPS, {"metadata": {"name": "hot"}, "data": {"count": "0"}})
         wait_until(lambda: tool.run("get", "compact_rev_key"), "the API server compacts", TIMEOUT_SECONDS)
         renewals, watch = threads.submit(renew_lease, api, stop), threads.submit(follow_counter, api, stop)
-        widgets = threads.submit(flood, api)
+        widgets, growth = threads.submit(flood, api), threads.submit(grow, api)
 
         def rewrite(total_bytes):
             nonlocal count
@@ -132,6 +181,7 @@ def test_one_object_is_rewritten_for_ten_times_the_quota_beside_a_flood(new_clus
 
         rewrite(10 * QUOTA)
         assert PREFIX_QUOTA // 2 < widgets.result(TIMEOUT_SECONDS) * WIDGET_BYTES <= PREFIX_QUOTA
+        assert growth.result(TIMEOUT_SECONDS) > 0
         wait_until(is_explained, "status and doctor name the causes", TIMEOUT_SECONDS)
         api.call("DELETE", f"{MAPS}/hot")
         watch.result(TIMEOUT_SECONDS)

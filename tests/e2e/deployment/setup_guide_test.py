@@ -210,7 +210,7 @@ def test_the_other_pages_work_in_the_same_shell():
            + as_read(sections("backup.md", "Point-in-time restore", "Restore at startup", "Rehearse a restore", "Recover individual keys"))
            + check("eventually kvorumctl status 10.0.0.11\nmake_writes\neventually is_clean\n"
                    "for key in pods/default/web pods/default/db minions/node1; do kvorumctl put /registry/$key v; done\n")
-           + as_read(sections("quotas.md", "Set a quota") + sections("upgrade.md", "Rolling upgrade")
+           + as_read(sections("space.md", "Set a quota") + sections("upgrade.md", "Rolling upgrade")
                      + sections("monitoring.md", "Health", "Server log") + sections("clients.md", "TLS and passwords"))
            + recover_from_quorum_loss() + check("kvorumctl get shop/7 | grep apple\n"), (11, 12, 13))
 

@@ -185,6 +185,17 @@ def a_nearly_full_prefix(site, *remedy):
     site.do(*remedy)
 
 
+@row("live-data-large", "del", "--prefix", "logs/")
+@row("live-data-large", "settings", "set", "quota-backend-bytes", "64MiB", name="with a higher quota")
+def compressible_data(site, *remedy):
+    (member,) = site.start("k", QUOTA)
+    for number in range(24):
+        member.client().put(f"logs/{number}", "connection refused\n" * 26_000, cluster.PATIENCE)
+        wait_until(lambda: int(member.status()["dbSizeInUse"]) < 2_000_000, "the values are compressed")
+    yield
+    site.do(*remedy)
+
+
 @row("database-fragmented")
 def deleted_data(site):
     site.start("k")

@@ -101,7 +101,7 @@ def test_only_administrators_see_who_filled_the_quota() -> None:
         cluster.wait_until(is_full, "the quota is full")
         assert lists_of_top(tool, "--user=root:root")["clients"][0]["name"] == "user ann"
         said = tool.run("doctor", "--user=root:root", status=1)
-        assert re.search(r"written most .*: user ann \([\d.]+ MB, prefix ann/logs/\)", said), said
+        assert re.search(r"written most .*: user ann \([\d.]+ MB\)", said), said
 
         shown = tool.run(*TOP, "--user=bob:bob")
         assert "PUTS/S" in shown and "No list of clients from m1 (only users with the root role" in shown, shown

@@ -144,10 +144,12 @@ def test_doctor_names_what_fills_the_database():
     with alone("kvorum", QUOTA) as tool:
         client = tool.members[0].client()
         fill(client, lambda number: f"/registry/example.com/widgets/namespace{number}/w", 40)
-        assert causes(tool) == []
         fill(client, lambda _: HOT, 65)
-        history, live = wait_until(lambda: causes(tool), "doctor names the causes before the database is full")
-        assert re.fullmatch(rf"history takes most of the database \(.*\); largest: the key {HOT} \(3.\d MB\)", history)
+        assert causes(tool) == [], "a healthy database is not measured"
+        fill(client, lambda _: HOT, 30)
+        warning, history, live = wait_until(lambda: causes(tool), "doctor names the causes before the database is full")
+        assert warning.startswith("history fills the quota")
+        assert re.fullmatch(rf"history takes most of the database \(.*\); largest: the key {HOT} \(4.\d MB\)", history)
         assert re.fullmatch(r"live data takes the rest .*; largest: the prefix /registry/example.com/widgets/ \(2.\d MB\)", live)
 
         tool.run("compaction", str(client.revision()), "--physical")

@@ -166,10 +166,12 @@ class FakeMember final : public Member, Writes, Leases, Membership, Database {
   void ProposeLegacyPut(std::string_view, std::string_view, apply::Done) override { std::abort(); }
   backend::Sizes sizes() const override { return backend_->sizes(); }
   int64_t compact_revision() const override { return store_->compact_revision(); }
-  void MeasureLiveData(absl::AnyInvocable<void(absl::StatusOr<int64_t>)> done) override { done(0); }
-  void FindRevisionAfter(int64_t, int64_t, int64_t last, absl::AnyInvocable<void(int64_t)> done) override {
-    done(last);
+  void MeasureSpace(bool, absl::AnyInvocable<void(absl::StatusOr<SpaceUse>)> done) override {
+    done(SpaceUse());
   }
+  int64_t growth_bytes() const override { return 0; }
+  bool has_compressed_records() const override { return false; }
+  bool NeedsDefragmentation() const override { return false; }
   bool IsCompactedByKubernetes() const override { return false; }
   int64_t quota_bytes() const override { return apply::Quota::Effective(options_value.quota_bytes); }
   void SetQuota(int64_t, bool) override {}
