@@ -17,6 +17,7 @@ from discovery import *  # pylint: disable=wildcard-import,unused-wildcard-impor
 from dnsmasq import Dns, host, srv  # pylint: disable=wrong-import-position
 from listener import listen  # pylint: disable=wrong-import-position
 from proxy import Proxy  # pylint: disable=wrong-import-position
+from tool import Tool  # pylint: disable=wrong-import-position
 from v2 import *  # pylint: disable=wildcard-import,unused-wildcard-import,wrong-import-position
 
 SCRIPTS = os.path.dirname(os.path.abspath(__file__))
@@ -753,6 +754,11 @@ def a_read_only_proxy_serves_reads_of_v3():
                 result = cluster.etcdctl(*command, members=[proxy], check=False)
                 assert result.returncode != 0 and "read-only" in result.stdout + result.stderr, (command, result)
             assert cluster.etcdctl("get", "a") == "a\n1\n"
+            tool = Tool([proxy], cluster.folder)
+            for command in (["settings", "set", "paused", "on"], ["quota", "set", "a/", "--keys=1"]):
+                assert "read-only" in tool.run(*command, status=1)
+            assert "quota-backend-bytes" in tool.run("settings") and "a/" not in tool.run("quota", "list")
+            assert "SUCCESS" in tool.run("txn", text='value("a") = "1"\n\nget a\n\n\n')
 
 
 TESTS = [

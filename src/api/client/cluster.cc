@@ -91,6 +91,12 @@ bool MayChangeKeys(std::string_view method) {
          method.ends_with("/LeaseRevoke");
 }
 
+/// Whether an etcd member has refused a method that only Kvorum has. A hold is optional, and not worth moving
+/// a paged read to a member that may lag.
+bool NeedsKvorum(std::string_view method, const absl::Status& status) {
+  return IsRefusedByEtcd(status) && method != "/kvorumpb.History/Hold";
+}
+
 thread_local bool runs_callbacks = false;
 
 }  // namespace
@@ -105,6 +111,10 @@ bool IsTokenError(const absl::Status& status) {
   return HasText(status, "invalid auth token") || HasText(status, "revision of auth store is old") ||
          HasText(status, "revision in header is old") || HasText(status, "etcdserver: user name is empty") ||
          HasText(status, "auth: user name is empty");
+}
+
+bool IsRefusedByEtcd(const absl::Status& status) {
+  return absl::IsUnimplemented(status) && HasText(status, "unknown service kvorumpb.");
 }
 
 bool MayHaveHappened(const absl::Status& status) { return status.GetPayload(kUncertain).has_value(); }
@@ -138,9 +148,10 @@ class Cluster::Impl final : public std::enable_shared_from_this<Impl> {
     MonotonicTime deadline{};
     std::chrono::nanoseconds backoff = kInitialBackoff;
     int logins = 0;
-    size_t learners = 0;     ///< refusals by learners
-    uint64_t failovers = 0;  ///< the client's count before the last attempt
-    bool sent = false;       ///< the last attempt awaits a response
+    size_t learners = 0;      ///< refusals by learners
+    size_t etcd_members = 0;  ///< refusals by members that lack the method
+    uint64_t failovers = 0;   ///< the client's count before the last attempt
+    bool sent = false;        ///< the last attempt awaits a response
   };
   using RequestPtr = std::shared_ptr<Request>;  // shared by the attempts' callbacks
 
@@ -319,6 +330,10 @@ class Cluster::Impl final : public std::enable_shared_from_this<Impl> {
     const bool is_token_error = IsTokenError(status) && request->method != kAuthenticate;
     if (is_token_error && !options.user.empty() && ++request->logins <= kMaxLogins) {
       ForgetToken();
+      return Try(request);
+    }
+    if (NeedsKvorum(request->method, status) && ++request->etcd_members < options.endpoints.size()) {
+      if (request->failovers == failovers_) FailOver();
       return Try(request);
     }
     const bool by_learner = HasText(status, kLearner);

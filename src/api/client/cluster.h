@@ -55,6 +55,9 @@ struct CallOptions {
 bool IsResponseTooLarge(const absl::Status& status);
 /// Whether the member rejected the token, without executing the request.
 bool IsTokenError(const absl::Status& status);
+/// Whether the method is one of Kvorum's own, and the members that answered run etcd. A call tries each
+/// endpoint.
+bool IsRefusedByEtcd(const absl::Status& status);
 
 /// Whether a request that ended with this error may have been carried out, or may be yet.
 bool MayHaveHappened(const absl::Status& status);

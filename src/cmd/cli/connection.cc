@@ -112,6 +112,10 @@ client::PairReader Connection::ReadPairs(etcdserverpb::RangeRequest range, TimeL
 
 absl::Status Connection::Explain(const absl::Status& status) const {
   if (HasExitStatus(status)) return status;
+  if (client::IsRefusedByEtcd(status)) {
+    return ExitWith(kExitError, "this command needs a Kvorum member, but only etcd answered",
+                    "Pass the client URL of a Kvorum member in --endpoints.");
+  }
   std::string text(status.message());
   // Client-side errors are worded as in the Go client.
   if (text.starts_with("grpc: ")) {

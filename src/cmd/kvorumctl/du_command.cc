@@ -63,10 +63,6 @@ absl::Status Du(Session& session) {
   if (!session.words().empty()) request.set_prefix(session.words().front());
   request.set_depth(depth == 0 ? INT64_MAX : depth);
   const absl::StatusOr<Usage> usage = MeasureUsage(*connection, request);
-  if (absl::IsUnimplemented(usage.status())) {
-    return cli::ExitWith(cli::kExitError,
-                         "this endpoint cannot measure history: use a member that runs Kvorum");
-  }
   if (!usage.ok()) return connection->Explain(usage.status());
   session.json() ? PrintJson(session, *usage) : PrintText(session, *usage);
   return absl::OkStatus();

@@ -83,9 +83,6 @@ absl::Status CallQuotas(Session& session, const kvorumpb::QuotasRequest& request
   // A repeated deletion would report that the quota does not exist.
   const auto response = connection->CallRaw<kvorumpb::QuotasResponse>(
       "/kvorumpb.Console/Quotas", request, request.remove() ? client::Retry::kNo : client::Retry::kYes);
-  if (absl::IsUnimplemented(response.status())) {
-    return cli::ExitWith(cli::kExitError, "the member that answered runs etcd, which has no prefix quotas");
-  }
   if (!response.ok()) return connection->Explain(response.status());
   if (request.remove()) {
     session.PrintResult(fmt::format("Deleted the quota of {}", cli::ReadableKey(request.pattern())),

@@ -67,14 +67,10 @@ absl::Status Settings(Session& session) {
   }
   if (!words.empty() && (request.name().empty() || !IsUtf8(request.name() + request.value())))
     return BadArguments("settings takes no arguments, or `set NAME VALUE`, or `reset NAME`");
-  KVORUM_ASSIGN_OR_RETURN(cli::Connection * connection, session.Connect());
   // A change is idempotent.
-  const auto response = connection->CallRaw<kvorumpb::SettingsResponse>("/kvorumpb.Console/Settings", request,
-                                                                        client::Retry::kYes);
-  if (absl::IsUnimplemented(response.status()))
-    return cli::ExitWith(cli::kExitError, "the member that answered runs etcd, which has only flags");
-  if (!response.ok()) return connection->Explain(response.status());
-  session.PrintResult(TableOf(*response), JsonOf(*response));
+  KVORUM_ASSIGN_OR_RETURN(const auto response,
+                          session.Read<kvorumpb::SettingsResponse>("/kvorumpb.Console/Settings", request));
+  session.PrintResult(TableOf(response), JsonOf(response));
   return absl::OkStatus();
 }
 

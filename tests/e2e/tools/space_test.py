@@ -9,7 +9,7 @@ import re
 
 import calls
 import pytest
-from tool import alone
+from tool import Tool, alone
 
 import cluster
 from cluster import text64, wait_until
@@ -111,7 +111,18 @@ def test_du_shows_text_and_only_what_the_caller_may_read():
 
 def test_du_says_that_etcd_cannot_measure():
     with alone("etcd") as tool:
-        assert "cannot measure history" in tool.run("du", status=1)
+        assert "needs a Kvorum member" in tool.run("du", status=1)
+
+
+def test_commands_that_etcd_lacks_find_the_kvorum_member(new_cluster):
+    members = new_cluster(["etcd", "etcd", "kvorum"]).start()
+    members.any_client().put("key", "value")
+    mixed, only_etcd = Tool(members.members, members.folder), Tool(members.members[:2], members.folder)
+    for command, expected in (("settings", "quota-backend-bytes"), ("du", "key"), ("quota list", "")):
+        for _ in range(8):  # the first endpoint is random
+            assert expected in mixed.run(*command.split())
+        assert "needs a Kvorum member" in only_etcd.run(*command.split(), status=1)
+    assert "needs a Kvorum member" in only_etcd.run("pause", status=1)
 
 
 @pytest.mark.parametrize("kind", ["kvorum", "etcd"], ids=["top_names_the_keys_of_kvorum", "top_names_the_keys_of_etcd"])

@@ -32,25 +32,33 @@ void RunOn(http::Loop& loop, Action action) {
   done.WaitForNotification();
 }
 
-}  // namespace
-
-bool IsReadMethod(std::string_view method) {
+/// Refuses the calls that may write. A keep-alive counts as a write, because it extends a lease.
+absl::StatusOr<grpc::Translation> OnlyReads(std::string_view method) {
+  using api_methods::Effect;
+  const auto refusal = [] {
+    return absl::UnimplementedError(
+        "kvorum: this proxy is read-only (--proxy=readonly) and does not forward requests that may write");
+  };
   const api_methods::Method* const row = api_methods::FindMethod(method);
-  return row != nullptr &&
-         (row->effect == api_methods::Effect::kRead || row->effect == api_methods::Effect::kLogin);
+  if (row == nullptr) return refusal();
+  if (row->effect == Effect::kRead || row->effect == Effect::kLogin) return grpc::Translation();
+  if (row->traits.only_reads == nullptr) return refusal();
+  return grpc::Translation{
+      .request = [row, refusal](std::string_view request) -> absl::StatusOr<std::string> {
+        if (row->MayChange(request)) return refusal();
+        return std::string(request);
+      }};
 }
 
-/// Lets through what may go on.
+}  // namespace
+
+/// Refuses calls while there are no members.
 class GrpcForwarder::Gate final : public http::Handler {
  public:
-  Gate(std::unique_ptr<http::Handler> inner, bool readonly) : inner_(std::move(inner)), readonly_(readonly) {}
+  explicit Gate(std::unique_ptr<http::Handler> inner) : inner_(std::move(inner)) {}
 
   std::unique_ptr<http::RequestSink> Start(const http::Request& request,
                                            http::ResponseWriter& writer) override {
-    if (readonly_ && !IsReadMethod(request.path)) {
-      return Refuse(writer, absl::UnimplementedError("kvorum: this proxy is read-only (--proxy=readonly) and "
-                                                     "does not forward requests that may write"));
-    }
     if (!open) return Refuse(writer, absl::UnavailableError("httpproxy: zero endpoints currently available"));
     return inner_->Start(request, writer);
   }
@@ -67,7 +75,6 @@ class GrpcForwarder::Gate final : public http::Handler {
   }
 
   const std::unique_ptr<http::Handler> inner_;
-  const bool readonly_;
 };
 
 GrpcForwarder::GrpcForwarder(const Options& options) : loops_(*options.loops) {
@@ -90,8 +97,8 @@ GrpcForwarder::GrpcForwarder(const Options& options) : loops_(*options.loops) {
   gate_ = std::make_unique<Gate>(
       grpc::NewRelay({.channel = channel_of,
                       .max_request_bytes = options.max_request_bytes,
-                      .added_metadata = {{std::string(grpc::kOnBehalfMetadata), "*/*"}}}),
-      options.readonly);
+                      .translation = options.readonly ? &OnlyReads : nullptr,
+                      .added_metadata = {{std::string(grpc::kOnBehalfMetadata), "*/*"}}}));
 }
 
 http::Handler& GrpcForwarder::handler() { return *gate_; }

@@ -3,7 +3,6 @@
 #include <chrono>
 #include <memory>
 #include <string>
-#include <string_view>
 #include <vector>
 
 #include "base/log.h"
@@ -14,10 +13,6 @@
 
 namespace kvorum::proxy_http {
 
-/// Whether a call of this method changes nothing, whatever is in it: reads, watches, and what tells the state
-/// of members. A transaction may write, and a keep-alive puts an end off: those two do not belong here.
-bool IsReadMethod(std::string_view method);
-
 /// Passes gRPC calls of the client port on, so that clients of the v3 API may use a local proxy. Each loop
 /// has a connection to one member, and goes to the next where that fails.
 class GrpcForwarder {
@@ -26,7 +21,7 @@ class GrpcForwarder {
     http::LoopGroup* loops = nullptr;                                 ///< borrowed; the clients' loops
     std::chrono::nanoseconds dial_timeout = std::chrono::seconds(1);  ///< 0: no limit
     size_t max_request_bytes = 0;  ///< of a message; more: ResourceExhausted
-    bool readonly = false;         ///< calls that are no IsReadMethod: Unimplemented
+    bool readonly = false;         ///< requests that may write: Unimplemented
     std::shared_ptr<const http::TlsContext> tls;
     Logger* logger = &NullLogger();  ///< borrowed
   };

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "net/grpc/test_client.h"
+#include "proto/rpc.pb.h"
 
 namespace kvorum::proxy_http {
 namespace {
@@ -42,25 +43,28 @@ TEST_F(GrpcForwarderTest, PassesOnlyReadsOnWhereItIsReadOnly) {
   grpc::TestServer member;
   Start(/*readonly=*/true);
   forwarder_->SetEndpoints({"http://" + member.address});
-  const grpc::Client::Reply refused = client_->Call("/etcdserverpb.KV/Put", "a");
-  EXPECT_EQ(refused.status.code(), absl::StatusCode::kUnimplemented);
-  EXPECT_NE(grpc::Message(refused.status).find("read-only"), std::string::npos);
-  // The member itself does not know this one.
-  const grpc::Client::Reply passed = client_->Call("/etcdserverpb.KV/Range", "a");
-  EXPECT_EQ(grpc::Message(passed.status).find("read-only"), std::string::npos);
-}
-
-TEST(GrpcForwarder, KnowsWhatMayWrite) {
-  for (const std::string_view method :
-       {"/etcdserverpb.KV/Put", "/etcdserverpb.KV/Txn", "/etcdserverpb.KV/Compact",
-        "/etcdserverpb.Lease/LeaseKeepAlive", "/etcdserverpb.Maintenance/Alarm", "/v3lockpb.Lock/Lock",
-        "/etcdserverpb.Auth/AuthEnable", "/etcdserverpb.KV/Range/", "/something.New/Read"}) {
-    EXPECT_FALSE(IsReadMethod(method)) << method;
+  const auto is_refused = [this](const std::string& method, const std::string& request) {
+    const absl::Status status = client_->Call(method, request).status;
+    return absl::IsUnimplemented(status) && grpc::Message(status).find("read-only") != std::string::npos;
+  };
+  for (const char* method :
+       {"/etcdserverpb.KV/Put", "/etcdserverpb.KV/Compact", "/etcdserverpb.Lease/LeaseKeepAlive",
+        "/v3lockpb.Lock/Lock", "/etcdserverpb.Auth/AuthEnable", "/etcdserverpb.KV/Range/",
+        "/something.New/Read"}) {
+    EXPECT_TRUE(is_refused(method, "")) << method;
   }
-  for (const std::string_view method : {"/etcdserverpb.Watch/Watch", "/etcdserverpb.Auth/Authenticate",
-                                        "/kvorumpb.History/Changes", "/kvorumpb.Console/Members"}) {
-    EXPECT_TRUE(IsReadMethod(method)) << method;
+  for (const char* method :
+       {"/etcdserverpb.KV/Range", "/etcdserverpb.Watch/Watch", "/etcdserverpb.Auth/Authenticate",
+        "/kvorumpb.History/Changes", "/kvorumpb.Console/Members", "/etcdserverpb.KV/Txn",
+        "/etcdserverpb.Maintenance/Alarm"}) {
+    EXPECT_FALSE(is_refused(method, "")) << method;
   }
+  etcdserverpb::TxnRequest txn;
+  txn.add_failure()->mutable_request_put()->set_key("a");
+  EXPECT_TRUE(is_refused("/etcdserverpb.KV/Txn", txn.SerializeAsString()));
+  etcdserverpb::AlarmRequest alarm;
+  alarm.set_action(etcdserverpb::AlarmRequest::DEACTIVATE);
+  EXPECT_TRUE(is_refused("/etcdserverpb.Maintenance/Alarm", alarm.SerializeAsString()));
 }
 
 }  // namespace
