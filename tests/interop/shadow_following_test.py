@@ -1,5 +1,6 @@
 """A shadow follows etcd's membership, and its report passes only while the shadow applies etcd's log."""
 
+import shutil
 import signal
 
 import pytest
@@ -47,6 +48,11 @@ def test_a_report_with_a_password_explains_a_missing_leader(new_cluster: type[cl
             member.kill()
         done = shadow.run("shadow", "report", "--command-timeout=3s", "--dial-timeout=3s")
         assert done.returncode == 1 and "NOT FOLLOWING" in done.stderr and "and 0 differences" in done.stderr, done
+        # Without its counts, the shadow has never observed a leader.
+        shadow.member.kill()
+        shutil.rmtree(f"{shadow.member.directory}/shadow")
+        shadow.member.start(shadow.initial_cluster, "existing")
+        wait_until(lambda: "NOT FOLLOWING" in shadow.run("shadow", "report", "--command-timeout=1s", "--dial-timeout=1s").stderr, "the report explains")
 
 
 def test_a_shadow_knows_a_second_learner_that_is_promoted(new_cluster: type[cluster.Cluster]) -> None:

@@ -48,7 +48,7 @@ absl::StatusOr<ShadowFacts> ReadFacts(cli::Connection& connection) {
 absl::Status ExplainFailedLogin(cli::Settings settings, const absl::Status& error) {
   settings.cluster.user.clear();
   const absl::StatusOr<Metrics> metrics = ReadMetrics(settings);
-  if (!metrics.ok() || metrics->Sum("kvorum_shadow_observed_seconds_total") <= 0) return error;
+  if (!metrics.ok() || !metrics->Has("kvorum_shadow_comparisons_total")) return error;
   const auto anonymous = cli::Connection::Open(settings);
   if (!anonymous.ok() || IsFollowing(**anonymous)) return error;
   return cli::ExitWith(
