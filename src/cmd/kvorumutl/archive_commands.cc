@@ -2,11 +2,13 @@
 
 #include <algorithm>
 #include <charconv>
+#include <cstdlib>
 #include <ostream>
 #include <tuple>
 #include <utility>
 #include <vector>
 
+#include "base/config/config_file.h"
 #include "base/config/time_text.h"
 #include "base/counted.h"
 #include "base/status.h"
@@ -14,6 +16,7 @@
 #include "cmd/cli/readable.h"
 #include "fmt/format.h"
 #include "fmt/ostream.h"
+#include "operations/archive/format/encryption.h"
 #include "operations/archive/reader/verify.h"
 #include "operations/bootstrap/force_new_cluster.h"
 
@@ -93,6 +96,31 @@ absl::StatusOr<Archive> Open(const restore::Source& source, Env& env) {
   return opened;
 }
 
+std::string ConfiguredKeyFile(Env& env) {
+  const char* const path = std::getenv("ETCD_CONFIG_FILE");
+  const absl::StatusOr<std::string> text = env.ReadFile(path != nullptr ? path : "/etc/kvorum/kvorum.yaml");
+  if (!text.ok()) return "";
+  std::vector<absl::Status> errors;
+  const absl::StatusOr<config::ConfigFile> file = config::ParseConfigFile(*text, &errors);
+  if (!file.ok()) return "";
+  config::Config config;
+  for (const auto& [flag, value] : file->settings) config::Assign(*flag, value, &config);
+  return config.archive_key_file;
+}
+
+/// Whether any of the selected timelines is encrypted. REQUIRES: the source has no key file
+bool IsEncrypted(const restore::Source& source, Env& env) {
+  const absl::StatusOr<restore::SourceKind> kind = restore::KindOf(env, source.place);
+  if (!kind.ok() || *kind != restore::SourceKind::kArchive) return false;
+  const absl::StatusOr<Archive> opened = Open(source, env);
+  const auto is_encrypted = [&opened](const archive::BaseBackup& base) {
+    return opened->target->Read(base.folder + "info").value_or("").starts_with(archive::kEncryptedMagic);
+  };
+  return opened.ok() && std::ranges::any_of(opened->timelines, [&](const Catalog& timeline) {
+           return std::ranges::any_of(timeline.bases, is_encrypted);
+         });
+}
+
 void Print(const Timeline& timeline, std::ostream& out) {
   const Catalog& catalog = timeline.catalog;
   for (const archive::BaseBackup& base : catalog.bases)
@@ -121,6 +149,11 @@ std::pair<absl::StatusOr<Timeline>, absl::StatusOr<std::vector<std::string>>> Re
 }
 
 }  // namespace
+
+std::string DefaultKeyFile(const restore::Source& source, Env& env) {
+  const std::string key_file = ConfiguredKeyFile(env);
+  return !key_file.empty() && IsEncrypted(source, env) ? key_file : "";
+}
 
 absl::Status ListArchive(const restore::Source& source, Env& env, std::ostream& out) {
   KVORUM_ASSIGN_OR_RETURN(const Archive opened, Open(source, env));

@@ -176,10 +176,12 @@ int SnapshotRestoreCommand(const Arguments& arguments, const Context& with) {
 
 /// REQUIRES: the command has SourceFlags, and an argument
 restore::Source SourceOf(const Arguments& arguments) {
-  return {.place = arguments.rest()[0],
-          .cluster = arguments.Text("cluster"),
-          .timeline = arguments.Text("timeline"),
-          .key_file = arguments.Text("archive-key-file")};
+  restore::Source source = {.place = arguments.rest()[0],
+                            .cluster = arguments.Text("cluster"),
+                            .timeline = arguments.Text("timeline"),
+                            .key_file = arguments.Text("archive-key-file")};
+  if (!arguments.IsGiven("archive-key-file")) source.key_file = DefaultKeyFile(source, PosixEnv());
+  return source;
 }
 
 absl::StatusOr<int64_t> SecondOf(const Arguments& arguments, std::string_view flag, Logger& logger) {
@@ -448,7 +450,9 @@ std::vector<CommandFlag> NewMemberFlags(std::vector<CommandFlag> more) {
 std::vector<CommandFlag> SourceFlags(std::vector<CommandFlag> flags) {
   flags.insert(flags.end(), {{"cluster", "", "ID of the cluster, if the archive has more than one"},
                              {"timeline", "", "Name or number of a timeline, as shown by `kvorumutl list`"},
-                             {"archive-key-file", "", "File with the keys of an encrypted archive"}});
+                             {"archive-key-file", "",
+                              "File with the keys of an encrypted archive (default: that of the member's "
+                              "configuration in $ETCD_CONFIG_FILE or /etc/kvorum/kvorum.yaml)"}});
   return flags;
 }
 

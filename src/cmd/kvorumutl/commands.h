@@ -31,6 +31,9 @@ struct Command {
 /// Every command, in the order of the help.
 const std::vector<Command>& Commands();
 
+/// Whether the command line writes files, and so has a log instead of a result.
+bool LogsProgress(std::vector<std::string> words);
+
 /// Runs one command line, without the program's name; the exit status (cmd/cli/exit.h).
 int RunCommand(std::span<const std::string> words, const Context& with);
 

@@ -4,7 +4,6 @@
 #include <cstring>
 #include <iostream>
 #include <memory>
-#include <span>
 #include <sstream>
 #include <string>
 #include <vector>
@@ -28,14 +27,12 @@ int main(int argc, char** argv) {
   kvorum::JsonLogger logger({}, std::move(sinks));
   const std::vector<std::string> words(argv + std::min(argc, 1), argv + argc);
   std::ostringstream error;  // stands whole and behind the log's lines
-  // Programs get etcdutl's JSON lines. A person gets plain text, and no progress lines around a result.
-  const auto has_no_result = [](const std::string& word) {
-    return word == "restore" || word == "defrag" || word == "migrate";
-  };
-  const std::span command(words.data(), std::min<size_t>(words.size(), 2));
-  kvorum::cli::TerminalLogger plain(std::ranges::any_of(command, has_no_result) ? kvorum::LogLevel::kInfo
-                                                                                : kvorum::LogLevel::kWarn);
-  kvorum::Logger& chosen = kvorum::cli::IsTerminal(2) ? static_cast<kvorum::Logger&>(plain) : logger;
+  // A command with a result prints only warnings, as plain text. The others report their progress, and give
+  // programs etcdutl's JSON lines.
+  const bool logs_progress = kvorum::utl::LogsProgress(words);
+  kvorum::cli::TerminalLogger plain(logs_progress ? kvorum::LogLevel::kInfo : kvorum::LogLevel::kWarn);
+  kvorum::Logger& chosen =
+      logs_progress && !kvorum::cli::IsTerminal(2) ? static_cast<kvorum::Logger&>(logger) : plain;
   int status = kvorum::utl::RunCommand(
       words, {.out = std::cout,
               .error = error,

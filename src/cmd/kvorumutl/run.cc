@@ -84,6 +84,13 @@ std::vector<std::string> CompleteCommand(std::vector<std::string> before, const 
 
 }  // namespace
 
+bool LogsProgress(std::vector<std::string> words) {
+  constexpr std::string_view kWriters[] = {"restore", "defrag", "migrate", "save"};
+  std::vector<std::string> name;
+  const Command* const command = TakeCommand(&words, &name);
+  return command != nullptr && std::ranges::count(kWriters, command->name.back()) != 0;
+}
+
 int RunCommand(std::span<const std::string> words, const Context& context) {
   if (!words.empty() && words[0] == "__complete") {
     cli::AnswerCompletion(words.subspan(1), &CompleteCommand, context.out);

@@ -482,3 +482,23 @@ def test_a_paused_cluster_comes_back_from_a_snapshot():
             one.start(found_by=["--join", ",".join(each.peer_url for each in members.members), f"--restore-from={place}.db"])
         members.wait_ready()
         assert [one.client().get("key0") for one in members.members] == ["key"] * 2
+
+
+def test_kvorumutl_on_a_member_knows_the_key_and_prints_only_the_answer():
+    with archiving(1) as (members, place):
+        member = members.start().members[0]
+        fill(member, "plain", 1)
+        member.terminate()
+        keys, config = Path(members.folder, "keys"), Path(members.folder, "kvorum.yaml")
+        keys.write_text(secrets.token_hex(32))
+        config.write_text(f"archive-key-file: {keys}\n")
+        on_member = {"ETCD_CONFIG_FILE": str(config)}
+        assert run("kvorumutl", "get", place, "plain0", **on_member) == "plain"
+        start(member, f"--archive-key-file={keys}")
+        fill(member, "secret", 2)
+        member.terminate()
+        assert run("kvorumutl", "get", place, "secret0", **on_member) == run("kvorumutl", "get", member.directory, "secret0", **on_member) == "secret"
+        assert run("kvorumutl", "get", place, "plain0", "--timeline=1", **on_member) == "plain"
+        assert "can be restored" in run("kvorumutl", "verify", place, **on_member)
+        assert "is encrypted" in run("kvorumutl", "get", place, "secret0", "--archive-key-file=", status=1, **on_member)
+        assert '"level":"info"' in run("kvorumutl", "restore", place, f"--data-dir={members.folder}/restored", **on_member)
