@@ -38,7 +38,7 @@ nav:
       - Operate: [guide/monitoring.md, guide/space.md, guide/backup.md]
       - Fix a problem: [guide/troubleshooting.md, guide/disaster-recovery.md]
   - Reference:
-      - Settings: [reference/flags.md, reference/configuration.md, reference/discovery.md]
+      - Settings: [reference/flags.md, reference/configuration.md, reference/security.md, reference/discovery.md]
       - Diagnosis: [reference/messages.md, reference/metrics.md, reference/recovery.md]
       - Tools and APIs: [reference/kvorumctl.md, reference/proxy.md, reference/v2.md]
       - Compatibility: [reference/etcd-differences.md, reference/limits.md, repository/CHANGELOG.md]

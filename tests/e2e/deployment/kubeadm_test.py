@@ -6,6 +6,7 @@ import re
 import shutil
 import signal
 import subprocess
+import time
 from pathlib import Path
 
 import etcd_release
@@ -29,6 +30,7 @@ pytestmark = [
 ]
 
 TIMEOUT_SECONDS = 3 * cluster.PATIENCE
+KVORUMUTL = Path(cluster.KVORUM).with_name("kvorumutl")
 MANUAL = Path(__file__).resolve().parents[3] / "docs/guide/kubernetes.md"
 
 
@@ -55,9 +57,9 @@ class Node:
         return [*self.network.enter, "unshare", "--uts", "sh", "-ec", f'hostname {self.name}; {mounts} exec "$@"', "-",
                 program("kubeadm"), *words]
 
-    def init(self, *phase, **cluster_settings):
+    def init(self, *phase, patches=None, **cluster_settings):
         settings = self.folder / "kubeadm.yaml"
-        parts = [{"kind": "InitConfiguration", "localAPIEndpoint": {"advertiseAddress": self.network.address}},
+        parts = [{"kind": "InitConfiguration", "localAPIEndpoint": {"advertiseAddress": self.network.address}, "patches": patches},
                  {"kind": "ClusterConfiguration", "kubernetesVersion": f"v{VERSION}", "encryptionAlgorithm": "ECDSA-P256",
                   "controlPlaneEndpoint": f"{self.network.address}:6443", **cluster_settings}]
         settings.write_text("\n---\n".join(json.dumps({"apiVersion": "kubeadm.k8s.io/v1beta4"} | one) for one in parts), encoding="ascii")
@@ -75,7 +77,8 @@ class Node:
         (spec,) = pod["containers"]
         volumes = {one["name"]: self.outside(one["hostPath"]["path"]) for one in pod["volumes"]}
         mounts = {one["mountPath"]: (volumes[one["name"]], one.get("readOnly")) for one in spec["volumeMounts"] if volumes[one["name"]]}
-        container = self.containers[name] = Container(image, spec, self.network, mounts, self.folder / f"{self.name}-{name}.log")
+        variables = {one["name"]: one["value"] for one in spec.get("env", [])}
+        container = self.containers[name] = Container(image, spec, self.network, mounts, self.folder / f"{self.name}-{name}.log", variables)
         for probe in ("startupProbe", "livenessProbe", "readinessProbe"):
             wait_until(lambda probe=probe: not container.is_running() or self.network.passes(spec[probe], spec),
                        f"{name} passes its {probe}", TIMEOUT_SECONDS)
@@ -171,6 +174,46 @@ def test_one_member_changes_its_image_and_back():
         node.start("etcd", ours)
         node.start_api_server()
         assert node.has_all_objects()
+
+    isolated(test)
+
+
+def test_the_manuals_archive_is_restored_under_an_api_server():
+    def test(folder):
+        ours, _ = images(folder)
+        manual = MANUAL.read_text(encoding="utf-8")
+        node = FirstNode(folder, ours)
+        archive = node.paths["/var/lib/archive"] = folder / "archive"
+        for path in (archive, Path("/var/lib/archive"), folder / "patches"):
+            path.mkdir()
+
+        def regenerate(name):
+            patch = re.search(r"```yaml\n(spec:\n  containers.*?)```", manual, re.DOTALL)[1]
+            (folder / "patches/etcd-archive.yaml").write_text(patch.replace("/srv/", "/var/lib/").replace("first", name))
+            node.init("etcd", "local", patches={"directory": f"{folder}/patches"})
+
+        def write_and_archive(name):
+            key = f"/registry/configmaps/default/{node.write().partition('/')[2]}"
+            wait_until(lambda: run(KVORUMUTL, "export", archive / name, key, check=False), "the object is archived", TIMEOUT_SECONDS)
+
+        regenerate("first")
+        node.replace(ours)
+        write_and_archive("first")
+        moment = int(time.time()) + 1
+        wait_until(lambda: time.time() > moment + 1, "the moment has passed")
+        write_and_archive("first")
+        node.made.pop()
+
+        node.containers["etcd"].stop()
+        words = re.search(r"^kvorumutl (restore .*?) \\$", manual, re.MULTILINE)[1]
+        words = words.replace("/srv/archive", str(archive)).replace("10:30", time.strftime("%FT%TZ", time.gmtime(moment)))
+        run(KVORUMUTL, *words.replace("restored", f"{folder}/restored").split(), f"--initial-cluster=node1=https://{node.network.address}:2380")
+        data = node.paths["/var/lib/etcd"]
+        run("sh", "-ec", f"mv {data}/member {folder}/old; cp -r {folder}/restored/node1/member {data}")
+        regenerate("second")
+        assert node.start("etcd", ours).is_running()
+        wait_until(lambda: run(*node.kubectl, "get", "--raw=/readyz", check=False) and node.has_all_objects(), "the later object is gone", TIMEOUT_SECONDS)
+        write_and_archive("second")
 
     isolated(test)
 

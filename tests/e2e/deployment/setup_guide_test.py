@@ -178,7 +178,7 @@ def test_the_guide_gives_a_secure_monitored_cluster_with_a_backup():
     output = follow(guide + check(RESULT) + as_read(sections("security.md", "Add an application")) + check(START_LOAD)
                     + sections("security.md", "Renew certificates") + check(END_LOAD)
                     + sections("security.md", "Rotate a CA", "Revoke a certificate")
-                    + sections("cluster.md", "Reboot a machine", "Change a setting", "Replace a dead member")
+                    + sections("cluster.md", "Reboot a machine", "Change a setting", "Replace a dead member", "Retire a machine")
                     + check("eventually kvorumctl status 10.0.0.14\nmake_writes\neventually is_clean\n"), (11, 12, 13, 14))
     assert re.findall(r"^  (.*)", output.partition("10.0.0.11: started")[0], re.MULTILINE) == commands[1:]
 
@@ -186,17 +186,14 @@ def test_the_guide_gives_a_secure_monitored_cluster_with_a_backup():
 def recover_from_quorum_loss():
     """Runs the page's commands on their machines. The survivor is 10.0.0.11."""
     page = Path(ROOT, "docs/guide/disaster-recovery.md").read_text(encoding="utf-8")
-    copy, move, force, start = re.findall(r"^```\n(sudo .*?)\n```", page, re.DOTALL | re.MULTILINE)[:4]
+    copy, move, force = re.findall(r"^```\n((?:sudo|printf) .*?)\n```", page, re.DOTALL | re.MULTILINE)[:3]
     return check(f"""
 for m in 10.0.0.11 10.0.0.12 10.0.0.13; do ssh "$m" sudo systemctl stop kvorum; done
-ssh 10.0.0.11 bash -e &> forced.log <<'END' &
+ssh 10.0.0.11 bash -e <<'END'
 {copy}
 {force}
 END
-eventually grep -q 'ready to serve client requests' forced.log
-ssh 10.0.0.11 'sudo kill -INT $(pgrep -u kvorum -x kvorum)'
-wait $! || true
-ssh 10.0.0.11 '{start}'
+ssh 10.0.0.11 'sudo sed -i /force-new-cluster/d /etc/kvorum/kvorum.yaml && sudo systemctl restart kvorum'
 for m in 10.0.0.12 10.0.0.13; do ssh "$m" '{move} && sudo systemctl start --no-block kvorum'; done
 """) + as_read(sections("disaster-recovery.md", "4. Check the result"))
 
