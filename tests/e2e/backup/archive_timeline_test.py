@@ -86,7 +86,7 @@ def test_a_forced_cluster_begins_a_timeline():
         fill(behind, "more", 20)  # and longer
         found = [exported(place), exported(place, "--timeline=1"), exported(place, f"--to-revision={common - 1}")]
         assert found == [{"both": 5, "new": 10, "more": 20}, {"both": 5, "lost": 20}, {"both": 4}], (found, run("kvorumutl", "list", place))
-        assert '"timeline":"2-' in run("kvorumutl", "get", place, "new0")
+        assert run("kvorumutl", "get", place, "new0") == "new"
         for command in ("list", "verify"):
             told = run("kvorumutl", command, place)
             assert re.search(r"timeline 2-\w+ follows timeline 1 after a recovery; the cluster continues from a forced start", told), told
