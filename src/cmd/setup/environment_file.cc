@@ -4,7 +4,9 @@
 #include <vector>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "fmt/format.h"
 
@@ -23,11 +25,20 @@ bool NeedsShell(absl::string_view value) {
   return value.find_first_of(is_quoted && value.front() == '"' ? "$`" : "$` \t;") != absl::string_view::npos;
 }
 
+/// systemd takes a comment after a value for a part of the value.
+bool HasComment(absl::string_view value) {
+  value = absl::StripLeadingAsciiWhitespace(value);
+  const bool is_quoted = absl::StartsWith(value, "\"") || absl::StartsWith(value, "'");
+  if (is_quoted) value.remove_prefix(std::min(value.find(value.front(), 1), value.size()));
+  return absl::StrContains(value, " #") || absl::StrContains(value, "\t#");
+}
+
 }  // namespace
 
 absl::StatusOr<std::string> ToEnvironmentFile(const std::string& text) {
   constexpr absl::string_view kExport = "export";
-  std::vector<std::string> lines = absl::StrSplit(text, '\n');
+  std::vector<std::string> lines =
+      absl::StrSplit(absl::StrReplaceAll(text, {{"\r\n", "\n"}, {"\r", "\n"}}), '\n');
   for (size_t i = 0; i < lines.size(); ++i) {
     absl::string_view line = absl::StripAsciiWhitespace(lines[i]);
     if (line.empty() || line.front() == '#' || line.front() == ';') continue;
@@ -39,6 +50,9 @@ absl::StatusOr<std::string> ToEnvironmentFile(const std::string& text) {
         (is_exported && NeedsShell(line.substr(equals + 1))))
       return absl::InvalidArgumentError(
           fmt::format("line {} must be one NAME=value, without shell syntax", i + 1));
+    if (HasComment(line.substr(equals + 1)))
+      return absl::InvalidArgumentError(
+          fmt::format("line {}: put the comment on its own line, or the value in quotes", i + 1));
     if (is_exported) lines[i] = std::string(line);
   }
   return absl::StrJoin(lines, "\n");

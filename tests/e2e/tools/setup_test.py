@@ -267,10 +267,11 @@ def test_extra_names_stay_in_the_machines_certificates(admin):
 def test_the_machines_get_only_variables_that_systemd_reads(admin):
     admin.setup("a")
     credentials = admin.site / "archive.env"
-    credentials.write_text("# keys\n export AWS_ACCESS_KEY_ID=id\r\nexport\tAWS_SECRET_ACCESS_KEY=\"a/b\"\nAWS_REGION=mars\n")
+    credentials.write_text("# keys\r export AWS_ACCESS_KEY_ID=id\r\nexport\tAWS_SECRET_ACCESS_KEY=\"a/b\"\nAWS_REGION=mars\nA='b #c'\n")
     admin.setup()
     assert b'# keys\nAWS_ACCESS_KEY_ID=id\nAWS_SECRET_ACCESS_KEY="a/b"\nAWS_REGION=mars\n' in admin.files()["machines/a.sh"]
-    for line in ("set AWS_KEY=hunter2", "export A=b AWS_KEY=hunter2", "export AWS_KEY=$(cat hunter2)", "[hunter2]"):
+    for line in ("set AWS_KEY=hunter2", "export A=b AWS_KEY=hunter2", "export AWS_KEY=$(cat hunter2)", "[hunter2]",
+                 "AWS_KEY=hunter2  # new", "AWS_KEY='hunter2' # new"):
         credentials.write_text(f"\n{line}\n")
         message = admin.refused()
         assert "site/archive.env: line 2" in message and "hunter2" not in message
