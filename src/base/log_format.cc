@@ -166,12 +166,6 @@ std::optional<LogLevel> ParseLogLevel(std::string_view name) {
   return std::nullopt;
 }
 
-std::string FormatLogTime(WallTime time) {
-  std::string out;
-  AppendTime(out, time);
-  return out;
-}
-
 std::string FormatLogLine(LogFormat format, WallTime time, LogLevel level, std::string_view file, int line,
                           std::string_view message, std::initializer_list<LogField> fields) {
   const bool json = format == LogFormat::kJson;

@@ -57,7 +57,8 @@ TEST_F(BaseLogFormat, ConsoleLinesAreTabSeparated) {
 
 TEST_F(BaseLogFormat, TimesOfOtherZonesHaveAnOffset) {
   SetZone("ABC-2");
-  EXPECT_EQ(FormatLogTime(At(0, 1)), "1970-01-01T02:00:00.000001+0200");
+  EXPECT_EQ(FormatLogLine(LogFormat::kConsole, At(0, 1), LogLevel::kInfo, "c.cc", 3, "m", {}),
+            "1970-01-01T02:00:00.000001+0200\tinfo\tc.cc:3\tm");
   SetZone("UTC");
 }
 

@@ -30,7 +30,7 @@ struct MemberProbe {
   std::map<std::string, health::Vitals::Certificate> certificates{};
   std::string release{};        ///< of Kvorum; empty for etcd
   std::string archive_error{};  ///< visible only to administrators
-  /// Errors: PermissionDenied unless an administrator asks; Unimplemented from etcd and older releases.
+  /// Errors: PermissionDenied unless an administrator asks; Unimplemented from etcd and proxies.
   absl::StatusOr<kvorumpb::ClientsResponse> clients = absl::UnavailableError("not asked");
 };
 

@@ -49,8 +49,7 @@ std::string WhyMissing(const MemberProbe& probe) {
   const absl::Status& status = probe.clients.status();
   if (absl::IsPermissionDenied(status)) return "only users with the root role may list clients";
   if (!absl::IsUnimplemented(status)) return std::string(status.message());
-  return probe.release.empty() ? "etcd and proxies do not report clients"
-                               : fmt::format("Kvorum {} does not report clients", probe.release);
+  return "etcd and proxies do not report clients";
 }
 
 double Amount(const kvorumpb::Load& load, Measure measure) {

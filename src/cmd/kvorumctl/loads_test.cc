@@ -67,11 +67,8 @@ TEST(KvorumctlLoads, SayWhichMembersAreMissing) {
   const absl::Status unknown = absl::UnimplementedError("unknown method");
   std::vector<MemberProbe> probes = {Member("a", unknown), Member("b", unknown), Member("c", unknown),
                                      Member("d", absl::UnknownError(""))};
-  probes[2].release = "0.2.0";
   probes[3].error = "connection refused";
-  const std::string missing =
-      "c (Kvorum 0.2.0 does not report clients); a, b (etcd and proxies do not report clients); "
-      "d (unreachable)";
+  const std::string missing = "a, b, c (etcd and proxies do not report clients); d (unreachable)";
   EXPECT_EQ(LoadsText(MergeLoads(probes), 5), "No list of clients from " + missing + "\n");
   AddClient(probes.emplace_back(Member("e")), "user ann", 1);
   EXPECT_THAT(LoadsText(MergeLoads(probes), 5),
