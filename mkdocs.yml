@@ -36,7 +36,7 @@ nav:
       - Deploy: [guide/install.md, guide/cluster.md, guide/security.md, guide/production.md, guide/kubernetes.md, guide/helm.md]
       - Change: [guide/shadow.md, guide/migration.md, guide/upgrade.md, guide/members.md]
       - Operate: [guide/monitoring.md, guide/space.md, guide/backup.md]
-      - Fix a problem: [guide/troubleshooting.md, guide/disaster-recovery.md]
+      - Fix a problem: [guide/incidents.md, guide/troubleshooting.md, guide/disaster-recovery.md]
   - Reference:
       - Settings: [reference/flags.md, reference/configuration.md, reference/security.md, reference/discovery.md]
       - Diagnosis: [reference/messages.md, reference/metrics.md, reference/recovery.md]

@@ -101,6 +101,7 @@ absl::Status Arguments::Set(const CommandFlag& flag, std::string_view text) {
   const bool adds = flag.is_list && value.given && !value.text.empty();
   value.text = adds ? fmt::format("{},{}", value.text, text) : std::string(text);
   value.given = true;
+  value.all.emplace_back(text);
   return absl::OkStatus();
 }
 
@@ -108,6 +109,12 @@ const std::string& Arguments::Text(std::string_view name) const {
   const auto it = values_.find(name);
   KVORUM_CHECK(it != values_.end(), "no flag {}", name);
   return it->second.text;
+}
+
+const std::vector<std::string>& Arguments::All(std::string_view name) const {
+  const auto it = values_.find(name);
+  KVORUM_CHECK(it != values_.end(), "no flag {}", name);
+  return it->second.all;
 }
 
 bool Arguments::IsGiven(std::string_view name) const {

@@ -38,6 +38,8 @@ class Arguments {
   /// REQUIRES, of these: `name` is a flag of the command
   const std::string& Text(std::string_view name) const;
   bool IsGiven(std::string_view name) const;
+  /// Each value that was given, for a repeatable flag whose values may contain commas.
+  const std::vector<std::string>& All(std::string_view name) const;
   /// REQUIRES, too: the flag is a switch
   bool IsOn(std::string_view name) const { return Text(name) == "true"; }
   /// Errors: InvalidArgument where the text is no number.
@@ -47,6 +49,7 @@ class Arguments {
   struct Value {
     std::string text;
     bool given = false;
+    std::vector<std::string> all{};
   };
 
   absl::Status Take(std::span<const CommandFlag> flags, std::span<const std::string> words, size_t* at);

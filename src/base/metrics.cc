@@ -344,11 +344,19 @@ std::map<std::string, double> Registry::Values(std::string_view name) const {
   return values;
 }
 
-Histogram::Snapshot Registry::Distribution(std::string_view name) const {
+Histogram::Snapshot Registry::Distribution(std::string_view name, std::string_view label) const {
   const Entry* const entry = Lookup(name);
   if (entry == nullptr) return {};
-  KVORUM_CHECK(entry->As<Histogram>() != nullptr, "metric {} is of another kind", name);
-  return entry->As<Histogram>()->Read();
+  if (const auto* histogram = entry->As<Histogram>()) return histogram->Read();
+  KVORUM_CHECK(entry->As<Family<Histogram>>() != nullptr, "metric {} is of another kind", name);
+  Histogram::Snapshot all;
+  entry->As<Family<Histogram>>()->ForEach([&](const LabelValues& labels, const Histogram& histogram) {
+    if (labels[0] != label) return;
+    const Histogram::Snapshot before = std::exchange(all, histogram.Read());
+    all.sum += before.sum;
+    for (size_t i = 0; i < before.cumulative.size(); ++i) all.cumulative[i] += before.cumulative[i];
+  });
+  return all;
 }
 
 std::string Registry::Text() const {

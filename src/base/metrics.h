@@ -142,8 +142,8 @@ class Registry {
   /// The current values of a counter or gauge, by the value of the first label, or by "" without labels.
   /// Empty if there is no such metric.
   std::map<std::string, double> Values(std::string_view name) const;
-  /// Empty if there is no such histogram. REQUIRES: the histogram has no labels
-  Histogram::Snapshot Distribution(std::string_view name) const;
+  /// Empty if there is no such histogram. For a family, adds up the members whose first label is `label`.
+  Histogram::Snapshot Distribution(std::string_view name, std::string_view label = "") const;
 
  private:
   struct Entry;

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <array>
 #include <string_view>
 
 /// The metrics from which health::Vitals are derived. The code that measures and the code that judges use the
@@ -8,6 +9,12 @@ namespace kvorum::metrics::vital {
 
 inline constexpr std::string_view kWalSyncs = "etcd_disk_wal_fsync_duration_seconds";
 inline constexpr std::string_view kCommits = "etcd_disk_backend_commit_duration_seconds";
+inline constexpr std::string_view kRequests = "etcd_server_request_duration_seconds";
+inline constexpr std::string_view kWriteStages = "kvorum_write_stage_duration_seconds";
+inline constexpr std::string_view kSlowStages = "kvorum_slow_request_stage_duration_seconds";
+inline constexpr std::string_view kSlowLargeRequests = "kvorum_slow_large_request_duration_seconds";
+/// The values of the label `stage`.
+inline constexpr std::array<std::string_view, 4> kStages = {"admission", "wal", "replication", "apply"};
 inline constexpr std::string_view kRefusedRequests = "kvorum_requests_refused_total";
 inline constexpr std::string_view kRefusedConnections = "kvorum_connections_refused_total";
 inline constexpr std::string_view kOpenFiles = "process_open_fds";

@@ -2,6 +2,7 @@ kvorum_library(server COLD
   SRCS
     apis.cc
     archive_lookup.cc
+    archive_relay.cc
     certificate_metrics.cc
     cluster_origin.cc
     initial_cluster.cc

@@ -58,6 +58,11 @@ void Apis::Start() {
   }
 }
 
+void Apis::StopWorkers() {
+  password_executor_.Stop();
+  if (archive_relay_) archive_relay_->Stop();
+}
+
 void Apis::AddGrpc() {
   api_v3::ServicesOptions options;
   options.member = &member_;
@@ -79,12 +84,18 @@ void Apis::AddGrpc() {
   options.user_limits = parts_.login->user_limits.get();
   options.audit = parts_.login->audit.get();
   options.tracing = parts_.tracing;
+  options.stage_times = parts_.stage_times;
   if (config_.Gate("StopGRPCServiceOnDefrag")) {
     options.on_defragmentation = [this](bool under_way) {
       parts_.assembly->maintenance().SetDefragmenting(under_way);
     };
   }
   options.archive = config_.archive;
+  // The assembly has already opened the same location, so this cannot fail.
+  if (auto target = parts_.platform->OpenArchive(); target.ok() && *target != nullptr) {
+    archive_relay_.emplace(*std::move(target), member_.cluster_id());
+    options.read_archive = std::bind_front(&ArchiveRelay::Read, &*archive_relay_);
+  }
   if (config_.is_shadow())
     options.shadow_record = [this] { return parts_.assembly->self_repair().EncodeShadowRecord(); };
   options.report_members = [this](int64_t since, absl::AnyInvocable<void(std::string)> done) {

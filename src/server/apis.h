@@ -14,6 +14,7 @@
 #include "base/thread_executor.h"
 #include "net/grpc/server.h"
 #include "node/peer/stop_turn.h"
+#include "server/archive_relay.h"
 #include "server/assembly/assembly.h"
 #include "server/listeners.h"
 #include "server/login.h"
@@ -32,6 +33,7 @@ class Apis {
     SystemPlatform* platform = nullptr;
     Login* login = nullptr;
     api_v3::Tracing* tracing = nullptr;  ///< may be null
+    const replication::StageTimes* stage_times = nullptr;
     JsonLogger* logger = nullptr;
     metrics::Registry* metrics = nullptr;
     std::vector<std::string> arguments;  ///< the command line, for /debug/vars
@@ -44,7 +46,7 @@ class Apis {
   /// Thread-safe.
   void SetServing(bool serving) { grpc_health_->SetServing(serving); }
   /// Joins the threads that post to the I/O loops. REQUIRES: no more client requests arrive
-  void StopPasswordChecks() { password_executor_.Stop(); }
+  void StopWorkers();
   /// Releases all uses of the database. REQUIRES: the I/O loops have stopped
   void StopReads() { services_->Stop(); }
 
@@ -61,6 +63,7 @@ class Apis {
   std::atomic<bool> serves_v2_{config_.v2_requested};
   std::optional<api_v3::OlderClients> older_clients_;
   std::unique_ptr<api_v3::Services> services_;
+  std::optional<ArchiveRelay> archive_relay_;
   std::optional<console::Reporter> reporter_;
   std::unique_ptr<grpc::Server> grpc_;
   std::unique_ptr<grpc::HealthService> grpc_health_;

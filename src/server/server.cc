@@ -110,7 +110,7 @@ absl::Status Server::OpenParts() {
                       .on_removed = host_.on_removed,
                       .on_serving = [this](bool serving) { apis_->SetServing(serving); },
                       .on_displaced = host_.on_displaced,
-                      .stage_times = tracing_ == nullptr ? nullptr : &tracing_->stage_times});
+                      .stage_times = &stage_times_});
   KVORUM_RETURN_IF_ERROR(assembly_->Open(bootstrap, std::move(prepared)));
   if (!root_password.empty()) {
     root_account_ =
@@ -122,6 +122,7 @@ absl::Status Server::OpenParts() {
                                              .platform = &platform_,
                                              .login = &login_,
                                              .tracing = tracing_.get(),
+                                             .stage_times = &stage_times_,
                                              .logger = host_.logger,
                                              .metrics = &metrics_,
                                              .arguments = host_.arguments});
@@ -239,7 +240,7 @@ void Server::Close() {
   listeners_.ShutdownClients(kShutdownGrace);
   Await([this](auto done) { assembly_->Stop(std::move(done)); });
   platform_.StopThreads();
-  apis_->StopPasswordChecks();
+  apis_->StopWorkers();
   listeners_.ShutdownInner(kShutdownGrace);
   platform_.StopClients();
   loops_.Stop();

@@ -95,6 +95,7 @@ class Server {
 
   // Each field may use the fields above.
   metrics::Registry metrics_;
+  replication::StageTimes stage_times_;
   std::unique_ptr<api_v3::Tracing> tracing_;  // null without tracing
   std::unique_ptr<Joining> joining_;          // null without --join
   http::LoopGroup loops_;

@@ -675,6 +675,7 @@ class Proxies:
     def __init__(self):
         self.blocked = set()  # pairs (from, to) of member names
         self.names = {}  # id in hex -> name
+        self.delay_seconds = 0  # of all data, in each direction
         self.lost = {}  # bytes -> the member whose connections break when they carry these bytes
         self.change = threading.Condition()
         self.listeners = []
@@ -765,6 +766,8 @@ class Proxies:
                 link.look(data)
                 if not data or self._loses(link, data) or not self._wait_open(link):
                     break
+                if self.delay_seconds:
+                    time.sleep(self.delay_seconds)
                 b.sendall(data)
         except OSError:
             pass

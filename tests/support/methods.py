@@ -69,6 +69,8 @@ METHODS = {
     "kvorumpb.History/Changes": (ROOT, "history/changes", *KEY),
     "kvorumpb.History/At": (USERS, "history/at", *EMPTY),
     "kvorumpb.History/Hold": (ROOT, "history/hold", *KEY),
+    "kvorumpb.History/Log": (USERS, "history/log", *EMPTY),
+    "kvorumpb.History/Archive": (ROOT, "", *EMPTY),
     "kvorumpb.Console/Session": (ANYBODY, "console/session", *EMPTY),
     "kvorumpb.Console/Level": (USERS, "console/level", *EMPTY),
     "kvorumpb.Console/Search": (USERS, "console/search", {"text": SECRET}, fields("secret")),

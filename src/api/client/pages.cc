@@ -65,6 +65,17 @@ void Pages::SkipTo(const std::string& key) {
 }
 
 absl::StatusOr<mvccpb::KeyValue*> PairReader::Next() {
+  while (true) {
+    KVORUM_ASSIGN_OR_RETURN(mvccpb::KeyValue* const pair, NextOfAll());
+    if (pair == nullptr || !seek_) return pair;
+    const std::optional<std::string> next = seek_(pair->key());
+    if (!next) return nullptr;
+    if (*next == pair->key()) return pair;
+    if (at_ == page_.kvs_size()) pages_->SkipTo(*next);
+  }
+}
+
+absl::StatusOr<mvccpb::KeyValue*> PairReader::NextOfAll() {
   if (next_hold_ != MonotonicTime::max() && pages_->more() && pages_->revision() > 0 &&
       SystemClock().Now() >= next_hold_) {
     // If the hold fails and the revision is compacted, the next page reports the error.
@@ -95,7 +106,7 @@ absl::Status PairReader::ForEach(absl::FunctionRef<absl::Status(mvccpb::KeyValue
   }
 }
 
-absl::Status ForEachOfBoth(PairReader& a, PairReader& b,
+absl::Status ForEachOfBoth(PairSource& a, PairSource& b,
                            absl::FunctionRef<absl::Status(mvccpb::KeyValue* a, mvccpb::KeyValue* b)> visit) {
   KVORUM_ASSIGN_OR_RETURN(mvccpb::KeyValue * of_a, a.Next());
   KVORUM_ASSIGN_OR_RETURN(mvccpb::KeyValue * of_b, b.Next());

@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "absl/functional/function_ref.h"
@@ -47,8 +48,20 @@ class Pages : public std::enable_shared_from_this<Pages> {
   bool more_ = true;
 };
 
-/// A blocking iterator over the keys of Pages.
-class PairReader {
+/// A blocking iterator over pairs, sorted by key.
+class PairSource {
+ public:
+  virtual ~PairSource() = default;
+  /// Null at the end. The pair lives until the next call.
+  virtual absl::StatusOr<mvccpb::KeyValue*> Next() = 0;
+};
+
+/// Returns `key` if that is wanted, and otherwise a later key before which none is wanted, or null if no
+/// later key is wanted.
+using Seek = std::function<std::optional<std::string>(const std::string& key)>;
+
+/// Iterates over the keys of Pages.
+class PairReader final : public PairSource {
  public:
   /// Errors pass through `explain`, if there is one.
   explicit PairReader(std::shared_ptr<Pages> pages,
@@ -57,8 +70,9 @@ class PairReader {
 
   /// Protects the revision from automatic compaction during further reads, if the cluster supports holds.
   void HoldHistory() { next_hold_ = MonotonicTime::min(); }
-  /// Null at the end. The pair lives until the next call.
-  absl::StatusOr<mvccpb::KeyValue*> Next();
+  /// Leaves out the unwanted keys, most of them unread. `seek` may be null.
+  void Select(Seek seek) { seek_ = std::move(seek); }
+  absl::StatusOr<mvccpb::KeyValue*> Next() override;
   /// Leaves out the other keys that begin with `prefix`.
   void SkipPrefix(const std::string& prefix);
   /// Stops at the first error from `visit`.
@@ -68,15 +82,18 @@ class PairReader {
   int64_t revision() const { return pages_->revision(); }
 
  private:
+  absl::StatusOr<mvccpb::KeyValue*> NextOfAll();
+
   const std::shared_ptr<Pages> pages_;
   const std::function<absl::Status(const absl::Status&)> explain_;
+  Seek seek_;
   etcdserverpb::RangeResponse page_;
   int at_ = 0;
   MonotonicTime next_hold_ = MonotonicTime::max();
 };
 
 /// Calls `visit` for each key of either reader, in order, with null for a reader that lacks the key.
-absl::Status ForEachOfBoth(PairReader& a, PairReader& b,
+absl::Status ForEachOfBoth(PairSource& a, PairSource& b,
                            absl::FunctionRef<absl::Status(mvccpb::KeyValue* a, mvccpb::KeyValue* b)> visit);
 
 }  // namespace kvorum::client

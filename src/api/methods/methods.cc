@@ -113,6 +113,9 @@ constexpr Method kMethods[] = {
     {"/kvorumpb.History/Changes", kByKey, kRead, kTranslated, {"history/changes"}},
     {"/kvorumpb.History/At", Confirmed<kvorumpb::AtRequest>(kUsers), kRead, kRelayed, {"history/at"}},
     {"/kvorumpb.History/Hold", kByHandler, kRenewal, kTranslated, {"history/hold"}},
+    {"/kvorumpb.History/Log", Confirmed<kvorumpb::LogRequest>(kByRequest), kRead, kRefused, {"history/log"},
+     {.runs_on_learner = true}},
+    {"/kvorumpb.History/Archive", kRoot, kRead, kRefused, {}, {.may_take_long = true}},
 
     {"/kvorumpb.Console/Session", Confirmed<kvorumpb::SessionRequest>(kAnybody), kRead, kRelayed,
      {"console/session"}, {.runs_on_learner = true, .runs_while_outvoted = true}},

@@ -28,6 +28,7 @@ kvorum_library(api_v3
     quota_service.cc
     range.cc
     range_stream.cc
+    request_latency.cc
     request_stats.cc
     requests.cc
     reserved_source.cc
@@ -54,6 +55,7 @@ kvorum_library(api_v3
     kv_service_test.cc
     lease_service_test.cc
     maintenance_service_test.cc
+    request_latency_test.cc
     requests_test.cc
     snapshot_service_test.cc
     first_key_test.cc

@@ -93,6 +93,16 @@ MonotonicTime Call::Measure(const absl::Status& status, std::string_view body, s
   if (metrics::Histogram* histogram = status.ok() ? stats_->succeeded : stats_->failed)
     histogram->Observe(elapsed);
   const bool slow = elapsed > core_->options().warning_unary_request_duration;
+  if ((slow || index_ != 0) && status.ok()) {
+    core_->latency().Observe(*stats_->method, {.start = start_,
+                                               .confirmation = confirmation_,
+                                               .ready = ready_,
+                                               .end = now,
+                                               .index = index_,
+                                               .bytes = call_->request().size() + size,
+                                               .cost = cost_,
+                                               .is_slow = slow});
+  }
   if (!slow && !core_->logger().Enabled(LogLevel::kDebug)) return now;
   LogRequestStats(core_->logger(), slow ? LogLevel::kWarn : LogLevel::kDebug,
                   {.method = stats_->method->name,

@@ -33,6 +33,7 @@ class Call {
   /// The read that it has waited for is confirmed.
   void SetReady(MonotonicTime ready) {
     if (trace_ != nullptr) trace_->AddStage("confirm", ready_, ready);
+    confirmation_ += ready - ready_;
     ready_ = ready;
   }
   /// It has waited for its turn.
@@ -43,7 +44,8 @@ class Call {
   }
   /// Its write has just been applied as entry `index`. On any thread.
   void NoteApplied(uint64_t index) {
-    if (trace_ != nullptr) core_->options().tracing->AddWrite(*trace_, ready_, index);
+    index_ = index;
+    if (trace_ != nullptr) TraceWrite(*trace_, *core_->options().stage_times, ready_, index);
   }
   MonotonicTime Deadline() const { return core_->Deadline(call_->info(), start_ + memory_wait_); }
   /// Who asks, as of now. Errors: those of Gate::Identify.
@@ -111,6 +113,8 @@ class Call {
   std::chrono::nanoseconds memory_wait_{0};
   MonotonicTime start_;
   MonotonicTime ready_ = start_;
+  std::chrono::nanoseconds confirmation_{0};
+  uint64_t index_ = 0;                     // of a write's entry
   std::unique_ptr<tracing::Trace> trace_;  // null unless it is sampled
 };
 

@@ -3,6 +3,7 @@
 #include <span>
 
 #include "api/v3/errors.h"
+#include "base/vital_metrics.h"
 #include "proto/console.pb.h"
 #include "proto/history.pb.h"
 #include "proto/rpc.pb.h"
@@ -97,7 +98,7 @@ void CallMetrics::AddMethods(const ServicesOptions& options) {
       "grpc_server_handled_total",
       "Total number of RPCs completed on the server, regardless of success or failure.",
       {"grpc_type", "grpc_service", "grpc_method", "grpc_code"});
-  auto& duration = registry.NewHistogramFamily("etcd_server_request_duration_seconds",
+  auto& duration = registry.NewHistogramFamily(metrics::vital::kRequests,
                                                "Response latency in seconds for each type of request.",
                                                {"type", "success"}, kRequestStart, 2, kRequestBuckets);
 

@@ -7,16 +7,15 @@ std::unique_ptr<tracing::Trace> Tracing::Begin(const grpc::CallInfo& info) const
                                exporter.options().sampled_per_million);
 }
 
-void Tracing::AddWrite(tracing::Trace& trace, MonotonicTime proposed, uint64_t index) const {
-  using enum replication::StageTimes::Stage;
-  const std::optional<MonotonicTime> appended = stage_times.When(kAppended, index);
-  const std::optional<MonotonicTime> committed = stage_times.When(kCommitted, index);
+void TraceWrite(tracing::Trace& trace, const replication::StageTimes& stage_times, MonotonicTime proposed,
+                uint64_t index) {
+  const auto [appended, durable, committed] = stage_times.Of(index);
   if (!appended || !committed) return;
   const MonotonicTime now = SystemClock().Now();
   trace.AddAttribute("kvorum.log_index", static_cast<int64_t>(index));
   trace.AddStage("queue", proposed, *appended);
   // The entry may have been committed before this member's disk has synced.
-  trace.AddStage("log", *appended, stage_times.When(kDurable, index).value_or(now));
+  trace.AddStage("log", *appended, durable.value_or(now));
   trace.AddStage("replication", *appended, *committed);
   trace.AddStage("apply", *committed, now);
 }

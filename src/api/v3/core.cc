@@ -10,6 +10,7 @@ Core::Core(const ServicesOptions& options)
       gate_(options.member, options.credentials),
       auditor_(options.audit, &gate_, options.member),
       metrics_(options),
+      latency_(*options.metrics, options.stage_times),
       admission_(options.member, &gate_, options.user_limits, &metrics_),
       workers_(options_.start_worker),
       passwords_(&workers_.password(), options.bcrypt_cost) {}

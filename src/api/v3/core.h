@@ -4,6 +4,7 @@
 #include "api/v3/call_admission.h"
 #include "api/v3/call_metrics.h"
 #include "api/v3/gate.h"
+#include "api/v3/request_latency.h"
 #include "api/v3/response_header.h"
 #include "api/v3/services.h"
 #include "api/v3/workers.h"
@@ -26,6 +27,7 @@ class Services::Core {
   CallAdmission& admission() { return admission_; }
   const Auditor& auditor() const { return auditor_; }
   CallMetrics& metrics() { return metrics_; }
+  const RequestLatency& latency() const { return latency_; }
   Workers& workers() { return workers_; }
 
   /// The earlier of the call's own deadline and now + the member's request time-out.
@@ -37,6 +39,7 @@ class Services::Core {
   const Gate gate_;
   const Auditor auditor_;
   CallMetrics metrics_;
+  const RequestLatency latency_;
   CallAdmission admission_;
   // Last: their tasks use the rest.
   Workers workers_;

@@ -3,6 +3,8 @@
 #include "api/v3/call.h"
 #include "api/v3/core.h"
 #include "api/v3/errors.h"
+#include "api/v3/long_read.h"
+#include "api/v3/v2_authentication.h"
 #include "fmt/format.h"
 #include "proto/history.pb.h"
 #include "store/apply/control_entry.h"
@@ -118,12 +120,82 @@ void Hold(Call call) {
       [answer = std::move(answer)](const apply::Result& result) mutable { answer(result.status); });
 }
 
+void AnswerLog(Call call, const reads::KeyTree::LogPage& page) {
+  member::Member& member = call.member();
+  const auto moment_of = [history = member.history()](int64_t revision) {
+    return history == nullptr ? member::Moment() : history->MomentOf(revision).value_or(member::Moment());
+  };
+  const auto seconds_of = [](const member::Moment& moment) {
+    return std::chrono::floor<std::chrono::seconds>(moment.time.time_since_epoch()).count();
+  };
+  const bool show_users = call.core().gate().Admit(call.info(), Audience::kAdministrators).ok();
+  kvorumpb::LogResponse response;
+  for (const reads::KeyTree::Change& change : page.changes) {
+    kvorumpb::LoggedChange& out = *response.add_changes();
+    out.set_key(change.key);
+    out.set_revision(change.revision);
+    out.set_created(change.created);
+    out.set_deleted(change.deleted);
+    out.set_value_bytes(static_cast<int64_t>(change.value_bytes));
+    out.set_value(change.value);
+    const member::Moment moment = moment_of(change.revision);
+    out.set_unix_seconds(seconds_of(moment));
+    if (show_users) out.set_user(moment.user);
+  }
+  response.set_next_revision(page.next.main);
+  response.set_next_position(page.next.sub);
+  response.set_compact_revision(page.compact_revision);
+  response.set_compact_unix_seconds(seconds_of(moment_of(page.compact_revision)));
+  call.Reply(member.current_revision(), member.status().term, response.SerializeAsString());
+}
+
+void Log(Call call) {
+  kvorumpb::LogRequest request;
+  if (!Parse(call.request(), &request)) return call.FailWith(MalformedRequestError());
+  const absl::StatusOr<auth::Identity> caller = call.Identify();
+  if (!caller.ok()) return call.Fail(caller.status());
+  absl::StatusOr<reads::KeyTree> tree = call.member().reads().Open(*caller).Tree();
+  if (!tree.ok()) return call.Fail(tree.status());
+  reads::KeyTree::LogQuery query{
+      .prefix = request.prefix(),
+      .value_prefix = request.value_prefix(),
+      .from = {request.from_revision(), std::max<int64_t>(request.from_position(), 0)},
+      .to = request.to_revision()};
+  ReadOffLoop(
+      std::move(call), kTypicalLongReadCost,
+      [tree = *std::move(tree), query = std::move(query)](const std::atomic<bool>&) {
+        return tree.Log(query);
+      },
+      &AnswerLog);
+}
+
+void Archive(Call call) {
+  kvorumpb::ArchiveRequest request;
+  if (!Parse(call.request(), &request)) return call.FailWith(MalformedRequestError());
+  const auto& read = call.core().options().read_archive;
+  if (!read) return call.FailWith(absl::FailedPreconditionError("kvorum: this member has no archive"));
+  if (!call.core().gate().closed() && HasV2Authentication(call.member().v2_store())) {
+    return call.FailWith(absl::PermissionDeniedError(
+        "kvorum: the archive contains protected v2 keys, so enable the authentication of the v3 API"));
+  }
+  read(request, [call = std::move(call)](absl::StatusOr<std::string> body) mutable {
+    http::Loop& loop = call.loop();
+    loop.Post([call = std::move(call), body = std::move(body)]() mutable {
+      if (!body.ok()) return call.FailWith(body.status());
+      if (!TryReserve(call, std::ssize(*body))) return call.Refuse();
+      call.ReplyWithBody(call.member().current_revision(), call.member().status().term, *std::move(body));
+    });
+  });
+}
+
 }  // namespace
 
 void RegisterHistory(Core* core, grpc::Server* server) {
   AddUnary(core, server, "/kvorumpb.History/Changes", &Changes);
   AddUnary(core, server, "/kvorumpb.History/At", &At);
   AddUnary(core, server, "/kvorumpb.History/Hold", &Hold);
+  AddUnary(core, server, "/kvorumpb.History/Log", &Log);
+  AddUnary(core, server, "/kvorumpb.History/Archive", &Archive);
 }
 
 }  // namespace kvorum::api_v3

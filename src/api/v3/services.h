@@ -14,6 +14,7 @@
 #include "net/grpc/server.h"
 #include "net/http/root_check.h"
 #include "node/member/member.h"
+#include "proto/history.pb.h"
 
 namespace kvorum::api_v3 {
 
@@ -32,9 +33,16 @@ struct ServicesOptions {
   int bcrypt_cost = 10;               ///< of new passwords
   AuditLog* audit = nullptr;          ///< borrowed; null: none
   UserLimits* user_limits = nullptr;  ///< borrowed; null: none
-  Tracing* tracing = nullptr;         ///< borrowed; null: none
+  Tracing* tracing = nullptr;         ///< borrowed; null: none. REQUIRES: stage_times
+  /// Borrowed. Null: the stages of writes are not measured.
+  const replication::StageTimes* stage_times = nullptr;
   /// Where the cluster's log is kept; empty: nowhere.
   std::string archive;
+  /// Answers kvorumpb.History/Archive: `done` gets the response without its header, on any thread. Null
+  /// without an archive.
+  std::function<void(const kvorumpb::ArchiveRequest&,
+                     absl::AnyInvocable<void(absl::StatusOr<std::string>)> done)>
+      read_archive = {};
   /// Asks the members how they are (kvorumpb.Console/Members): `done` gets MembersResponse without its
   /// header, on any thread. Null: Unimplemented.
   std::function<void(int64_t since_unix_seconds, absl::AnyInvocable<void(std::string body)> done)>

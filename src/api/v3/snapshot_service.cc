@@ -7,6 +7,7 @@
 
 #include "api/v3/errors.h"
 #include "api/v3/stream.h"
+#include "api/v3/v2_authentication.h"
 #include "base/alive.h"
 #include "base/status.h"
 #include "base/wire.h"
@@ -27,13 +28,6 @@ constexpr uint32_t kWarning = 100;
 constexpr size_t kChunkBytes = 32 << 10;
 /// Read at a time, on the reading thread.
 constexpr size_t kChunksInTurn = 8;
-
-bool HasV2Authentication(const v2store::Store& store) {
-  if (!store.HasUserKeys()) return false;
-  const v2store::Result enabled = store.Get("/2/enabled", /*recursive=*/false, /*sorted=*/false);
-  const auto* const event = std::get_if<v2store::EventPtr>(&enabled);
-  return event != nullptr && (*event)->node.value.view() == "true";
-}
 
 /// A view that can be told to fail: a walk over everything may take minutes, and nobody may want it any more.
 class AbortableView final : public backend::ReadView {

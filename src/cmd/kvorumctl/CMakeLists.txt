@@ -2,7 +2,10 @@ kvorum_library(cmd_kvorumctl UNSANITIZED COLD
   SRCS
     autopilot_commands.cc batch.cc
     certificate_expiry.cc
+    change_summary.cc
+    changes_command.cc
     check_commands.cc
+    cluster_archive.cc
     cluster_view.cc
     commands.cc
     completion.cc
@@ -25,7 +28,10 @@ kvorum_library(cmd_kvorumctl UNSANITIZED COLD
     key_counts.cc
     key_output.cc
     key_requests.cc
+    key_selection.cc
     key_tree.cc
+    kubernetes_keys.cc
+    kubernetes_object.cc
     lease_commands.cc
     list_command.cc
     load_findings.cc
@@ -40,6 +46,7 @@ kvorum_library(cmd_kvorumctl UNSANITIZED COLD
     metrics.cc
     mirror_command.cc
     moved_commands.cc
+    namespace_plan.cc
     older_clients.cc
     open_accounts.cc
     pager.cc
@@ -47,6 +54,8 @@ kvorum_library(cmd_kvorumctl UNSANITIZED COLD
     process.cc
     quota_commands.cc
     role_commands.cc
+    rollback_command.cc
+    rollback_report.cc
     session.cc
     settings_command.cc
     shadow_command.cc
@@ -59,18 +68,23 @@ kvorum_library(cmd_kvorumctl UNSANITIZED COLD
     usage.cc
     user_commands.cc
     watch_command.cc
-  USES base config http grpc lock settings health client cmd_cli cmd_chart
+  USES base config http grpc lock settings quotas backend mvcc health archive restore client cmd_cli cmd_chart
   LIBS kvorum_proto OpenSSL::SSL OpenSSL::Crypto Boost::json
   TESTS
+    change_summary_test.cc
     differences_test.cc
     findings_test.cc
     help_test.cc
     key_counts_test.cc
+    key_selection_test.cc
     key_tree_test.cc
     loads_test.cc
     member_table_test.cc
+    namespace_plan_test.cc
     shadow_report_test.cc
     txn_text_test.cc
   TEST_LIBS kvorum_base_testing)
 
 kvorum_program(kvorumctl SRCS main.cc LIBS kvorum_cmd_kvorumctl UNSANITIZED)
+
+kvorum_fuzzer(kubernetes_object_fuzzer SRCS kubernetes_object_fuzzer.cc LIBS kvorum_cmd_kvorumctl CORPUS corpus)

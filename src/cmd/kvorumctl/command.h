@@ -54,6 +54,8 @@ std::vector<Command> ExportCommands();
 std::vector<Command> ImportCommands();
 std::vector<Command> DiffCommands();
 std::vector<Command> HistoryCommands();
+std::vector<Command> ChangesCommands();
+std::vector<Command> RollbackCommands();
 std::vector<Command> DoctorCommands();
 std::vector<Command> TopCommands();
 std::vector<Command> ContextCommands();

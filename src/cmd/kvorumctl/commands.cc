@@ -165,12 +165,13 @@ const std::vector<Command>& Commands() {
   static const auto& commands = *new std::vector<Command>([] {
     std::vector<Command> all;
     for (std::vector<Command> (*list)() :
-         {&KeyCommands,         &TxnCommands,       &WatchCommands,    &LeaseCommands,  &ListCommands,
-          &DuCommands,          &EditCommands,      &ExportCommands,   &ImportCommands, &DiffCommands,
-          &HistoryCommands,     &AutopilotCommands, &SettingsCommands, &MemberCommands, &EndpointCommands,
-          &MaintenanceCommands, &SnapshotCommands,  &DoctorCommands,   &TopCommands,    &LockCommands,
-          &UserCommands,        &RoleCommands,      &CheckCommands,    &MirrorCommands, &ContextCommands,
-          &PodCommands,         &QuotaCommands,     &ShadowCommands,   &BuiltinCommands}) {
+         {&KeyCommands,     &TxnCommands,      &WatchCommands,       &LeaseCommands,     &ListCommands,
+          &DuCommands,      &EditCommands,     &ExportCommands,      &ImportCommands,    &DiffCommands,
+          &HistoryCommands, &ChangesCommands,  &RollbackCommands,    &AutopilotCommands, &SettingsCommands,
+          &MemberCommands,  &EndpointCommands, &MaintenanceCommands, &SnapshotCommands,  &DoctorCommands,
+          &TopCommands,     &LockCommands,     &UserCommands,        &RoleCommands,      &CheckCommands,
+          &MirrorCommands,  &ContextCommands,  &PodCommands,         &QuotaCommands,     &ShadowCommands,
+          &BuiltinCommands}) {
       std::ranges::move(list(), std::back_inserter(all));
     }
     return all;

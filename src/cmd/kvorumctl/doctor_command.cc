@@ -203,6 +203,7 @@ absl::Status Doctor(Session& session) {
   }
   if (works) NoteUnmeasuredDisks(health, findings);
   ExamineLoads(probes, findings);
+  NameSlowClients(health, probes, findings);
   ExamineOwnCertificates(connection->settings(), findings);
   if (works) std::ranges::move(FindOpenAccounts(*connection), std::back_inserter(findings));
   health::SortBySeverity(findings);

@@ -192,6 +192,7 @@ void AddUnreported(health::ClusterHealth& health, const std::vector<MemberProbe>
       vitals->mean_commit = reported->mean_commit;
       vitals->refused_requests = reported->refused_requests;
       vitals->refused_connections = reported->refused_connections;
+      vitals->latency = reported->latency;
     }
     vitals->certificates.insert(probe.certificates.begin(), probe.certificates.end());
   }

@@ -12,6 +12,7 @@
 #include "cmd/cli/readable.h"
 #include "cmd/kvorumctl/loads.h"
 #include "fmt/format.h"
+#include "node/health/slow_requests.h"
 
 namespace kvorum::ctl {
 namespace {
@@ -110,7 +111,36 @@ std::optional<Problem> ExamineWriters(const std::vector<MemberProbe>& probes) {
           (loads.missing.empty() ? "" : fmt::format(" The list does not include {}.", loads.missing))};
 }
 
+std::string RequestSizeText(const kvorumpb::Load& client) {
+  const double bytes = client.written_bytes_per_second() + client.sent_bytes_per_second();
+  const double requests = client.requests_per_second();
+  return fmt::format("{} busy, {} requests per second of {} each", BusyText(client.busy()),
+                     RateText(requests),
+                     BytesText(static_cast<int64_t>(requests > 0 ? bytes / requests : 0)));
+}
+
+void NameClients(const health::ClusterHealth& health, const MemberProbe& probe, Problem& slow) {
+  const health::MemberHealth* const member = health.Find(slow.member);
+  const auto cause = member == nullptr ? std::nullopt : health::FindSlowCause(health, *member);
+  if (cause != health::SlowCause::kLargeRequests && cause != health::SlowCause::kOverload) return;
+  if (IsDenied(probe)) slow.remedy += fmt::format(" {}", kAdviceToLogIn);
+  const std::vector<kvorumpb::Load> heaviest =
+      Heaviest(MergeLoads({&probe, 1}).clients, {Measure::kBusy},
+               cause == health::SlowCause::kOverload ? kNamedClients : 1);
+  if (!heaviest.empty()) slow.what += ". Heaviest: " + ClientList(heaviest, &RequestSizeText);
+}
+
 }  // namespace
+
+void NameSlowClients(const health::ClusterHealth& health, const std::vector<MemberProbe>& probes,
+                     std::vector<Problem>& problems) {
+  for (Problem& problem : problems) {
+    for (const MemberProbe& probe : probes) {
+      if (problem.code == Code::kSlowRequests && problem.member == MemberId(probe.member.id()))
+        NameClients(health, probe, problem);
+    }
+  }
+}
 
 void ExamineLoads(const std::vector<MemberProbe>& probes, std::vector<Problem>& problems) {
   for (const MemberProbe& probe : probes) {

@@ -10,4 +10,8 @@ namespace kvorum::ctl {
 /// warning: a member that is merely busy gets a note.
 void ExamineLoads(const std::vector<MemberProbe>& probes, std::vector<Problem>& problems);
 
+/// Adds the heaviest clients to each problem of slow requests that clients have caused.
+void NameSlowClients(const health::ClusterHealth& health, const std::vector<MemberProbe>& probes,
+                     std::vector<Problem>& problems);
+
 }  // namespace kvorum::ctl

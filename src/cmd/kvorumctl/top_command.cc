@@ -15,6 +15,7 @@
 #include "cmd/kvorumctl/member_probes.h"
 #include "fmt/format.h"
 #include "fmt/ostream.h"
+#include "node/health/latency.h"
 
 namespace kvorum::ctl {
 namespace {
@@ -93,6 +94,24 @@ void PrintChanges(Session& session, const Changes& changes, double seconds) {
   if (changes.keys) print("key", changes.keys->Highest(kListedNames));
 }
 
+/// Returns the row of a member's mean latencies since the previous probe, and adds them to `object`.
+std::vector<std::string> LatencyRow(const std::string& name, const health::Latency& latency,
+                                    cli::JsonObject& object) {
+  const health::Stages& write = latency.mean_write;
+  std::vector<std::string> row = {name};
+  for (const auto& [field, count, seconds] :
+       {std::tuple("read_seconds", latency.reads, latency.mean_read),
+        std::tuple("write_seconds", latency.writes, write.total()),
+        std::tuple("admission_seconds", latency.writes, write.admission),
+        std::tuple("wal_seconds", latency.writes, write.wal),
+        std::tuple("replication_seconds", latency.writes, write.replication),
+        std::tuple("apply_seconds", latency.writes, write.apply)}) {
+    row.push_back(count == 0 ? "-" : fmt::format("{:.1f} ms", seconds * 1000));
+    if (count > 0) object.Raw(field, fmt::format("{:.6f}", seconds));
+  }
+  return row;
+}
+
 /// Prints the members' rates since the previous probe.
 void PrintMembers(Session& session, const std::vector<MemberProbe>& all,
                   const std::vector<MemberProbe>& earlier, double seconds) {
@@ -102,6 +121,7 @@ void PrintMembers(Session& session, const std::vector<MemberProbe>& all,
       {"reads_per_second", "etcd_mvcc_range_total"},
       {"txns_per_second", "etcd_mvcc_txn_total"}};
   Rows rows;
+  Rows latencies;
   for (const MemberProbe& now : all) {
     const auto before = std::ranges::find(earlier, now.endpoint, &MemberProbe::endpoint);
     const bool is_known = now.metrics && before != earlier.end() && before->metrics;
@@ -124,12 +144,19 @@ void PrintMembers(Session& session, const std::vector<MemberProbe>& all,
                  : std::nullopt;
     row.push_back(slow ? fmt::format("< {:.0f} ms", *slow * 1000) : "-");
     row.push_back(cli::HumanBytes(static_cast<uint64_t>(now.status.dbsize())));
+    const health::Latency latency =
+        is_known ? health::LatencyBetween(health::TakeLatencyReadings(*before->metrics),
+                                          health::TakeLatencyReadings(*now.metrics))
+                 : health::Latency();
+    latencies.push_back(LatencyRow(now.member.name(), latency, object));
     if (session.json()) session.PrintJson(object.text());
   }
   if (session.json()) return;
   if (cli::IsTerminal(1)) session.out << "\x1b[H\x1b[J";
   session.out << Table({"member", "role", "puts/s", "deletes/s", "reads/s", "txns/s", "wal sync", "database"},
                        std::move(rows));
+  session.out << Table({"member", "read", "write", "= admission", "+ wal", "+ replication", "+ applying"},
+                       std::move(latencies));
 }
 
 void PrintLoads(Session& session, const Loads& loads, size_t count) {
@@ -175,7 +202,7 @@ std::vector<Command> TopCommands() {
   return {
       {.name = "top",
        .usage = "",
-       .summary = "Keeps showing the load of each member, and the heaviest clients and prefixes",
+       .summary = "Keeps showing the load and latency of each member, and the heaviest clients and prefixes",
        .example = "top --prefixes",
        .group = Group::kCluster,
        .flags =

@@ -2,22 +2,20 @@
 
 #include <unistd.h>
 
-#include <algorithm>
-#include <map>
+#include <functional>
 #include <numeric>
 #include <ostream>
-#include <tuple>
 #include <utility>
 
 #include "absl/time/clock.h"
-#include "base/config/time_text.h"
 #include "base/status.h"
+#include "cmd/cli/change_line.h"
 #include "cmd/cli/pair_text.h"
 #include "cmd/cli/readable.h"
 #include "cmd/cli/scratch_directory.h"
 #include "cmd/cli/terminal.h"
 #include "fmt/format.h"
-#include "store/mvcc/record_format.h"
+#include "operations/restore/current_records.h"
 
 namespace kvorum::utl {
 
@@ -74,91 +72,17 @@ absl::Status WithKeys(const Source& source, const archive::Goal& goal, const Con
   return is_used ? salvaged : status;
 }
 
-/// Visits the changes from revision `first` on, in order, while `visit` returns true.
-absl::Status ForEachChange(backend::ReadView& view, int64_t first, const std::string& prefix,
-                           absl::FunctionRef<bool(const mvcc::ParsedRevision&, const mvcc::Record&)> visit) {
-  bool is_malformed = false;
-  KVORUM_RETURN_IF_ERROR(view.Scan(backend::Bucket::kKey, mvcc::RevisionKey({.main = first}).view(), {},
-                                   [&](std::string_view key, std::string_view value) {
-                                     const auto revision = mvcc::ParseRevisionKey(key);
-                                     const auto record = mvcc::ParseRecord(value);
-                                     is_malformed = !revision || !record;
-                                     if (!revision || !record) return false;
-                                     const bool is_wanted =
-                                         !record->key.empty() && record->key.starts_with(prefix);
-                                     return !is_wanted || visit(*revision, *record);
-                                   }));
-  return is_malformed ? absl::DataLossError("a key-value record in the database is malformed")
-                      : absl::OkStatus();
+absl::StatusOr<restore::Records> RecordsOf(backend::ReadView& view, const std::string& prefix) {
+  return restore::CurrentRecords(view, [&prefix](std::string_view key) { return key.starts_with(prefix); });
 }
 
-/// The current records under `prefix`, which borrow from `view`.
-absl::StatusOr<std::map<std::string, mvcc::Record, std::less<>>> RecordsOf(backend::ReadView& view,
-                                                                           const std::string& prefix) {
-  std::map<std::string, mvcc::Revision, std::less<>> newest;
-  const auto take = [&newest](const mvcc::ParsedRevision& at, const mvcc::Record& record) {
-    if (at.tombstone) {
-      newest.erase(std::string(record.key));
-    } else {
-      newest[std::string(record.key)] = at.revision;
-    }
-    return true;
-  };
-  KVORUM_RETURN_IF_ERROR(ForEachChange(view, 0, prefix, take));
-  std::map<std::string, mvcc::Record, std::less<>> records;
-  for (const auto& [key, revision] : newest) {
-    KVORUM_ASSIGN_OR_RETURN(const auto value,
-                            view.Get(backend::Bucket::kKey, mvcc::RevisionKey(revision).view()));
-    const std::optional<mvcc::Record> record = value ? mvcc::ParseRecord(*value) : std::nullopt;
-    if (!record) return absl::DataLossError("a key-value record in the database is malformed");
-    records.emplace(key, *record);
-  }
-  return records;
-}
-
-int64_t NowSeconds() { return absl::ToUnixSeconds(absl::FromChrono(SystemClock().WallNow())); }
-
-/// Returns the revision interval (begin, end] of all changes between two times, including adjacent changes
-/// whose times are unknown.
-std::pair<int64_t, int64_t> RevisionsBetween(const std::vector<apply::Stamp>& times, int64_t first,
-                                             int64_t last) {
-  const auto before = [&times](size_t stamp) {
-    return stamp < times.size() ? times[stamp].from - 1 : INT64_MAX;
-  };
-  const std::optional<size_t> earlier = apply::FindTime(times, first - 1, NowSeconds()).last;
-  return {earlier ? before(*earlier + 1) : 0, before(apply::FindTime(times, last, NowSeconds()).next)};
-}
-
-absl::Status PrintBetween(backend::ReadView& view, const restore::RebuiltPoint& reached,
-                          const archive::Goal& first, const archive::Goal& last, const std::string& prefix,
-                          const Context& context) {
-  std::ostream& out = context.out;
-  int64_t before = first.revision.value_or(1) - 1;
-  int64_t end = last.revision.value_or(INT64_MAX);
-  if (first.unix_seconds && last.unix_seconds)
-    std::tie(before, end) = RevisionsBetween(reached.times, *first.unix_seconds, *last.unix_seconds);
-  if (before >= reached.revision) return absl::OkStatus();
-  if (before + 1 < reached.history_from) {
-    if (first.revision || end < reached.history_from) {
-      return absl::OutOfRangeError(fmt::format(
-          "the changes before revision {0} were compacted: use --from-revision {0}", reached.history_from));
-    }
-    KVORUM_LOG(context.logger, kWarn, "the list is incomplete: earlier changes were compacted",
-               {"revision", reached.history_from});
-    before = reached.history_from - 1;
-  }
-  return ForEachChange(
-      view, before + 1, prefix, [&](const mvcc::ParsedRevision& at, const mvcc::Record& record) {
-        const int64_t revision = at.revision.main;
-        if (revision > end) return false;
-        const std::chrono::seconds time(apply::TimeOf(reached.times, revision).value_or(0));
-        out << fmt::format("{:19}  revision {}  {} {}",
-                           time.count() == 0 ? "time unknown" : config::TimeText(WallTime(time)), revision,
-                           at.tombstone ? "del" : "put", cli::ReadableKey(record.key));
-        if (!at.tombstone) out << " = " << cli::ReadableKey(record.value.substr(0, kShownBytes));
-        if (record.value.size() > kShownBytes) out << fmt::format("… ({} bytes)", record.value.size());
-        return (out << '\n').good();
-      });
+absl::Status PrintChange(std::ostream& out, const archive::Change& change) {
+  out << cli::ChangeLine(change.unix_seconds, change.user,
+                         change.is_deletion ? std::nullopt : std::optional(change.value_bytes),
+                         change.revision, change.key);
+  if (!change.is_deletion) out << " = " << cli::ReadableKey(change.value);
+  out << (change.value_bytes > change.value.size() ? "…\n" : "\n");
+  return out.good() ? absl::OkStatus() : absl::CancelledError("the output is closed");
 }
 
 }  // namespace
@@ -210,21 +134,37 @@ absl::StatusOr<mvcc::HashResult> HashKeys(const Source& source, int64_t revision
 
 absl::Status PrintChanges(const Source& source, const archive::Goal& first, const archive::Goal& last,
                           const std::string& prefix, const Context& context) {
-  bool has_point = false;
+  const int64_t now = absl::ToUnixSeconds(absl::FromChrono(SystemClock().WallNow()));
+  bool is_compacted = false;
+  const auto on_gap = [&](int64_t revision, int64_t unix_seconds) {
+    is_compacted = first.revision || unix_seconds > last.unix_seconds;
+    if (is_compacted) {
+      return absl::OutOfRangeError(fmt::format(
+          "the changes before revision {0} were compacted: use --from-revision {0}", revision + 1));
+    }
+    KVORUM_LOG(context.logger, kWarn, "the list is incomplete: earlier changes were compacted",
+               {"revision", revision + 1});
+    return absl::OkStatus();
+  };
+  archive::ChangeWindow window({.first = first,
+                                .last = last,
+                                .prefix = prefix,
+                                .now_seconds = now,
+                                .value_bytes = [](std::string_view) { return kShownBytes; },
+                                .on_change = std::bind_front(&PrintChange, std::ref(context.out)),
+                                .on_gap = on_gap});
   const std::optional<int64_t> middle =
       first.unix_seconds && last.unix_seconds
           ? std::optional(std::midpoint(*first.unix_seconds, *last.unix_seconds))
           : std::nullopt;
   const auto print = [&](const archive::Goal& goal) {
-    return WithView(source, {.goal = goal, .history_since = first, .timeline_at = middle}, context,
-                    [&](backend::ReadView& view, const restore::RebuiltPoint& reached) {
-                      has_point = true;
-                      return PrintBetween(view, reached, first, last, prefix, context);
-                    });
+    return WithDatabase(
+        source, {.goal = goal, .changes = &window, .timeline_at = middle}, context,
+        [&window](backend::Backend&, const restore::RebuiltPoint&) { return window.Finish(); });
   };
-  const bool is_past = last.unix_seconds < NowSeconds();
+  const bool is_past = last.unix_seconds < now;
   absl::Status printed = print(is_past ? last : archive::Goal());
-  if (has_point || !is_past || !absl::IsOutOfRange(printed)) return printed;
+  if (is_compacted || !is_past || !absl::IsOutOfRange(printed)) return printed;
   KVORUM_LOG(context.logger, kWarn, "reading up to the latest available change instead",
              {"reason", std::string(printed.message())});
   return print({});

@@ -11,7 +11,7 @@
 
 namespace kvorum::replication {
 
-/// When recent entries reached each stage on this member, for traces. Thread-safe.
+/// When recent entries reached each stage on this member, for traces and metrics. Thread-safe.
 class StageTimes {
  public:
   enum class Stage : uint8_t { kAppended, kDurable, kCommitted };
@@ -26,12 +26,17 @@ class StageTimes {
     batches.push_back({.first = first, .last = last, .time = now});
   }
 
-  /// Null if the entry has not reached `stage`, or is too old.
-  std::optional<MonotonicTime> When(Stage stage, uint64_t index) const {
+  /// A time is null if the entry has not reached that stage, or is too old.
+  struct Times {
+    std::optional<MonotonicTime> appended;
+    std::optional<MonotonicTime> durable;
+    std::optional<MonotonicTime> committed;
+  };
+  Times Of(uint64_t index) const {
     const absl::MutexLock lock(&mutex_);
-    const std::deque<Batch>& batches = batches_[static_cast<size_t>(stage)];
-    const auto found = std::ranges::lower_bound(batches, index, {}, &Batch::last);
-    return found != batches.end() && found->first <= index ? std::optional(found->time) : std::nullopt;
+    return {.appended = When(Stage::kAppended, index),
+            .durable = When(Stage::kDurable, index),
+            .committed = When(Stage::kCommitted, index)};
   }
 
  private:
@@ -40,6 +45,14 @@ class StageTimes {
     uint64_t last = 0;
     MonotonicTime time;
   };
+
+  /// Searches from the newest batch, because an entry is looked up right after it is applied.
+  std::optional<MonotonicTime> When(Stage stage, uint64_t index) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+    const std::deque<Batch>& batches = batches_[static_cast<size_t>(stage)];
+    const auto found = std::find_if(batches.rbegin(), batches.rend(),
+                                    [index](const Batch& batch) { return batch.first <= index; });
+    return found != batches.rend() && index <= found->last ? std::optional(found->time) : std::nullopt;
+  }
 
   mutable absl::Mutex mutex_;
   std::array<std::deque<Batch>, 3> batches_ ABSL_GUARDED_BY(mutex_);

@@ -1,4 +1,3 @@
-# This library needs only types from cluster/, so kvorumctl can link it without the database.
 kvorum_library(health COLD
   SRCS
     cluster_health.cc
@@ -6,6 +5,7 @@ kvorum_library(health COLD
     etcd_facts.cc
     etcd_quota.cc
     health_poller.cc
+    latency.cc
     member_problems.cc
     notice_board.cc
     problems.cc
@@ -13,6 +13,7 @@ kvorum_library(health COLD
     risks.cc
     samples.cc
     setting_advice.cc
+    slow_requests.cc
     summary.cc
     verdicts.cc
     vitals.cc
@@ -23,4 +24,5 @@ kvorum_library(health COLD
     cluster_settings_test.cc
     etcd_quota_test.cc
     health_poller_test.cc
-    problems_test.cc)
+    problems_test.cc
+    slow_requests_test.cc)

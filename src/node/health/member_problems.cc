@@ -11,6 +11,7 @@
 #include "node/health/cluster_settings.h"
 #include "node/health/problems.h"
 #include "node/health/setting_advice.h"
+#include "node/health/slow_requests.h"
 #include "node/health/summary.h"
 
 namespace kvorum::health {
@@ -77,7 +78,9 @@ class MemberProblems {
     IgnoredSettings(report.profile);
     if (report.last_snapshot) Snapshot(*report.last_snapshot);
     if (!report.vitals) return;
-    Latency(*report.vitals);
+    DiskLatency(*report.vitals);
+    if (std::optional<Problem> slow = FindSlowRequests(health_, member_))
+      problems_.push_back(*std::move(slow));
     Process(*report.vitals);
     TlsFiles(*report.vitals);
     // A member that is starting has not checked the archive yet.
@@ -297,7 +300,7 @@ class MemberProblems {
     }
   }
 
-  void Latency(const Vitals& vitals) {
+  void DiskLatency(const Vitals& vitals) {
     const auto add = [this](Severity severity, std::string_view what, double seconds) {
       Add(Code::kDiskSlow, severity,
           fmt::format("the disk of {} is slow: {} {:.0f} ms", name_, what, seconds * 1000),

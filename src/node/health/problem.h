@@ -48,6 +48,7 @@ enum class Finder : uint8_t { kMembers, kDoctor };
   X(kDiskSlow, "disk-slow", kMembers)                     \
   X(kOpenFiles, "open-files", kMembers)                   \
   X(kOverloaded, "overloaded", kMembers)                  \
+  X(kSlowRequests, "slow-requests", kMembers)             \
   X(kCertificateExpires, "certificate-expires", kMembers) \
   X(kArchiveFailing, "archive-failing", kMembers)         \
   X(kArchiveBehind, "archive-behind", kMembers)           \

@@ -65,6 +65,44 @@ Integrity Decode(const kvorumpb::Integrity& encoded) {
               std::min(encoded.etcd_check(), static_cast<uint32_t>(EtcdCheck::kOutvoted)))};
 }
 
+void Encode(const Stages& stages, kvorumpb::Latency::Stages& encoded) {
+  encoded.set_admission(stages.admission);
+  encoded.set_wal(stages.wal);
+  encoded.set_replication(stages.replication);
+  encoded.set_apply(stages.apply);
+}
+
+Stages Decode(const kvorumpb::Latency::Stages& encoded) {
+  return {.admission = encoded.admission(),
+          .wal = encoded.wal(),
+          .replication = encoded.replication(),
+          .apply = encoded.apply()};
+}
+
+void Encode(const Latency& latency, kvorumpb::Latency& encoded) {
+  encoded.set_reads(latency.reads);
+  encoded.set_mean_read(latency.mean_read);
+  encoded.set_writes(latency.writes);
+  Encode(latency.mean_write, *encoded.mutable_mean_write());
+  encoded.set_slow_requests(latency.slow_requests);
+  Encode(latency.mean_slow, *encoded.mutable_mean_slow());
+  encoded.set_large_requests(latency.large_requests);
+  encoded.set_mean_large(latency.mean_large);
+  encoded.set_is_lasting(latency.is_lasting);
+}
+
+Latency Decode(const kvorumpb::Latency& encoded) {
+  return {.reads = encoded.reads(),
+          .mean_read = encoded.mean_read(),
+          .writes = encoded.writes(),
+          .mean_write = Decode(encoded.mean_write()),
+          .slow_requests = encoded.slow_requests(),
+          .mean_slow = Decode(encoded.mean_slow()),
+          .large_requests = encoded.large_requests(),
+          .mean_large = encoded.mean_large(),
+          .is_lasting = encoded.is_lasting()};
+}
+
 void Encode(const Vitals& vitals, kvorumpb::Vitals& encoded) {
   encoded.set_mean_sync(vitals.mean_sync);
   encoded.set_p99_sync(vitals.p99_sync);
@@ -90,6 +128,7 @@ void Encode(const Vitals& vitals, kvorumpb::Vitals& encoded) {
   encoded.set_prefix_quota_rules(vitals.prefix_quota_rules);
   encoded.set_fullest_prefix_percent(vitals.fullest_prefix_percent);
   encoded.set_archive_lag(vitals.archive_lag);
+  Encode(vitals.latency, *encoded.mutable_latency());
   for (const auto& [kind, certificate] : vitals.certificates) {
     kvorumpb::Vitals::Certificate& added = *encoded.add_certificates();
     added.set_kind(kind);
@@ -121,7 +160,8 @@ Vitals Decode(const kvorumpb::Vitals& encoded) {
                 .archive_lag = encoded.archive_lag(),
                 .is_peer_issuer_valid = encoded.is_peer_issuer_valid(),
                 .prefix_quota_rules = encoded.prefix_quota_rules(),
-                .fullest_prefix_percent = encoded.fullest_prefix_percent()};
+                .fullest_prefix_percent = encoded.fullest_prefix_percent(),
+                .latency = Decode(encoded.latency())};
   for (const auto& certificate : encoded.certificates())
     vitals.certificates[certificate.kind()] = {certificate.seconds_left(), certificate.lifetime_seconds()};
   vitals.rejected_tls_files = {encoded.rejected_tls_files().begin(), encoded.rejected_tls_files().end()};

@@ -2,6 +2,7 @@
 
 #include <cmath>
 
+#include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_split.h"
 #include "fmt/format.h"
@@ -57,16 +58,21 @@ std::vector<std::string> Samples::LabelsOf(std::string_view name, std::string_vi
   return values;
 }
 
-metrics::Histogram::Snapshot Samples::Distribution(std::string_view name) const {
+metrics::Histogram::Snapshot Samples::Distribution(std::string_view name, std::string_view label) const {
+  const std::string wanted = label.empty() ? "" : fmt::format("=\"{}\"", label);
+  const auto for_each = [&](const std::string& prefix, const auto& visit) {
+    for (auto it = series_.lower_bound(prefix); it != series_.end() && it->first.starts_with(prefix); ++it) {
+      if (absl::StrContains(it->first, wanted)) visit(it->first, it->second);
+    }
+  };
   std::map<double, double> buckets;  // observations up to a bound
-  const std::string prefix = fmt::format("{}_bucket{{", name);
-  for (auto it = series_.lower_bound(prefix); it != series_.end() && it->first.starts_with(prefix); ++it) {
+  for_each(fmt::format("{}_bucket{{", name), [&buckets](std::string_view series, double count) {
     double bound = 0;
-    if (absl::SimpleAtod(std::string(LabelAfter(it->first, "le=\"")), &bound) && !std::isnan(bound))
-      buckets[bound] += it->second;
-  }
+    if (absl::SimpleAtod(std::string(LabelAfter(series, "le=\"")), &bound) && !std::isnan(bound))
+      buckets[bound] += count;
+  });
   metrics::Histogram::Snapshot snapshot;
-  snapshot.sum = Sum(fmt::format("{}_sum", name));
+  for_each(fmt::format("{}_sum", name), [&snapshot](std::string_view, double sum) { snapshot.sum += sum; });
   for (const auto& [bound, count] : buckets) {
     if (bound != INFINITY) snapshot.bounds.push_back(bound);
     snapshot.cumulative.push_back(count >= 0 && count < 0x1p63 ? static_cast<uint64_t>(count) : 0);

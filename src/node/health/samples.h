@@ -22,9 +22,10 @@ class Samples {
   double Sum(std::string_view name) const;
   /// The values that `label` has in those series of a name that are not 0.
   std::vector<std::string> LabelsOf(std::string_view name, std::string_view label) const;
-  /// As metrics::Registry's functions of these names. A histogram is summed over its labels.
+  /// As metrics::Registry's functions of these names. A histogram is summed over its series, or
+  /// over those in which a label has the value `label`.
   std::map<std::string, double> Values(std::string_view name) const;
-  metrics::Histogram::Snapshot Distribution(std::string_view name) const;
+  metrics::Histogram::Snapshot Distribution(std::string_view name, std::string_view label = "") const;
   /// The bound below which `share` of a histogram's observations lie, counting only those since `before` if
   /// that is given. Null if there were none.
   std::optional<double> Quantile(const std::string& name, double share,

@@ -58,6 +58,7 @@ Readings ReadingsOf(const Metrics& source, WallTime time) {
           .commits = source.Distribution(vital::kCommits),
           .refused_requests = value(vital::kRefusedRequests),
           .refused_connections = value(vital::kRefusedConnections),
+          .latency = TakeLatencyReadings(source),
           .current = std::move(vitals)};
 }
 
@@ -76,6 +77,7 @@ Vitals DeriveVitals(const Readings& now, const Readings* before) {
   if (before != nullptr) {
     vitals.refused_requests = now.refused_requests - before->refused_requests;
     vitals.refused_connections = now.refused_connections - before->refused_connections;
+    vitals.latency = LatencyBetween(before->latency, now.latency);
   }
   return vitals;
 }
@@ -83,6 +85,7 @@ Vitals DeriveVitals(const Readings& now, const Readings* before) {
 Vitals VitalsHistory::Add(const Readings& now, MonotonicTime time) {
   constexpr std::chrono::seconds kRecentPast(20);
   constexpr std::chrono::minutes kLongestPast(30);
+  constexpr int kLastingIntervals = 4;
   const auto syncs = [&now](const Past::value_type& before) { return now.syncs.Since(before.second.syncs); };
   const auto commits = [&now](const Past::value_type& before) {
     return now.commits.Since(before.second.commits);
@@ -99,6 +102,12 @@ Vitals VitalsHistory::Add(const Readings& now, MonotonicTime time) {
   Vitals vitals = DeriveVitals(now, &recent_.front().second);
   if (vitals.mean_sync == 0) vitals.mean_sync = TypicalLatency(syncs(with_writes_.front()));
   if (vitals.mean_commit == 0) vitals.mean_commit = TypicalLatency(commits(with_writes_.front()));
+  int slow_intervals = 0;
+  for (size_t i = 1; i < recent_.size(); ++i) {
+    if (LatencyBetween(recent_[i - 1].second.latency, recent_[i].second.latency).slow_requests > 0)
+      ++slow_intervals;
+  }
+  vitals.latency.is_lasting = slow_intervals >= kLastingIntervals;
   return vitals;
 }
 

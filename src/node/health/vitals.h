@@ -10,6 +10,7 @@
 
 #include "base/clock.h"
 #include "base/metrics.h"
+#include "node/health/latency.h"
 #include "node/health/samples.h"
 
 namespace kvorum::health {
@@ -56,6 +57,7 @@ struct Vitals {
   std::map<std::string, Certificate> certificates{};
   /// The ports, "server" or "peer", whose TLS files have changed and cannot be used.
   std::vector<std::string> rejected_tls_files{};
+  Latency latency{};  ///< in the recent past
 };
 
 /// A member's measurements at one moment.
@@ -65,6 +67,7 @@ struct Readings {
   metrics::Histogram::Snapshot commits{};
   double refused_requests = 0;
   double refused_connections = 0;
+  LatencyReadings latency{};
 
   Vitals current{};  ///< only the fields that do not depend on the past
 };

@@ -177,7 +177,7 @@ struct Ports {
   Random* random = nullptr;    ///< used on the raft executor only
   Logger* logger = nullptr;
   metrics::Registry* metrics = nullptr;
-  replication::StageTimes* stage_times = nullptr;  ///< null without tracing
+  replication::StageTimes* stage_times = nullptr;  ///< may be null
   /// The log, a snapshot or the database failed: nothing is acknowledged any more and the process has to
   /// stop. Called once, from any thread, without locks; must return at once.
   std::function<void(absl::Status)> on_fatal;

@@ -66,10 +66,9 @@ class Rebuilder {
   absl::StatusOr<RebuiltPoint> Replay(archive::ReplayStart replay_start) {
     RebuiltPoint reached;
     reached.cluster = replay_start.cluster;
-    const auto history = options_.history_since ? archive::History::kKeep : archive::History::kCompact;
     KVORUM_ASSIGN_OR_RETURN(
         static_cast<archive::Rebuilt&>(reached),
-        archive::Replay(*database_, std::move(replay_start), goal_, history, source_.flags));
+        archive::Replay(*database_, std::move(replay_start), goal_, options_.changes, source_.flags));
     return reached;
   }
 
@@ -125,10 +124,10 @@ class Rebuilder {
                  "change, which is too late if that member lagged. Check the result, or specify a revision");
     }
     goal_ = point.goal;
-    if (const std::optional<archive::Goal>& since = options_.history_since) {
-      const auto is_earlier = [&since](const archive::BaseBackup& base) {
-        return since->revision ? base.at.revision < since->revision
-                               : base.at.unix_ms / 1000 < since->unix_seconds;
+    if (options_.changes != nullptr) {
+      const auto is_earlier = [&since = options_.changes->options().first](const archive::BaseBackup& base) {
+        return since.revision ? base.at.revision < since.revision
+                              : base.at.unix_ms / 1000 < since.unix_seconds;
       };
       // Keep the oldest base backup if none is early enough.
       point.bases.erase(point.bases.begin(),
@@ -247,10 +246,17 @@ class Rebuilder {
       if (rest.entries.empty()) return std::nullopt;
       return std::exchange(rest, {});
     };
-    KVORUM_ASSIGN_OR_RETURN(
-        RebuiltPoint reached,
-        Replay(
-            {.cluster = start.cluster, .member = start.member, .log = std::move(start.log), .next = next}));
+    std::optional<archive::Moments> moments;
+    if (options_.changes != nullptr && !start.member_dir.empty())
+      moments.emplace(&ports_.env, start.member_dir + "/moments", &logger_);
+    const auto user_of = [&moments](int64_t made) {
+      return moments ? moments->OfRevision(made).value_or(archive::Moments::Note()).user : "";
+    };
+    KVORUM_ASSIGN_OR_RETURN(RebuiltPoint reached, Replay({.cluster = start.cluster,
+                                                          .member = start.member,
+                                                          .log = std::move(start.log),
+                                                          .next = next,
+                                                          .user_of = user_of}));
     reached.member = start.member;
     if (salvage_) {
       KVORUM_ASSIGN_OR_RETURN(

@@ -16,8 +16,8 @@ namespace kvorum::restore {
 
 struct RebuildOptions {
   archive::Goal goal{};
-  /// If set, the database is only for reading, and keeps the changes since this revision or time if possible.
-  std::optional<archive::Goal> history_since{};
+  /// Gets the changes on the way to the goal, as far back as wanted if possible. Borrowed; may be null.
+  archive::ChangeWindow* changes = nullptr;
   /// Selects the timeline that the cluster was on at this time, if that can be determined.
   std::optional<int64_t> timeline_at{};
   /// Whether the database compresses values; by default, as the source did.

@@ -117,7 +117,7 @@ int64_t StoreImpl::CountKeysToWalk(const KeyRange& range, int64_t revision) {
   return index_.CountChangedAround(range, revision);
 }
 
-absl::Status StoreImpl::VisitChanges(int64_t from, int64_t to,
+absl::Status StoreImpl::VisitChanges(Revision from, int64_t to,
                                      absl::FunctionRef<bool(const ChangeView& change)> visit) {
   absl::Status bad;
   const auto scan = [&](std::string_view key, std::string_view value) {
@@ -131,9 +131,9 @@ absl::Status StoreImpl::VisitChanges(int64_t from, int64_t to,
                   .revision = parsed->revision,
                   .created = !parsed->tombstone && record->create_revision == record->mod_revision,
                   .deleted = parsed->tombstone,
-                  .value_bytes = record->value.size()});
+                  .value = record->value});
   };
-  KVORUM_RETURN_IF_ERROR(NewView()->Scan(backend::Bucket::kKey, RevisionKey({from, 0}).view(),
+  KVORUM_RETURN_IF_ERROR(NewView()->Scan(backend::Bucket::kKey, RevisionKey(from).view(),
                                          RevisionKey({to + 1, 0}).view(), scan));
   return bad;
 }

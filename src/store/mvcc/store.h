@@ -177,11 +177,11 @@ class Store {
     Revision revision;
     bool created = false;
     bool deleted = false;
-    size_t value_bytes = 0;
+    std::string_view value;
   };
-  /// The changes with from <= main <= to that were not compacted, the oldest first, until `visit` returns
-  /// false. Thread-safe. Errors: DataLoss.
-  virtual absl::Status VisitChanges(int64_t from, int64_t to,
+  /// The changes from `from` to the end of revision `to` that were not compacted, the oldest first, until
+  /// `visit` returns false. Thread-safe. Errors: DataLoss.
+  virtual absl::Status VisitChanges(Revision from, int64_t to,
                                     absl::FunctionRef<bool(const ChangeView& change)> visit) = 0;
 
   /// The writer's next transaction. REQUIRES: none is open.

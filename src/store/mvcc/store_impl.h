@@ -54,7 +54,7 @@ class StoreImpl final : public Store, public WatchHistory {
   bool lacks_sizes() const override;
   Usage UsageOf(const KeyRange& range) override;
   Usage growth() const override { return {.keys = grown_keys_.load(), .bytes = grown_bytes_.load()}; }
-  absl::Status VisitChanges(int64_t from, int64_t to,
+  absl::Status VisitChanges(Revision from, int64_t to,
                             absl::FunctionRef<bool(const ChangeView& change)> visit) override;
   std::unique_ptr<WriteTxn> Begin() override;
   int64_t current_revision() const override { return current_.load(std::memory_order_acquire); }

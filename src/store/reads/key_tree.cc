@@ -17,15 +17,24 @@ constexpr int64_t kKeysPerSearch = 256 * kKeysPerLock;
 /// A page also ends after this many bytes of key names.
 constexpr size_t kNameBytesPerPage = size_t{32} << 20;
 
-/// Limits of Recent.
+/// Limits of Recent and Log.
 constexpr int64_t kRevisionsPerRead = 256;
 constexpr size_t kChangesPerCall = 20'000;
 /// A record counts as one more change per this many bytes.
 constexpr size_t kBytesPerChange = 4096;
+constexpr size_t kLogBytesPerPage = size_t{1} << 20;
 
 constexpr int64_t kRecordsPerUsage = 32 * kKeysPerLock;
 
 constexpr std::string_view kOpenEnd("\0", 1);
+
+KeyTree::Change CopyOf(const mvcc::Store::ChangeView& change) {
+  return {.key = std::string(change.key),
+          .revision = change.revision.main,
+          .created = change.created,
+          .deleted = change.deleted,
+          .value_bytes = change.value.size()};
+}
 
 /// The exclusive end of the keys with `prefix`; empty if unbounded.
 std::string EndOf(std::string_view prefix) {
@@ -167,21 +176,17 @@ absl::StatusOr<KeyTree::Changes> KeyTree::Recent(int64_t after, size_t limit, st
     std::deque<Change> piece;
     size_t read = 0;
     const auto visit = [&](const mvcc::Store::ChangeView& change) {
-      read += 1 + (change.key.size() + change.value_bytes) / kBytesPerChange;
+      read += 1 + (change.key.size() + change.value.size()) / kBytesPerChange;
       if (!change.key.starts_with(prefix) || !reach_.keys.Contains(change.key, {}))
         return read < kChangesPerCall;
-      piece.push_back({.key = std::string(change.key),
-                       .revision = change.revision.main,
-                       .created = change.created,
-                       .deleted = change.deleted,
-                       .value_bytes = change.value_bytes});
+      piece.push_back(CopyOf(change));
       if (piece.size() + recent.changes.size() > limit) {
         recent.more = true;
         piece.pop_front();
       }
       return read < kChangesPerCall;
     };
-    KVORUM_RETURN_IF_ERROR(store_->VisitChanges(from, to, visit));
+    KVORUM_RETURN_IF_ERROR(store_->VisitChanges({.main = from}, to, visit));
     if (read >= kChangesPerCall && from < to) {  // the batch ended before the newest changes
       revisions = (to - from + 1) / 2;
       recent.more = false;
@@ -195,6 +200,31 @@ absl::StatusOr<KeyTree::Changes> KeyTree::Recent(int64_t after, size_t limit, st
   }
   KVORUM_RETURN_IF_ERROR(reach_.permit.Check());
   return recent;
+}
+
+absl::StatusOr<KeyTree::LogPage> KeyTree::Log(const LogQuery& query) const {
+  LogPage page{.compact_revision = std::max<int64_t>(store_->compact_revision(), 0)};
+  const mvcc::Revision from = query.from.main > 0 ? query.from : mvcc::Revision{page.compact_revision + 1, 0};
+  const int64_t to = std::min(query.to > 0 ? query.to : INT64_MAX, store_->current_revision());
+  size_t read = 0;
+  size_t bytes = 0;
+  const auto visit = [&](const mvcc::Store::ChangeView& change) {
+    if (read >= kChangesPerCall || bytes >= kLogBytesPerPage) {
+      page.next = change.revision;
+      return false;
+    }
+    read += 1 + (change.key.size() + change.value.size()) / kBytesPerChange;
+    if (!change.key.starts_with(query.prefix) || !reach_.keys.Contains(change.key, {})) return true;
+    Change& copy = page.changes.emplace_back(CopyOf(change));
+    if (!query.value_prefix.empty() && change.key.starts_with(query.value_prefix)) copy.value = change.value;
+    bytes += sizeof copy + copy.key.size() + copy.value.size();
+    return true;
+  };
+  if (from.main <= to) KVORUM_RETURN_IF_ERROR(store_->VisitChanges(from, to, visit));
+  KVORUM_RETURN_IF_ERROR(reach_.permit.Check());
+  // Checked last, because a compaction may have begun during the visit.
+  if (from.main <= store_->compact_revision()) return mvcc::CompactedError();
+  return page;
 }
 
 absl::StatusOr<KeyTree::Page> KeyTree::Search(std::string_view text, std::string_view from,

@@ -42,6 +42,7 @@ class KeyTree {
     bool created = false;
     bool deleted = false;
     size_t value_bytes = 0;
+    std::string value{};  ///< see LogQuery::value_prefix
   };
   struct Changes {
     std::vector<Change> changes;  ///< the newest first
@@ -49,6 +50,20 @@ class KeyTree {
   };
   /// The last `limit` changes after a revision. Errors: as Level, and DataLoss.
   absl::StatusOr<Changes> Recent(int64_t after, size_t limit, std::string_view prefix = "") const;
+
+  struct LogQuery {
+    std::string prefix;
+    std::string value_prefix;  ///< unless empty, changes of keys with this prefix include the value
+    mvcc::Revision from;       ///< zero: the first revision after the last compaction
+    int64_t to = 0;            ///< 0: the current revision
+  };
+  struct LogPage {
+    std::vector<Change> changes{};  ///< the oldest first
+    mvcc::Revision next{};          ///< the `from` of the next page; zero on the last page
+    int64_t compact_revision = 0;
+  };
+  /// Errors: as Recent, and CompactedError.
+  absl::StatusOr<LogPage> Log(const LogQuery& query) const;
 
   /// Sums the record sizes of one page of keys, without reading values. Errors: as Recent.
   absl::StatusOr<Usage> Measure(const UsageQuery& query) const;

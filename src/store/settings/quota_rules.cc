@@ -70,8 +70,8 @@ absl::Status CheckPattern(std::string_view pattern) {
     const bool begins_segment = at == 0 || pattern[at - 1] == '/';
     if (begins_segment && at + 1 == pattern.size()) {
       return PatternError(
-          "the pattern ends with *: add a / for one quota for each child, or remove the * for one quota for "
-          "all keys with that prefix");
+          "the pattern ends with *: add a / for each child separately, or remove the * for all keys with "
+          "that prefix");
     }
     if (!begins_segment || pattern[at + 1] != '/') {
       return PatternError(

@@ -171,7 +171,7 @@ def test_the_most_rules_leave_the_members_reports_readable(new_cluster):
     for number in range(128):
         call(leader, "console/quotas", {"pattern": f"{number:0128}", "remove": True})
         call(leader, "console/quotas", rule | {"pattern": f"{number:x<128}"})
-    wait_until(lambda: not set(problems(tool)) - {"disk-slow"}, "all members report")
+    wait_until(lambda: not set(problems(tool)) - {"disk-slow", "slow-requests"}, "all members report")
     assert not [one for one in call(leader, "console/members")["members"] if "error" in one]
 
 

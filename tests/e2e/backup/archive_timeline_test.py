@@ -361,7 +361,7 @@ def test_what_version_2_stored_is_restored(new_cluster):
     assert exported(place, key_flag, "--timeline=1") == {"both": 3, "lost": 4}
     for source in ((place, key_flag), (f"{members.folder}/data",)):
         changes = run("kvorumutl", "changes", *source, "--from-revision=2", TZ="UTC")
-        time = re.search(r"^(2026-\S+ \S+)  revision 5  put new0", changes, re.MULTILINE)[1]
+        time = re.search(r"^(2026-\S+ \S+) .* revision 5  put new0", changes, re.MULTILINE)[1]
         assert exported(*source, f"--to-time={time} UTC") == {"both": 3, "new": 1}
 
 

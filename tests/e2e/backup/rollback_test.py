@@ -59,8 +59,7 @@ def test_a_rollback_is_not_stopped_by_one_members_flag(new_cluster):
 
 @pytest.mark.busy
 def test_a_rollback_without_room_changes_nothing():
-    # Values of 2100 bytes take twice as much.
-    for keys, size in ((12_000, 400), (1400, 2100)):
+    for keys, size in ((12_000, 400), (2500, 2100)):
         with alone("kvorum", "--quota-backend-bytes=10000000", "--unsafe-no-fsync") as tool:
             before = write_keys(tool, keys, size)
             tool.run("del", "--prefix", "shop/")

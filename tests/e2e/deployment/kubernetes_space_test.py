@@ -2,17 +2,14 @@
 
 import concurrent.futures
 import contextlib
-import http.client
 import json
 import random
 import re
-import ssl
 import threading
-from pathlib import Path
 
 import pytest
-from kubernetes import api_server_flags, program
-from tool import Process, Tool
+from api_server import TIMEOUT_SECONDS, WIDGET_DEFINITION, api_server
+from tool import Tool
 
 import cluster
 from cluster import wait_until
@@ -24,38 +21,10 @@ QUOTA = 16 << 20
 PREFIX_QUOTA = QUOTA // 4
 OBJECT_BYTES = 400_000
 WIDGET_BYTES = 50_000
-TIMEOUT_SECONDS = 5 * cluster.PATIENCE
 MAPS = "/api/v1/namespaces/default/configmaps"
 ACCOUNTS = "/api/v1/namespaces/default/serviceaccounts"
 LEASES = "/apis/coordination.k8s.io/v1/namespaces/default/leases"
 WIDGETS = "/apis/example.com/v1/namespaces/default/widgets"
-WIDGET_DEFINITION = {"metadata": {"name": "widgets.example.com"}, "spec": {
-    "group": "example.com", "scope": "Namespaced", "names": {"plural": "widgets", "kind": "Widget"},
-    "versions": [{"name": "v1", "served": True, "storage": True,
-                  "schema": {"openAPIV3Schema": {"type": "object", "x-kubernetes-preserve-unknown-fields": True}}}]}}
-
-
-class Api:
-    def __init__(self, port):
-        self.port = port
-        self.tls = ssl.create_default_context()
-        self.tls.check_hostname, self.tls.verify_mode = False, ssl.CERT_NONE
-
-    @contextlib.contextmanager
-    def request(self, method, path, body=None):
-        with contextlib.closing(http.client.HTTPSConnection("127.0.0.1", self.port, context=self.tls, timeout=TIMEOUT_SECONDS)) as connection:
-            connection.request(method, path, body and json.dumps(body), {"Authorization": "Bearer token", "Content-Type": "application/json"})
-            yield connection.getresponse()
-
-    def call(self, method, path, body=None):
-        with self.request(method, path, body) as response:
-            assert response.status < 300, f"{method} {path}: {response.read()[:500]}"
-            return json.load(response)
-
-    def serves(self, path):
-        with contextlib.suppress(OSError), self.request("GET", path) as response:
-            return response.status == 200
-        return False
 
 
 def renew_lease(api, stop):
@@ -120,17 +89,6 @@ def grow(api):
         account = api.call("GET", f"{ACCOUNTS}/{name}")
         api.call("PUT", f"{ACCOUNTS}/{name}", account | {"metadata": account["metadata"] | {"finalizers": []}})
     return refusals
-
-
-@contextlib.contextmanager
-def api_server(members, compaction_interval):
-    api = Api(cluster.free_port())
-    command = [program("kube-apiserver"), *api_server_flags(Path(members.folder), [member.endpoint for member in members.members]),
-               "--bind-address=127.0.0.1", "--advertise-address=127.0.0.1", "--endpoint-reconciler-type=none", f"--secure-port={api.port}",
-               f"--etcd-compaction-interval={compaction_interval}"]
-    with Process(command, members.folder):
-        wait_until(lambda: api.serves("/readyz") and api.serves("/api/v1/namespaces/default"), "the API server is ready", TIMEOUT_SECONDS)
-        yield api
 
 
 def test_an_ordinary_load_loses_no_history(new_cluster):

@@ -130,7 +130,7 @@ def check(is_packaged, code, steps, arguments, also, stays):
 
         def others_in(found):
             # The test machine's disk may really be slow.
-            return {one["code"] for one in found if one["severity"] != "note"} - {"disk-slow", code}
+            return {one["code"] for one in found if one["severity"] != "note"} - {"disk-slow", "slow-requests", code}
 
         def reported():
             found = site.findings() or []
@@ -461,6 +461,18 @@ def a_slow_disk(site):
     member.sync_milliseconds = 0
     site.restart(member)
     site.write()
+
+
+@row("slow-requests")
+def writes_that_wait_for_a_disk(site):
+    (member,) = site.make("k")
+    member.sync_milliseconds = 400
+    site.start()
+    writes = site.repeat(lambda: member.client().put("k", "v"))
+    yield
+    writes.set()
+    member.sync_milliseconds = 0
+    site.restart(member)
 
 
 @row("not-checked")

@@ -74,6 +74,7 @@ COMMANDS = {
     "ctl endpoint status": Row("", b"127.0.0.1"),
     "ctl export": Row("a", b'{"key":"a","value":"one"}\n'),
     "ctl get": Row("a b", b"a\none\n"),
+    "ctl changes": Row("a", b"put a"),
     "ctl history": Row("a", b"created"),
     "ctl import": Row("-", b"wrote 2 keys", data=b'{"key":"b","value":""}\n{"key":"c","value":""}\n'),
     "ctl init": Row("", b"already exists"),

@@ -35,15 +35,53 @@ absl::StatusOr<MemberId> AnyMember(backend::Backend& database, const ReplayStart
   return roster.members.front().id;
 }
 
+/// Passes the changes of the revisions from `first` to `last` to `window`. `times` covers those revisions.
+absl::Status PassChanges(mvcc::Store& store, int64_t first, int64_t last, std::span<const apply::Stamp> times,
+                         absl::FunctionRef<std::string(int64_t revision)> user_of, ChangeWindow& window) {
+  absl::Status added;
+  KVORUM_RETURN_IF_ERROR(
+      store.VisitChanges({.main = first}, last, [&](const mvcc::Store::ChangeView& change) {
+        const int64_t revision = change.revision.main;
+        const int64_t unix_seconds = apply::TimeOf(times, revision).value_or(0);
+        if (!window.Enter(revision, unix_seconds) || change.key.empty() ||
+            !change.key.starts_with(window.options().prefix))
+          return true;
+        added = window.Add(
+            {.revision = revision,
+             .unix_seconds = unix_seconds,
+             .user = user_of(revision),
+             .key = std::string(change.key),
+             .is_creation = change.created,
+             .is_deletion = change.deleted,
+             .value_bytes = change.value.size(),
+             .value = std::string(change.value.substr(0, window.options().value_bytes(change.key)))});
+        return added.ok();
+      }));
+  return added;
+}
+
+/// Passes the history that the database has before the replay.
+absl::Status PassHistory(apply::State& state, const ReplayStart& replay_start, ChangeWindow& window) {
+  const std::vector<apply::Stamp> times = state.times().stamps();
+  const int64_t compacted = state.store().compact_revision();
+  KVORUM_RETURN_IF_ERROR(window.Begin(compacted, apply::TimeOf(times, compacted).value_or(0)));
+  const auto user_of = [&](int64_t revision) {
+    return replay_start.user_of ? replay_start.user_of(revision) : "";
+  };
+  const int64_t last = state.store().current_revision();
+  if (window.next_revision() > last) return absl::OkStatus();
+  return PassChanges(state.store(), window.next_revision(), last, times, user_of, window);
+}
+
 /// Applies entries until the goal.
 class Replayer {
  public:
-  Replayer(apply::State* state, Observer* observer, const Goal& goal, History history,
+  Replayer(apply::State* state, Observer* observer, const Goal& goal, ChangeWindow* changes,
            UncertainV2Writes* uncertain_v2_writes)
       : state_(*state),
         observer_(*observer),
         goal_(goal),
-        history_(history),
+        changes_(changes),
         uncertain_v2_writes_(uncertain_v2_writes),
         applier_(state),
         index_(state->backend().applied().index),
@@ -64,7 +102,9 @@ class Replayer {
       const int64_t unix_seconds = mark->unix_ms / 1000;
       if (outcome->revision != 0 && (times_.empty() || times_.back().unix_seconds != unix_seconds))
         times_.push_back({.from = outcome->revision, .unix_seconds = unix_seconds});
-      if (std::exchange(observer_.compacting, false) && history_ == History::kCompact) {
+      if (changes_ != nullptr && outcome->revision != 0 && changes_->Enter(outcome->revision, unix_seconds))
+        KVORUM_RETURN_IF_ERROR(PassEntry(entry, outcome->revision));
+      if (std::exchange(observer_.compacting, false)) {
         while (state_.store().CompactStep(kCompactionStep)) {
         }
       }
@@ -79,10 +119,17 @@ class Replayer {
   std::vector<apply::Stamp> TakeTimes() { return std::move(times_); }
 
  private:
+  absl::Status PassEntry(const raft::Entry& entry, int64_t revision) {
+    const std::optional<apply::EntryView> view =
+        state_.auth().enabled() ? apply::ParseEntry(entry.data.view()) : std::nullopt;
+    const auto user_of = [&view](int64_t) { return std::string(view ? view->username : ""); };
+    return PassChanges(state_.store(), revision, revision, times_, user_of, *changes_);
+  }
+
   apply::State& state_;
   Observer& observer_;
   const Goal& goal_;
-  const History history_;
+  ChangeWindow* const changes_;
   UncertainV2Writes* const uncertain_v2_writes_;  ///< null if the v2 index is known
   apply::EntryApplier applier_;
   uint64_t index_;
@@ -92,7 +139,7 @@ class Replayer {
 }  // namespace
 
 absl::StatusOr<Rebuilt> Replay(backend::Backend& database, ReplayStart replay_start, const Goal& goal,
-                               History history, const FlagNames& flags) {
+                               ChangeWindow* changes, const FlagNames& flags) {
   KVORUM_ASSIGN_OR_RETURN(const MemberId local, AnyMember(database, replay_start));
   Observer observer;
   apply::State state({.local = local,
@@ -103,10 +150,10 @@ absl::StatusOr<Rebuilt> Replay(backend::Backend& database, ReplayStart replay_st
                       .v2_clock = &SystemClock()},
                      &observer);
   KVORUM_RETURN_IF_ERROR(state.Open(*replay_start.log));
+  if (changes != nullptr) KVORUM_RETURN_IF_ERROR(PassHistory(state, replay_start, *changes));
   Rebuilt rebuilt;
-  rebuilt.history_from = state.store().compact_revision() + 1;
   UncertainV2Writes uncertain_v2_writes;
-  Replayer replayer(&state, &observer, goal, history,
+  Replayer replayer(&state, &observer, goal, changes,
                     replay_start.lacks_v2_index ? &uncertain_v2_writes : nullptr);
   while (!replayer.HasReachedGoal()) {
     const absl::StatusOr<std::optional<LogPart>> next = replay_start.next();
@@ -123,6 +170,7 @@ absl::StatusOr<Rebuilt> Replay(backend::Backend& database, ReplayStart replay_st
   }
   rebuilt.position = database.applied();
   rebuilt.revision = state.store().current_revision();
+  if (changes != nullptr) changes->Pass(rebuilt.revision);
   if (goal.index && rebuilt.position.index != *goal.index) {
     return absl::OutOfRangeError(
         fmt::format("log entry {} cannot be restored: the last available entry is {}", *goal.index,

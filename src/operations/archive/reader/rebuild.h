@@ -13,6 +13,7 @@
 #include "base/log.h"
 #include "consensus/raft/storage.h"
 #include "operations/archive/format/base_backup.h"
+#include "operations/archive/reader/change_window.h"
 #include "operations/archive/reader/find_point.h"
 #include "store/apply/find_time.h"
 #include "store/backend/backend.h"
@@ -28,6 +29,8 @@ struct ReplayStart {
   /// Returns the entries after the database's position, part by part; nullopt at the end.
   std::function<absl::StatusOr<std::optional<LogPart>>()> next;
   bool lacks_v2_index = false;  ///< see UncertainV2Writes
+  /// Returns the user who made a revision that the database already has, or "". May be null.
+  std::function<std::string(int64_t revision)> user_of{};
 };
 
 struct Rebuilt {
@@ -36,16 +39,13 @@ struct Rebuilt {
   std::string v2_tree;              ///< as a snapshot's data
   std::string uncertain_v2_writes;  ///< see UncertainV2Writes::Text
   std::vector<apply::Stamp> times;  ///< of the revisions, as far as known
-  int64_t history_from = 0;         ///< the initial database had every change from this revision on
 };
 
-/// Whether replayed compactions remove history. A database that was built with kKeep may only be read.
-enum class History : uint8_t { kCompact, kKeep };
-
 /// Applies entries to `database` as a member would, up to the index or revision of `goal`, or else to the
-/// end. Errors: OutOfRange if the goal cannot be reached, with a point that can; errors from reading the log.
+/// end. Passes the database's history and each new change to `changes`, unless that is null. Errors:
+/// OutOfRange if the goal cannot be reached, with a point that can; errors from the log and from `changes`.
 absl::StatusOr<Rebuilt> Replay(backend::Backend& database, ReplayStart replay_start, const Goal& goal,
-                               History history, const FlagNames& flags = {});
+                               ChangeWindow* changes, const FlagNames& flags = {});
 
 /// Calls `fill`, which builds a database from a base backup, for the newest base backup of `point`. Falls
 /// back to older ones while they are corrupt or missing. `target` must outlive the result.

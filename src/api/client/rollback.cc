@@ -1,0 +1,285 @@
+#include "api/client/rollback.h"
+
+#include <map>
+#include <utility>
+
+#include "api/client/client_impl.h"
+#include "api/client/too_large.h"
+#include "base/byte_sizes.h"
+#include "base/record_room.h"
+#include "base/status.h"
+#include "fmt/format.h"
+#include "proto/history.pb.h"
+
+namespace kvorum::client {
+namespace {
+
+constexpr size_t kMaxBytes = size_t{1} << 20;
+/// Limits the changes that are buffered before the first write.
+constexpr int64_t kMaxReadAheadBytes = int64_t{512} << 20;
+
+/// Whether the change could take a lock or an election from its holder, or revive one that was released.
+bool MayDisturbLock(const KeyValue* now, const KeyValue* then) {
+  if (now != nullptr)
+    return now->lease != 0 && (then == nullptr || (then->lease != 0 && then->lease != now->lease));
+  // etcd's recipes name the key after its lease.
+  return then->lease != 0 && then->key.ends_with(fmt::format("/{:x}", then->lease));
+}
+
+/// Writes the changes of a rollback, except to keys that have changed concurrently.
+class Restorer {
+ public:
+  Restorer(Client& client, const RollbackOptions& options, RollbackResult* result)
+      : client_(client), options_(options), result_(*result) {}
+
+  absl::Status Add(const KeyValue* now, const KeyValue* then) {
+    if (then != nullptr && then->lease != 0) {
+      KVORUM_ASSIGN_OR_RETURN(const bool is_alive, IsLeaseAlive(then->lease));
+      if (!is_alive) return LeaveOut(*then);
+    }
+    if (MayDisturbLock(now, then)) {
+      ++result_.left_out;
+      if (options_.on_possible_lock) options_.on_possible_lock(now != nullptr ? *now : *then);
+      return absl::OkStatus();
+    }
+    if (options_.on_change) options_.on_change(now, then);
+    if (options_.dry_run) {
+      ++result_.changed;
+      return absl::OkStatus();
+    }
+    const std::string& key = now != nullptr ? now->key : then->key;
+    const size_t bytes = key.size() + (then != nullptr ? then->value.size() : 0);
+    if (steps_.size() >= options_.max_ops || bytes_ + bytes > kMaxBytes) KVORUM_RETURN_IF_ERROR(Flush());
+    bytes_ += bytes;
+    steps_.push_back({.key = key,
+                      .revision = now != nullptr ? now->mod_revision : 0,
+                      .then = then != nullptr ? std::optional(*then) : std::nullopt});
+    return absl::OkStatus();
+  }
+
+  absl::Status Flush() {
+    const std::vector<Step> steps = std::exchange(steps_, {});
+    bytes_ = 0;
+    if (steps.empty()) return absl::OkStatus();
+    // NotFound: a lease has ended just now.
+    const absl::StatusOr<bool> all = Try(steps);
+    if (!all.ok() && !absl::IsNotFound(all.status()) && !IsRequestTooLarge(all.status())) return all.status();
+    if (all.value_or(false)) {
+      result_.changed += static_cast<int64_t>(steps.size());
+      return absl::OkStatus();
+    }
+    for (const Step& step : steps) KVORUM_RETURN_IF_ERROR(TryAlone(step));
+    return absl::OkStatus();
+  }
+
+ private:
+  struct Step {
+    std::string key;
+    int64_t revision = 0;  ///< the expected mod revision; 0 for a missing key
+    std::optional<KeyValue> then;
+  };
+
+  absl::Status LeaveOut(const KeyValue& then) {
+    ++result_.left_out;
+    if (options_.on_left_out) options_.on_left_out(then);
+    return absl::OkStatus();
+  }
+
+  absl::Status TryAlone(const Step& step) {
+    absl::StatusOr<bool> done = Try({step});
+    if (IsRequestTooLarge(done.status()) && step.then) done = PutWithoutGuard(step, *step.then);
+    if (absl::IsNotFound(done.status()) && step.then) return LeaveOut(*step.then);
+    KVORUM_RETURN_IF_ERROR(done.status());
+    if (*done) {
+      ++result_.changed;
+      return absl::OkStatus();
+    }
+    // The change may be that of an earlier run.
+    KVORUM_ASSIGN_OR_RETURN(const std::optional<KeyValue> now, Read(step.key, 0));
+    const bool is_back = now && step.then ? now->value == step.then->value && now->lease == step.then->lease
+                                          : !now && !step.then;
+    if (!is_back) result_.conflicts.push_back(step.key);
+    return absl::OkStatus();
+  }
+
+  absl::StatusOr<std::optional<KeyValue>> Read(const std::string& key, int64_t revision) {
+    KVORUM_ASSIGN_OR_RETURN(GetResult found, client_.Get(KeyRange::Key(key), {.revision = revision}).Wait());
+    return found.pairs.empty() ? std::nullopt : std::optional(std::move(found.pairs.front()));
+  }
+
+  /// For a value that is too large for a transaction. Reads the key before and after the put, and restores a
+  /// concurrent change that the put overwrote.
+  absl::StatusOr<bool> PutWithoutGuard(const Step& step, const KeyValue& then) {
+    KVORUM_ASSIGN_OR_RETURN(const std::optional<KeyValue> now, Read(step.key, 0));
+    if ((now ? now->mod_revision : 0) != step.revision) return false;
+    KVORUM_ASSIGN_OR_RETURN(const PutResult put,
+                            client_.Put(step.key, then.value, {.lease = then.lease}).Wait());
+    KVORUM_ASSIGN_OR_RETURN(std::optional<KeyValue> replaced, Read(step.key, put.revision - 1));
+    if ((replaced ? replaced->mod_revision : 0) == step.revision) return true;
+    const Step back{.key = step.key, .revision = put.revision, .then = std::move(replaced)};
+    absl::StatusOr<bool> is_back = Try({back});
+    if (IsRequestTooLarge(is_back.status()) && back.then) is_back = PutWithoutGuard(back, *back.then);
+    KVORUM_RETURN_IF_ERROR(is_back.status());
+    return false;
+  }
+
+  absl::StatusOr<bool> Try(const std::vector<Step>& steps) {
+    TxnSpec txn;
+    for (const Step& step : steps) {
+      txn.when.push_back(ModRevision(step.key) == step.revision);
+      txn.then.push_back(step.then ? Op::Put(step.key, step.then->value, {.lease = step.then->lease})
+                                   : Op::Delete(step.key));
+    }
+    KVORUM_ASSIGN_OR_RETURN(const TxnResult done, client_.Txn(txn).Wait());
+    return done.succeeded;
+  }
+
+  absl::StatusOr<bool> IsLeaseAlive(int64_t lease) {
+    if (const auto known = leases_.find(lease); known != leases_.end()) return known->second;
+    KVORUM_ASSIGN_OR_RETURN(const LeaseInfo info, client_.LookUpLease(lease, false).Wait());
+    return leases_[lease] = info.remaining_seconds >= 0;
+  }
+
+  Client& client_;
+  const RollbackOptions& options_;
+  RollbackResult& result_;
+  std::vector<Step> steps_;
+  size_t bytes_ = 0;
+  std::map<int64_t, bool> leases_;
+};
+
+std::shared_ptr<Pages> PagesAt(const Client::Impl& impl, const KeyRange& keys, int64_t revision) {
+  return std::make_shared<Pages>(impl.cluster, impl.encoder.Range(keys, {.revision = revision}),
+                                 Pages::Options{.call = {.timeout = impl.timeout}});
+}
+
+/// How much the database grows when the key is restored.
+int64_t GrowthOf(const KeyVersions& versions) {
+  constexpr int64_t kOtherFields = 48;
+  return RoomFor(kOtherFields + std::ssize(versions.key()) +
+                 (versions.then ? std::ssize(versions.then->value) : 0));
+}
+
+/// Compares the keys of a scope at two revisions, and protects both from compaction meanwhile.
+class Comparison {
+ public:
+  Comparison(const Client::Impl& impl, const RollbackScope& scope, int64_t revision)
+      : impl_(impl), scope_(scope), revision_(revision) {}
+
+  /// Visits the unchanged keys too. Returns the revision that `as_of` resolves to.
+  absl::StatusOr<int64_t> ForEachKey(int64_t as_of,
+                                     absl::FunctionRef<absl::Status(KeyVersions)> visit) const {
+    const auto decode = [this](mvccpb::KeyValue* pair) {
+      return pair == nullptr ? nullptr : std::make_unique<KeyValue>(impl_.encoder.Decode(*pair));
+    };
+    for (const KeyRange& range : scope_.ranges) {
+      const std::unique_ptr<PairSource> earlier =
+          scope_.read_earlier ? scope_.read_earlier(range) : Read(range, revision_);
+      const std::unique_ptr<PairReader> current = Read(range, as_of);
+      KVORUM_RETURN_IF_ERROR(
+          ForEachOfBoth(*earlier, *current, [&](mvccpb::KeyValue* then, mvccpb::KeyValue* now) {
+            return visit({.now = decode(now), .then = decode(then)});
+          }));
+      as_of = current->revision();
+    }
+    return as_of;
+  }
+
+  /// Marks the beginning or the end of the rollback. A state from outside the cluster needs no protection,
+  /// but the response also describes the cluster.
+  absl::StatusOr<kvorumpb::HoldResponse> Hold(kvorumpb::HoldRequest::Rollback step) const {
+    const KeyRange& range = scope_.ranges.front();
+    if (!scope_.read_earlier) return PagesAt(impl_, range, revision_)->Hold(step);
+    KVORUM_ASSIGN_OR_RETURN(
+        const auto current,
+        impl_.cluster->Await<etcdserverpb::RangeResponse>(
+            "/etcdserverpb.KV/Range", impl_.encoder.Range(range, {.limit = 1, .keys_only = true}),
+            {.timeout = impl_.timeout}));
+    return PagesAt(impl_, range, current.header().revision())->Hold();
+  }
+
+  /// A rollback that filled the database would end half done, and the cluster would then compact the other
+  /// half.
+  absl::Status CheckQuota(int64_t as_of, const kvorumpb::HoldResponse& hold) const {
+    if (hold.room_bytes() == 0) return absl::OkStatus();
+    if (!scope_.read_earlier && hold.room_bytes() > hold.database_bytes_in_use()) return absl::OkStatus();
+    PlainBytes bytes;
+    const auto add = [&bytes](const KeyVersions& versions) {
+      if (versions.differ()) bytes = bytes + GrowthOf(versions);
+      return absl::OkStatus();
+    };
+    KVORUM_RETURN_IF_ERROR(ForEachKey(as_of, add).status());
+    // A small rollback is attempted even in the last tenth of the quota.
+    if (IfUncompressed(bytes) <= StoredBytes(std::max<int64_t>(hold.room_bytes(), kMaxBytes)))
+      return absl::OkStatus();
+    return absl::ResourceExhaustedError(fmt::format(
+        "this rollback would write {} bytes, and the database has room for {}; nothing was changed. {}, or "
+        "raise "
+        "the setting quota-backend-bytes",
+        bytes, hold.room_bytes(),
+        scope_.read_earlier ? "Free space" : fmt::format("Save the keys with `export --rev {}`", revision_)));
+  }
+
+ private:
+  std::unique_ptr<PairReader> Read(const KeyRange& range, int64_t revision) const {
+    auto reader = std::make_unique<PairReader>(PagesAt(impl_, range, revision));
+    reader->Select(scope_.seek);
+    reader->HoldHistory();
+    return reader;
+  }
+
+  const Client::Impl& impl_;
+  const RollbackScope& scope_;
+  const int64_t revision_;
+};
+
+absl::Status ReadAheadLimitError(bool is_arranged) {
+  return absl::ResourceExhaustedError(
+      fmt::format("{}, and these changes exceed 512 MiB; nothing was changed. Roll back smaller prefixes",
+                  is_arranged ? "the keys must be sorted in memory"
+                              : "members that run etcd cannot postpone compaction"));
+}
+
+}  // namespace
+
+absl::StatusOr<RollbackResult> RollBack(Client& client, const RollbackScope& scope, int64_t revision,
+                                        const RollbackOptions& options) {
+  if (!scope.read_earlier) {
+    if (revision <= 0) return absl::InvalidArgumentError("a rollback needs a target revision");
+    if (options.as_of > 0 && options.as_of < revision)
+      return absl::InvalidArgumentError("the revision of the preview is before the target revision");
+  }
+  const Comparison comparison(*client.impl(), scope, revision);
+  const bool is_arranged = scope.arrange != nullptr;
+  bool reads_ahead = is_arranged;
+  if (!options.dry_run) {
+    // The reader's own hold enters the Raft log after this one, and so after any pending compaction.
+    const absl::StatusOr<kvorumpb::HoldResponse> hold = comparison.Hold(kvorumpb::HoldRequest::BEGUN);
+    if (!hold.ok() && !absl::IsUnimplemented(hold.status())) return hold.status();
+    if (hold.ok()) KVORUM_RETURN_IF_ERROR(comparison.CheckQuota(options.as_of, *hold));
+    // History that is not held may be compacted at any time, so everything is read before the first write.
+    reads_ahead = is_arranged || !hold.ok() || hold->may_be_ignored();
+  }
+  RollbackResult result;
+  Restorer restorer(client, options, &result);
+  std::vector<KeyVersions> ahead;
+  int64_t bytes = 0;
+  const auto take = [&](KeyVersions versions) {
+    if (!is_arranged && !versions.differ()) return absl::OkStatus();
+    if (!reads_ahead) return restorer.Add(versions.now.get(), versions.then.get());
+    bytes += GrowthOf(versions) + (versions.now ? std::ssize(versions.now->value) : 0);
+    ahead.push_back(std::move(versions));
+    return bytes <= kMaxReadAheadBytes ? absl::OkStatus() : ReadAheadLimitError(is_arranged);
+  };
+  KVORUM_ASSIGN_OR_RETURN(result.as_of, comparison.ForEachKey(options.as_of, take));
+  if (is_arranged) KVORUM_RETURN_IF_ERROR(scope.arrange(ahead));
+  for (const KeyVersions& versions : ahead) {
+    if (versions.differ()) KVORUM_RETURN_IF_ERROR(restorer.Add(versions.now.get(), versions.then.get()));
+  }
+  KVORUM_RETURN_IF_ERROR(restorer.Flush());
+  // After an error, the hold expires instead.
+  if (!options.dry_run && !scope.read_earlier) comparison.Hold(kvorumpb::HoldRequest::DONE).IgnoreError();
+  return result;
+}
+
+}  // namespace kvorum::client

@@ -1,0 +1,37 @@
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <vector>
+
+#include "api/client/pages.h"
+#include "kvorum/history.h"
+
+namespace kvorum::client {
+
+/// The current and the earlier version of a key; null for a missing key.
+struct KeyVersions {
+  std::unique_ptr<KeyValue> now;
+  std::unique_ptr<KeyValue> then;
+
+  const std::string& key() const { return (now != nullptr ? now : then)->key; }
+  bool differ() const { return !now || !then || now->value != then->value || now->lease != then->lease; }
+};
+
+/// What a rollback covers. Each function may be null, and sees keys with the client's prefix.
+struct RollbackScope {
+  std::vector<KeyRange> ranges;  ///< disjoint, and at least one
+  Seek seek{};                   ///< selects keys within the ranges
+  /// Supplies the selected keys of a range as they were, instead of the cluster's history.
+  std::function<std::unique_ptr<PairSource>(const KeyRange& range)> read_earlier{};
+  /// Gets all selected keys before the first write, including the unchanged ones. May remove and reorder
+  /// keys, or refuse the rollback.
+  std::function<absl::Status(std::vector<KeyVersions>& keys)> arrange{};
+};
+
+/// kvorum::Rollback for any scope. With `read_earlier`, `revision` is ignored.
+absl::StatusOr<RollbackResult> RollBack(Client& client, const RollbackScope& scope, int64_t revision,
+                                        const RollbackOptions& options);
+
+}  // namespace kvorum::client

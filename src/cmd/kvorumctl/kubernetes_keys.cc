@@ -1,0 +1,47 @@
+#include "cmd/kvorumctl/kubernetes_keys.h"
+
+#include <algorithm>
+#include <array>
+
+#include "base/prefix.h"
+
+namespace kvorum::ctl {
+
+std::string_view KubernetesKeys::ResourceOf(std::string_view key) const {
+  if (!key.starts_with(root_)) return {};
+  key.remove_prefix(root_.size());
+  size_t end = key.find('/');
+  const std::string_view first = key.substr(0, end);
+  if (end != std::string_view::npos && (first == "services" || first.find('.') != std::string_view::npos))
+    end = key.find('/', end + 1);
+  return end == std::string_view::npos ? std::string_view() : key.substr(0, end + 1);
+}
+
+std::string_view KubernetesKeys::NamespaceOf(std::string_view key) const {
+  const std::string_view resource = ResourceOf(key);
+  if (resource.empty()) return {};
+  const std::string_view rest = key.substr(root_.size() + resource.size());
+  const bool has_layout = std::ranges::count(rest, '/') == (resource == "namespaces/" ? 0 : 1);
+  return has_layout ? rest.substr(0, rest.find('/')) : std::string_view();
+}
+
+bool KubernetesKeys::IsTransient(std::string_view key) const {
+  static constexpr std::array<std::string_view, 7> kTransient = {
+      "events/",         "leases/", "masterleases/", "peerserverleases/", "services/endpoints/",
+      "endpointslices/", "pods/"};
+  return std::ranges::count(kTransient, ResourceOf(key)) > 0;
+}
+
+std::optional<std::string> KubernetesKeys::Seek(std::string_view name, const std::string& key) const {
+  if (key < root_) return root_;
+  if (!key.starts_with(root_)) return std::nullopt;
+  if (NamespaceOf(key) == name) return key;
+  const std::string_view resource = ResourceOf(key);
+  if (resource.empty()) return key + '\0';
+  const std::string all = root_ + std::string(resource);
+  const std::string wanted = all + std::string(name) + (resource == "namespaces/" ? "" : "/");
+  if (key < wanted) return wanted;
+  return key.starts_with(wanted) && wanted.ends_with('/') ? key + '\0' : PrefixEnd(all);
+}
+
+}  // namespace kvorum::ctl
