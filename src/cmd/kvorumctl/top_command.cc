@@ -159,6 +159,15 @@ void PrintMembers(Session& session, const std::vector<MemberProbe>& all,
                        std::move(latencies));
 }
 
+/// Members count the counter's own watch under the first key of its range.
+void OmitAllKeys(Loads& loads) {
+  const std::string first_key = PrefixRange("").key();
+  std::erase_if(loads.prefixes, [&](const kvorumpb::Load& load) { return load.name() == first_key; });
+  for (kvorumpb::Load& client : loads.clients) {
+    if (client.prefix() == first_key) client.clear_prefix();
+  }
+}
+
 void PrintLoads(Session& session, const Loads& loads, size_t count) {
   if (session.json()) {
     session.PrintJson(LoadsJson(loads, count).text());
@@ -189,7 +198,9 @@ absl::Status Top(Session& session) {
       KVORUM_ASSIGN_OR_RETURN(const Changes changes, counter->Take());
       PrintChanges(session, changes, seconds);
     }
-    if (heaviest > 0) PrintLoads(session, MergeLoads(now), static_cast<size_t>(heaviest));
+    Loads loads = MergeLoads(now);
+    if (counter) OmitAllKeys(loads);
+    if (heaviest > 0) PrintLoads(session, loads, static_cast<size_t>(heaviest));
     KVORUM_RETURN_IF_ERROR(session.Flush());
     before = std::move(now);
   }

@@ -138,6 +138,11 @@ def test_top_names_keys_and_deep_prefixes(kind):
             return HOT in keys[::10] and {"/registry/pods/", "/registry/configmaps/team/"} <= {line.get("prefix") for line in lines}
 
         wait_until(has_listed_all, "top names the key first, and both prefixes")
+        if kind == "kvorum":
+            # With fewer prefixes than this, only the filter can hide the first command's watch.
+            every_prefix = ("top", "--count=1", "--interval=1", "--heaviest=1000", "-w", "json")
+            wait_until(lambda: client.put(HOT, "v") and "\\u0000" in tool.run(*every_prefix), "a watch of all keys is listed")
+            assert "\\u0000" not in tool.run(*every_prefix, "--keys")
 
 
 def fill(client, key_of, values=1000):
