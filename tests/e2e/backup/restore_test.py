@@ -279,6 +279,8 @@ def test_a_mirror_knows_a_cluster_by_its_history():
                 Tool([copy], twins.folder).run("snapshot", "save", "before.db")
                 source.client().put(key, "v")
                 cluster.wait_until(lambda key=key: copy.client().get(key), "it is copied")
+            source.client().put("next", "v")
+            cluster.wait_until(lambda: copy.client().get("next"), "the mirror has got the response to the lost write")
             copy.kill()
             shutil.rmtree(copy.directory)
             run("kvorumutl", "snapshot", "restore", f"{twins.folder}/before.db", "--all-members", "--data-dir", twins.folder,
