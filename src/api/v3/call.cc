@@ -1,5 +1,6 @@
 #include "api/v3/call.h"
 
+#include "absl/strings/match.h"
 #include "api/v3/errors.h"
 #include "api/v3/first_key.h"
 #include "api/v3/request_stats.h"
@@ -18,6 +19,12 @@ bool IsSet(std::string_view request, uint32_t flag) {
     if (field.number == flag && field.type == wire::Type::kVarint) set = field.varint != 0;
   }
   return set;
+}
+
+/// Whether the database's quota or a prefix quota has refused a write.
+bool IsOverQuota(const absl::Status& status) {
+  return absl::IsResourceExhausted(status) && (absl::StrContains(status.message(), "prefix quota exceeded") ||
+                                               status == ToClientError(apply::NoSpaceError()));
 }
 
 }  // namespace
@@ -85,7 +92,8 @@ MonotonicTime Call::Measure(const absl::Status& status, std::string_view body, s
     client_->Count({.requests = 1,
                     .cost = admission::kRequestCost + cost_ + admission::TransferCost(request.size() + size),
                     .written_bytes = status.ok() ? static_cast<int64_t>(written_bytes_) : 0,
-                    .sent_bytes = static_cast<int64_t>(size)},
+                    .sent_bytes = static_cast<int64_t>(size),
+                    .refused = IsOverQuota(status) ? 1 : 0},
                    now, [&] { return FirstKeyOf(*stats_->method, request); });
   }
   if (trace_ != nullptr)

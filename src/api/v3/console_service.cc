@@ -17,6 +17,7 @@ namespace {
 using reads::KeyTree;
 
 constexpr int64_t kMaxEntries = 1000;
+constexpr int64_t kLookupsPerEntry = 3;
 constexpr size_t kMaxSeparatorBytes = 64;
 constexpr std::string_view kOpenEnd("\0", 1);
 
@@ -78,6 +79,10 @@ void Add(const std::vector<KeyTree::Entry>& found, Entries* entries) {
   }
 }
 
+/// A call waits for its turn as a typical long read, but counts as the work that it turned out to be.
+/// Otherwise the console's polling would rank above busy clients.
+void CorrectCost(Call& call, int64_t keys) { call.AddCost(admission::ReadCost(keys) - kTypicalLongReadCost); }
+
 /// Runs `read(tree)` on a thread for long reads, and replies with `respond(call, result)`.
 template <typename Read, typename Respond>
 void ReadTree(Call call, Read read, Respond respond) {
@@ -108,7 +113,8 @@ void Level(Call call) {
       [request](const KeyTree& tree) {
         return tree.Level(request.prefix(), request.separator(), request.from(), ClampLimit(request.limit()));
       },
-      [](const Call&, const KeyTree::Page& page) {
+      [](Call& answered, const KeyTree::Page& page) {
+        CorrectCost(answered, kLookupsPerEntry * std::ssize(page.entries));
         kvorumpb::LevelResponse response;
         Add(page.entries, response.mutable_entries());
         response.set_next(page.next);
@@ -127,7 +133,8 @@ void Search(Call call) {
       [request](const KeyTree& tree) {
         return tree.Search(request.text(), request.from(), ClampLimit(request.limit()));
       },
-      [](const Call&, const KeyTree::Page& page) {
+      [](Call& answered, const KeyTree::Page& page) {
+        CorrectCost(answered, page.keys);
         kvorumpb::SearchResponse response;
         Add(page.entries, response.mutable_found());
         response.set_next(page.next);
@@ -208,7 +215,9 @@ void Recent(Call call) {
       [request](const KeyTree& tree) {
         return tree.Recent(request.after_revision(), ClampLimit(request.limit()), request.prefix());
       },
-      [](const Call& call, const KeyTree::Changes& recent) {
+      [has_prefix = !request.prefix().empty()](Call& call, const KeyTree::Changes& recent) {
+        // With a prefix, the number of skipped changes is unknown.
+        if (!has_prefix) CorrectCost(call, std::ssize(recent.changes));
         const member::History* history = call.member().history();
         const bool show_users = call.core().gate().Admit(call.info(), Audience::kAdministrators).ok();
         kvorumpb::RecentResponse response;

@@ -102,7 +102,7 @@ absl::StatusOr<std::vector<quotas::RuleUsage>> SurveyQuotas(quotas::Survey surve
 void ReplyWithQuotas(Call call, const std::string& pattern, std::string why_not_enforced) {
   const quotas::Enforcer& enforcer = call.member().prefix_quotas();
   ReadOffLoop(
-      std::move(call), kTypicalLongReadCost,
+      std::move(call), enforcer.has_rules() ? kTypicalLongReadCost : admission::kRequestCost,
       [&enforcer, pattern](const std::atomic<bool>& cancelled) {
         return SurveyQuotas(enforcer.BeginSurvey(pattern), cancelled);
       },

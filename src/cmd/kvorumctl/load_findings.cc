@@ -64,10 +64,22 @@ std::optional<Problem> ExamineRefusalCount(const MemberProbe& probe) {
       std::string(kAdviceToLogIn)};
 }
 
-std::optional<Problem> ExamineMember(const MemberProbe& probe) {
+/// The clients' refusals include those by a quota, which are no sign of overload.
+bool MayBeOverloaded(const MemberProbe& probe, const std::vector<Problem>& problems) {
+  const auto is_overload = [&](const Problem& problem) {
+    return problem.code == Code::kOverloaded && problem.member == MemberId(probe.member.id());
+  };
+  if (std::ranges::any_of(problems, is_overload)) return true;
+  if (probe.metrics && probe.metrics->Sum("kvorum_requests_refused_total") == 0) return false;
+  return !health::Contains(problems, Code::kPrefixFull) && !health::Contains(problems, Code::kNoSpaceAlarm);
+}
+
+std::optional<Problem> ExamineMember(const MemberProbe& probe, const std::vector<Problem>& problems) {
   if (IsDenied(probe)) return ExamineRefusalCount(probe);
   const Loads loads = MergeLoads({&probe, 1});
-  const std::vector<kvorumpb::Load> refused = Heaviest(loads.clients, {Measure::kRefused}, kNamedClients);
+  const std::vector<kvorumpb::Load> refused =
+      MayBeOverloaded(probe, problems) ? Heaviest(loads.clients, {Measure::kRefused}, kNamedClients)
+                                       : std::vector<kvorumpb::Load>();
   const std::vector<kvorumpb::Load> heaviest =
       Heaviest(loads.clients, {Measure::kMemory, Measure::kBusy}, refused.empty() ? 1 : kNamedClients);
   if (!refused.empty()) {
@@ -144,7 +156,7 @@ void NameSlowClients(const health::ClusterHealth& health, const std::vector<Memb
 
 void ExamineLoads(const std::vector<MemberProbe>& probes, std::vector<Problem>& problems) {
   for (const MemberProbe& probe : probes) {
-    std::optional<Problem> detailed = ExamineMember(probe);
+    std::optional<Problem> detailed = ExamineMember(probe, problems);
     if (!detailed) continue;
     const auto known = std::ranges::find_if(problems, [&](const Problem& problem) {
       return problem.code == Code::kOverloaded && problem.member == detailed->member;

@@ -124,6 +124,16 @@ TEST(KvorumctlLoadFindings, WarnOnlyOfRefusals) {
   EXPECT_THAT(Examined(probes), ElementsAre(IsFinding(Severity::kNote, "(requests: 7)")));
 }
 
+TEST(KvorumctlLoadFindings, TakeNoRefusalByAQuotaForOverload) {
+  std::vector<MemberProbe> probes = {Member("a")};
+  AddClient(probes[0], "user full", 0.1).set_refused_per_second(2);
+  probes[0].metrics.emplace("kvorum_requests_refused_total 0\n");
+  EXPECT_THAT(Examined(probes), IsEmpty());
+  probes[0].metrics.emplace("kvorum_requests_refused_total 7\n");  // long ago
+  const Problem full{Code::kPrefixFull, Severity::kWarning, MemberId(0), "a prefix is full", ""};
+  EXPECT_THAT(Examined(probes, {full}), ElementsAre(IsFinding(Severity::kWarning, "a prefix is full")));
+}
+
 TEST(KvorumctlLoadFindings, NameTheWritersWhenTheQuotaFills) {
   std::vector<MemberProbe> probes = {Member("a"), Member("b")};
   AddClient(probes[0], "user busy", 1).set_total_written_bytes(500'000);

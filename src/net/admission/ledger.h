@@ -18,7 +18,7 @@ struct Usage {
   int64_t written_bytes = 0;  ///< to the Raft log
   int64_t sent_bytes = 0;
   int64_t delayed = 0;  ///< requests that waited for their turn
-  int64_t refused = 0;  ///< for lack of memory or time
+  int64_t refused = 0;  ///< for lack of memory or time, or by a quota
 
   Usage& operator+=(const Usage& other);
 };
