@@ -14,6 +14,7 @@ from collections.abc import Callable
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "support"))
 from browser import Browser, browser  # pylint: disable=wrong-import-position
+from console_clients import delete, put_many  # pylint: disable=wrong-import-position
 
 import cluster  # pylint: disable=wrong-import-position
 
@@ -22,15 +23,8 @@ SESSIONS = 18_400
 PRODUCTS = 5_200
 READS_PER_SECOND = 60  # of each member, on average
 WRITES_PER_SECOND = 0.4
+LATENCY_MINUTES = 0.5  # the latency covers only the last 20 seconds
 SIZE = (1280, 860)
-AT_ONCE = 100
-
-
-def put_many(client: cluster.Client, pairs: list[tuple[str, str]]) -> None:
-    for begin in range(0, len(pairs), AT_ONCE):
-        client.call("kv/txn", {"success": [
-            {"request_put": {"key": cluster.text64(key), "value": cluster.text64(value)}}
-            for key, value in dict(pairs[begin:begin + AT_ONCE]).items()]})
 
 
 def product(chance: random.Random) -> tuple[str, str]:
@@ -51,7 +45,7 @@ def instance(chance: random.Random) -> tuple[str, str]:
 def fill(client: cluster.Client, chance: random.Random) -> None:
     put_many(client, [session(chance) for _ in range(SESSIONS)])
     put_many(client, [product(chance) for _ in range(3 * PRODUCTS)])
-    put_many(client, [instance(chance) for _ in range(AT_ONCE)])
+    put_many(client, [instance(chance) for _ in range(100)])
     for stage, replicas in (("prod", 3), ("staging", 1)):
         for service in SERVICES:
             put_many(client, [
@@ -78,6 +72,13 @@ def serve(member: cluster.Member, minutes: float, seed: int) -> None:
             client.put(*chance.choice([product, product, session, instance])(chance))
 
 
+def open_shop(members: cluster.Cluster, minutes: float) -> list[threading.Thread]:
+    shop = [threading.Thread(target=serve, args=(member, minutes, seed)) for seed, member in enumerate(members.members)]
+    for thread in shop:
+        thread.start()
+    return shop
+
+
 def take(page: Browser, folder: str, name: str) -> None:
     time.sleep(3)  # until the highlights have faded
     page.driver.save_screenshot(os.path.join(folder, name + ".png"))
@@ -91,9 +92,7 @@ def main(folder: str, minutes: float) -> None:
         members.wait_ready()
         client = members.any_client()
         fill(client, random.Random(1))
-        shop = [threading.Thread(target=serve, args=(member, minutes, seed)) for seed, member in enumerate(members.members)]
-        for thread in shop:
-            thread.start()
+        shop = open_shop(members, minutes)
         changes: list[Callable[[], object]] = [
             lambda: client.put("config/prod/checkout/limits", limits(600)),
             lambda: client.put("config/prod/mail/log", "level: debug\nformat: json\n"),
@@ -114,10 +113,20 @@ def main(folder: str, minutes: float) -> None:
             page.click(".version-line", "now")
             page.wait("600", ".difference")
             take(page, folder, "history")
+            delete(client, "config/staging/", prefix=True)
+            client.put("config/staging/mail/log", "level: debug\n")
+            client.put("config/staging/notes", "rebuilding")
+            page.open("#/keys/?config/staging/")
+            page.click(".deletions .button", "Undo")
+            page.wait("19 restored", "dialog")
+            take(page, folder, "undo")
             client.call("console/pause", {"pause": True})
-            page.resize(SIZE[0], 1040)
+            page.resize(SIZE[0], 1240)
+            shop = open_shop(members, LATENCY_MINUTES)
             page.open("#/cluster")
             page.wait("kvorumctl resume", ".problems")
+            for thread in shop:
+                thread.join()
             take(page, folder, "cluster")
 
 

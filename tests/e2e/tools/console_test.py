@@ -20,7 +20,7 @@ import time
 import calls
 import pytest
 import secure
-from browser import OVERHANGING, TIMEOUT_SECONDS, Browser, Keys, browser
+from browser import TIMEOUT_SECONDS, Browser, Keys, browser
 from shadows import SHADOW, Shadow
 from tool import Tool
 
@@ -30,7 +30,6 @@ pytestmark = pytest.mark.part("clients")
 
 MANY_KEYS = int(os.environ.get("KVORUM_CONSOLE_KEYS", "20000"))
 FIRST_VIEW_BYTES = 100_000
-WIDTHS = (360, 768, 1440)
 
 
 def fill(client: cluster.Client) -> None:
@@ -61,12 +60,14 @@ def test_an_operator_finds_out_and_undoes(new_cluster) -> None:
         assert page.wait("feature-flags", ".changes").split("\n")[:2] == ["created", "feature-flags"]
 
         # An overwritten value can be restored.
-        page.click(".changes button", "config/prod/checkout/limits")
+        page.click(".changes a", "config/prod/checkout/limits")
         page.wait("800", ".key-body")
         page.click(".version-line", "now")
         page.wait('-  "requests_per_second": 500', ".difference")
-        page.click(".version", "500")
         page.click(".version:has(.preview) .button", "Restore")
+        page.wait('+  "requests_per_second": 500', "dialog")
+        page.until(lambda: "Comparing" not in page.text("dialog"), "the preview is ready")
+        page.submit()
         cluster.wait_until(lambda: "500" in client.get("config/prod/checkout/limits"), "the value is back")
         page.wait("500", ".key-body")
 
@@ -163,11 +164,7 @@ def each_view_at_each_width(page: Browser) -> None:
     for place, text in views.items():
         page.go(place)
         page.wait(text, "main")
-        for width in WIDTHS:
-            page.resize(width)
-            hanging = page.driver.execute_script(OVERHANGING)
-            assert not hanging, f"{place}, {width} px: {hanging}"
-    page.resize(1440)
+        page.check_widths()
 
 
 def a_member_joins_by_the_steps_shown(page: Browser, members: cluster.Cluster) -> None:
@@ -204,7 +201,9 @@ def test_a_cluster_that_runs_itself_says_what_it_does(new_cluster) -> None:
         members.members[2].kill()
         page.wait("waiting for m3 to recover", ".autopilot")
         assert "yes" not in page.text(".members tr:not(.down)")
+        page.check_widths()
         page.click(".autopilot button", "Pause")
+        page.submit()
         page.wait("Autopilot is paused", ".autopilot")
         page.wait("kvorumctl resume", ".cause.warning code")
 
@@ -233,8 +232,7 @@ def test_a_lost_majority_is_explained(new_cluster) -> None:
         page.wait("Restart the failed members with their existing data directories", ".cause.bad")
         page.wait("Unreachable: m2, m3", "header")
         assert page.text("tr.down .member-name strong").split() == ["m2", "m3"] and not page.text("tr.down .swatch")
-        page.resize(WIDTHS[0])
-        assert not page.driver.execute_script(OVERHANGING)
+        page.check_widths()
         lost[0].start()
         cluster.wait_until(lambda: "lost quorum" not in page.text(), "the problem is gone", TIMEOUT_SECONDS)
 
@@ -269,9 +267,7 @@ def test_problems_are_those_of_doctor(new_cluster) -> None:
         assert page.find(".members", then="return found.getBoundingClientRect().bottom") < 500
         table = page.text(".members")
         assert table.count("healthy") == 3 and table.count("voter") == 2 and table.count("of 4.0 MB") == 3, table
-        for width in WIDTHS:
-            page.resize(width)
-            assert not page.driver.execute_script(OVERHANGING), width
+        page.check_widths()
 
         tool.run("settings", "set", "quota-backend-bytes", "1GB")
         page.click(".cause .button", "Clear the alarm")
@@ -295,10 +291,10 @@ def test_a_prefix_is_measured_exported_and_undone() -> None:
             return cluster.wait_until(lambda: path.exists() and path.read_bytes(), f"{name} is there")
 
         with browser(members.members[0]) as page:
-            page.driver.execute_cdp_cmd("Browser.setDownloadBehavior", {"behavior": "allow", "downloadPath": downloads})
+            page.download_to(downloads)
             page.open()
             assert page.wait("zoo/", ".biggest").split("\n")[0] == "zoo/"
-            page.click(".biggest button", "zoo/")
+            page.click(".biggest a", "zoo/")
             page.wait("102", ".prefix .figures")
             assert page.wait("zoo/0/", ".prefix .biggest").split("\n")[0] == "zoo/1/"
             page.click(".prefix .button", "Export")
@@ -312,8 +308,8 @@ def test_a_prefix_is_measured_exported_and_undone() -> None:
             tool.run("del", "--prefix", "zoo/")
             client.put("zoo/new", "1")
             page.wait("new", ".prefix .versions")
-            page.click(".prefix .version:nth-child(2) .button", "Undo from here")
-            page.wait("103 keys will be changed", "dialog")
+            page.click(".prefix .versions .version:nth-child(2) .button", "Undo from here")
+            page.wait("1 deleted, 102 restored, 0 changed", "dialog")
             client.put("zoo/0/0", "theirs")
             page.driver.execute_script("performance.clearResourceTimings()")
             page.click("dialog footer .button", "Undo")
@@ -323,9 +319,7 @@ def test_a_prefix_is_measured_exported_and_undone() -> None:
             page.wait("1 key was changed in the meantime", ".messages")
             exported[0]["value"] = "theirs"
             assert [json.loads(line) for line in tool.run("export", "zoo/").splitlines()] == exported
-            for width in WIDTHS:
-                page.resize(width)
-                assert not page.driver.execute_script(OVERHANGING), width
+            page.check_widths()
 
             page.go("#/keys/zoo/bin")
             page.click(".value-head .button", "Download")
@@ -345,9 +339,7 @@ def test_history_counts_for_the_largest_prefixes_and_keys() -> None:
         page.go("#/keys/?/registry/")
         assert page.wait("pods/", ".prefix .biggest").split("\n")[0] == "/registry/configmaps/"
         page.wait("History", ".prefix .figures")
-        for width in WIDTHS:
-            page.resize(width)
-            assert not page.driver.execute_script(OVERHANGING), width
+        page.check_widths()
         page.check_quiet()
 
 
@@ -365,10 +357,10 @@ def test_one_slow_response_does_not_freeze_a_prefix() -> None:
             if (String(url).endsWith('/usage')) performance.now = () => now() + 60000;
             return send(url, options);
           };""")
-        page.click(".biggest button", "zoo/")
-        page.wait("second", ".prefix .versions")
+        page.click(".biggest a", "zoo/")
+        page.wait("second", ".prefix .biggest")
         client.put("zoo/third", "1")
-        page.wait("third", ".prefix .versions")
+        page.wait("third", ".prefix .biggest")
 
 
 def members_die(page: Browser, members: cluster.Cluster) -> None:
@@ -414,7 +406,7 @@ def test_users_see_what_is_theirs_until_their_login_ends(new_cluster) -> None:
         page.type("dialog input[name=password]", "wrong")
         page.click("dialog footer .button")
         page.wait("User or password is wrong.", "dialog")
-        log_in(page, "pw")
+        page.log_in("ann", "pw")
         assert page.wait("green/", ".tree").split() == ["blue/", "2", "green/", "1"]
         assert "red" not in page.text()
         page.wait("green/1", ".changes")
@@ -429,7 +421,7 @@ def test_users_see_what_is_theirs_until_their_login_ends(new_cluster) -> None:
         # A new password ends all of ann's sessions. The page reports this, and then resumes in the same view.
         as_root(client, "auth/user/changepw", {"name": "ann", "password": "new"})
         page.wait("Your session has expired.", "dialog")
-        log_in(page, "new")
+        page.log_in("ann", "new")
         cluster.wait_until(lambda: "Log in" not in page.text(), "logged in again", TIMEOUT_SECONDS)
         page.wait("History", ".key")
         cookies = page.driver.get_cookies()
@@ -441,12 +433,6 @@ def as_root(client: cluster.Client, path: str, body: dict[str, str]) -> None:
     connection = client.connect(timeout=10)
     connection.request("POST", f"/v3/{path}", json.dumps(body), {"Authorization": token})
     assert connection.getresponse().status == 200
-
-
-def log_in(page: Browser, password: str, user: str = "ann") -> None:
-    page.type("dialog input[name=username]", user)
-    page.type("dialog input[name=password]", password)
-    page.click("dialog footer .button", "Log in")
 
 
 HOSTILE = "<img src=x onerror=document.title='taken'>"
@@ -475,7 +461,7 @@ def test_keys_and_values_are_text(new_cluster) -> None:
         assert "\\u{202e}evil" in shown and "\\x0a\\x00" in shown and "\u202e" not in shown, shown
         for i in range(1, len(names) + 1):
             page.go("#/keys/")
-            page.click(f".changes li:nth-child({i}) button")
+            page.click(f".changes li:nth-child({i}) a")
             page.wait("<script>", "pre.value")
             page.click(".key-header .button", "Edit")
             page.wait("Save", ".key")
@@ -485,8 +471,7 @@ def test_keys_and_values_are_text(new_cluster) -> None:
         shown = page.wait("kind: Pod", "pre.value")
         assert "apiVersion: v1\n" in shown and "  name: web-0\n  namespace: shop" in shown, shown
         assert "Edit" not in page.text(".key-header"), "it would be broken as text"
-        page.resize(360)
-        assert not page.driver.execute_script(OVERHANGING)
+        page.check_widths()
         assert page.driver.title == "Keys · Kvorum"
         page.check_quiet()
 
@@ -511,9 +496,7 @@ def test_the_heaviest_clients_are_named_as_text(new_cluster) -> None:
         page.wait(prefix, ".heaviest-prefixes")
         calls.call(member, "kv/put", put | {"key": cluster.text64("later/1")}, root)
         page.wait("later/", ".heaviest-prefixes")
-        for width in WIDTHS:
-            page.resize(width)
-            assert not page.driver.execute_script(OVERHANGING), width
+        page.check_widths()
         assert page.driver.title == "Clients · Kvorum"
         page.check_quiet()
 
@@ -646,7 +629,7 @@ def test_a_login_takes_precedence_over_the_certificate() -> None:
         def switch_to_root() -> None:
             page.click(".account", "client")
             page.click(".menu button", "Log in as another user")
-            log_in(page, "pw", "root")
+            page.log_in("root", "pw")
             page.wait("root", ".account")
 
         with presenting_the_certificate(member) as address, browser(member) as page:
@@ -675,21 +658,3 @@ def test_a_login_takes_precedence_over_the_certificate() -> None:
             page.click("dialog footer .button", "Continue as client")
             page.wait("client", ".account")
             page.wait("Your roles do not allow this.", ".key")
-
-
-def test_every_text_is_translated() -> None:
-    folder = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "..", "src", "api", "console", "page")
-    used = set()
-    translated = set()
-    for name in sorted(os.listdir(folder)):
-        if not name.endswith(".js"):
-            continue
-        with open(os.path.join(folder, name), encoding="utf-8") as file:
-            source = file.read()
-        if name == "zh.js":
-            translated = set(re.findall(r"^  '(.*?)': '.+',$", source, re.MULTILINE))
-        else:
-            used |= set(re.findall(r"\bt\('(.*?)'[,)]", source))
-            for pair in re.findall(r"counted\([^']*'(.*?)',\s*'(.*?)'", source):
-                used |= set(pair)
-    assert len(used) > 100 and used <= translated, used - translated

@@ -4,67 +4,150 @@
 // Keys are binary strings here: a character for each byte, so that their order is the store's.
 
 const TOKEN = 'kvorum.token';
+const TIMEOUT_MS = 15000; // longer than the member's own timeout, whose error names the cause
+const AT_ONCE = 3;
+const RECONNECT_MS = 2000;
+
+/** For a request whose work grows with the database. */
+export const LONG = { timeoutMs: 600000 };
 
 let token = sessionStorage.getItem(TOKEN) ?? '';
+let isLoggedOut = true;
 let aheadMs = 0; // how far the member's clock is ahead of the browser's
 
 /** Unix seconds by the member's clock, which all reported times use. */
 export const now = () => (Date.now() + aheadMs) / 1000;
 
-/** Emits 'ended' when the server no longer accepts the login. */
+/** Emits 'ended' when the server no longer accepts the login, and 'cleared' when all data has to leave the page. */
 export const login = new EventTarget();
+
+// gRPC's status codes.
+const PERMISSION_DENIED = 7;
+export const OUT_OF_RANGE = 11;
+export const UNIMPLEMENTED = 12;
+const DEADLINE_EXCEEDED = 4;
+const RESOURCE_EXHAUSTED = 8;
+const UNAVAILABLE = 14;
+const UNAUTHENTICATED = 16;
 
 export class ApiError extends Error {
   constructor(code, message) {
     super(message);
     this.code = code;
+    /** Whether the same request may succeed in a moment. */
+    this.mayPass = [DEADLINE_EXCEEDED, RESOURCE_EXHAUSTED, UNAVAILABLE].includes(code);
   }
 }
 
 /** No answer came from the member. */
 export class Unreachable extends ApiError {
   constructor() {
-    super(14, 'the member does not answer');
+    super(UNAVAILABLE, 'the member does not answer');
   }
 }
 
-const UNAUTHENTICATED = 16;
+export const isDenied = (error) => error.code === PERMISSION_DENIED;
 
-const isLoginGone = (code, message) =>
+export const isLoginGone = ({ code, message }) =>
   code === UNAUTHENTICATED || /invalid auth token|user name is empty|revision of auth store is old/.test(message);
 
-/** POSTs to /v3/… and returns the response. Throws an ApiError with a gRPC code. */
-export async function call(path, body = {}, { quiet = false, signal } = {}) {
-  const headers = { 'Content-Type': 'application/json' };
-  if (token) headers.Authorization = token;
-  const sent = token;
-  let response;
-  let answer;
+function errorOf(answer, sentToken) {
+  const { code, message = String(answer.error) } = answer.error?.message ? answer.error : answer;
+  const error = new ApiError(code, message);
+  if (isLoginGone(error) && sentToken === token && !isLoggedOut) login.dispatchEvent(new Event('ended'));
+  return error;
+}
+
+/** POSTs to /v3/…, and yields the response's text in pieces. Gives up when the member sends nothing for `timeoutMs`. */
+async function* post(path, body, { signal, timeoutMs = TIMEOUT_MS, beforeLogin = false }) {
+  // An action that is still running must not continue as the user of the client certificate.
+  if (isLoggedOut && !beforeLogin) throw new ApiError(UNAUTHENTICATED, 'invalid auth token');
+  const stop = new AbortController();
+  const abort = () => stop.abort();
+  let timer = setTimeout(abort, timeoutMs);
+  signal?.addEventListener('abort', abort);
   try {
-    response = await fetch(`../v3/${path}`, { method: 'POST', headers, body: JSON.stringify(body), signal });
-    answer = await response.json();
-  } catch (error) {
-    if (error.name === 'AbortError') throw error;
+    signal?.throwIfAborted();
+    const headers = { 'Content-Type': 'application/json', ...(token && { Authorization: token }) };
+    const response = await fetch(`../v3/${path}`, { method: 'POST', headers, body: JSON.stringify(body), signal: stop.signal });
+    const date = Date.parse(response.headers.get('date'));
+    // The date has a resolution of one second, so small differences are ignored.
+    if (date) aheadMs = Math.abs(date - Date.now()) > 2000 ? date - Date.now() : 0;
+    const reader = response.body.getReader();
+    const decoder = new TextDecoder();
+    for (let piece = await reader.read(); !piece.done; piece = await reader.read()) {
+      clearTimeout(timer);
+      timer = setTimeout(abort, timeoutMs);
+      yield { ok: response.ok, text: decoder.decode(piece.value, { stream: true }) };
+    }
+  } catch {
+    throw signal?.aborted ? signal.reason : new Unreachable();
+  } finally {
+    clearTimeout(timer);
+    signal?.removeEventListener('abort', abort);
+  }
+}
+
+/** A response that is not JSON comes from a proxy in front of an unreachable member. */
+function parse(text) {
+  try {
+    return JSON.parse(text);
+  } catch {
     throw new Unreachable();
   }
-  const date = Date.parse(response.headers.get('date'));
-  // The date has a resolution of one second, so small differences are ignored.
-  if (date) aheadMs = Math.abs(date - Date.now()) > 2000 ? date - Date.now() : 0;
-  if (response.ok) return answer;
-  const message = answer.message ?? answer.error ?? response.statusText;
-  if (isLoginGone(answer.code, message) && !quiet && sent === token) login.dispatchEvent(new Event('ended'));
-  throw new ApiError(answer.code, message);
+}
+
+/** Calls a method, and returns the response. Throws an ApiError. Options: `signal`, `timeoutMs` and `beforeLogin`. */
+export async function call(path, body = {}, options = {}) {
+  const sentToken = token;
+  let all = '';
+  let isOk = false;
+  for await (const { ok, text } of post(path, body, options)) {
+    all += text;
+    isOk = ok;
+  }
+  if (isOk) return parse(all);
+  throw errorOf(parse(all), sentToken);
+}
+
+/** The same for a method with a stream of responses, which are yielded. */
+export async function* stream(path, body, options) {
+  const sentToken = token;
+  let rest = '';
+  for await (const { text } of post(path, body, options)) {
+    const lines = (rest + text).split('\n');
+    rest = lines.pop();
+    for (const answer of lines.map(parse)) {
+      if (!answer.result) throw errorOf(answer, sentToken);
+      yield answer.result;
+    }
+  }
+  if (rest !== '') throw errorOf(parse(rest), sentToken);
+}
+
+/** Like Promise.all(items.map(load)), but leaves some of the browser's six connections to the other requests. */
+export async function mapLimited(items, load) {
+  const results = [];
+  for (let i = 0; i < items.length; i += AT_ONCE) results.push(...await Promise.all(items.slice(i, i + AT_ONCE).map(load)));
+  return results;
 }
 
 export async function logIn(name, password) {
-  const answer = await call('auth/authenticate', { name, password }, { quiet: true });
+  const answer = await call('auth/authenticate', { name, password }, { beforeLogin: true });
   token = answer.token;
   sessionStorage.setItem(TOKEN, token);
 }
 
+/** Forgets the token, removes all data from the page, and refuses requests until `allowRequests`. */
 export function forgetLogin() {
   token = '';
+  isLoggedOut = true;
   sessionStorage.removeItem(TOKEN);
+  login.dispatchEvent(new Event('cleared'));
+}
+
+export function allowRequests() {
+  isLoggedOut = false;
 }
 
 export const hasLogin = () => token !== '';
@@ -114,8 +197,8 @@ export const rangeOf = (prefix) => ({ key: toBase64(prefix || '\0'), range_end: 
 // Keys.
 
 /** Returns the key's newest record, or null. `serializable` reads the member's local state. */
-export async function read(key, { serializable = false } = {}) {
-  const answer = await call('kv/range', { key: toBase64(key), serializable });
+export async function read(key, { serializable = false, signal } = {}) {
+  const answer = await call('kv/range', { key: toBase64(key), serializable }, { signal });
   return answer.kvs ? { ...answer.kvs[0], value: fromBase64(answer.kvs[0].value) } : null;
 }
 
@@ -134,30 +217,66 @@ export const putOperation = (key, value, options = {}) => ({
 export const deleteOperation = (key) => ({ request_delete_range: { key: toBase64(key) } });
 
 /**
- * Watches a range: calls `onResponse(response)` for each response, and finally `ended(reason)`. Returns a cancel function. Uses a
- * WebSocket, because browsers allow only a few HTTP connections per server.
+ * Watches a range, and resumes after a lost connection without missing a change. Uses a WebSocket, because browsers allow
+ * only a few HTTP connections per server.
  */
-export function watch(range, onResponse, ended) {
-  const url = new URL('../v3/watch', location.href);
-  url.protocol = url.protocol.replace('http', 'ws');
-  const socket = new WebSocket(url, token ? ['Bearer', token] : []);
-  let stopped = false;
-  const end = (reason) => {
-    if (!stopped) ended(reason);
-    stopped = true;
-    socket.close();
-  };
-  socket.onopen = () => socket.send(JSON.stringify({ create_request: { ...range, prev_kv: true } }));
-  socket.onmessage = ({ data }) => {
-    if (stopped) return;
-    const message = JSON.parse(data);
-    if (message.error) return end(message.error.message);
-    if (message.result.canceled) return end(message.result.cancel_reason || 'the watch was ended');
-    onResponse(message.result);
-  };
-  socket.onclose = () => end('the connection was closed');
-  return () => {
-    stopped = true;
-    socket.close();
-  };
+export class Watch {
+  isConnected = false;
+
+  #range;
+  #listener;
+  #socket = null;
+  #timer = 0;
+  #nextRevision = 0;
+
+  /** `listener` has `onEvents(events)`, `onGap(revision)` if changes before that revision are compacted, and `onEnd(error)`. */
+  constructor(range, listener) {
+    this.#range = range;
+    this.#listener = listener;
+    this.reconnect();
+  }
+
+  reconnect() {
+    this.end();
+    const url = new URL('../v3/watch', location.href);
+    url.protocol = url.protocol.replace('http', 'ws');
+    const socket = new WebSocket(url, token ? ['Bearer', token] : []);
+    this.#socket = socket;
+    socket.onopen = () => socket.send(JSON.stringify({ create_request: { ...this.#range, start_revision: String(this.#nextRevision) } }));
+    socket.onmessage = ({ data }) => this.#receive(JSON.parse(data));
+    socket.onclose = () => this.#retry();
+    this.#timer = setTimeout(() => this.reconnect(), TIMEOUT_MS);
+  }
+
+  end() {
+    clearTimeout(this.#timer);
+    this.isConnected = false;
+    if (this.#socket) Object.assign(this.#socket, { onopen: null, onmessage: null, onclose: null }).close();
+  }
+
+  #retry() {
+    this.end();
+    this.#timer = setTimeout(() => this.reconnect(), RECONNECT_MS);
+  }
+
+  #receive({ result, error }) {
+    if (Number(result?.compact_revision) > 0) {
+      this.#nextRevision = Number(result.compact_revision);
+      this.#listener.onGap(this.#nextRevision);
+      this.reconnect();
+    } else if (error || result.canceled) {
+      const failure = new ApiError(error?.code ?? error?.grpc_code, error?.message ?? result.cancel_reason ?? '');
+      if (failure.mayPass) return this.#retry();
+      this.end();
+      this.#listener.onEnd(failure);
+    } else {
+      clearTimeout(this.#timer);
+      this.isConnected = true;
+      const { events = [], header } = result;
+      if (events.length > 0) this.#nextRevision = Number(events.at(-1).kv.mod_revision) + 1;
+      this.#nextRevision ||= Number(header.revision) + 1;
+      this.#listener.onEvents(events);
+    }
+    return undefined;
+  }
 }

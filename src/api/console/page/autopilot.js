@@ -1,12 +1,21 @@
 // The autopilot's status.
 
 import { call } from './api.js';
-import { button, h, icon, toastError } from './dom.js';
-import { refreshMembers, state } from './live.js';
+import { openDialog } from './dialog.js';
+import { h } from './dom.js';
+import { state } from './live.js';
 import { withCommands } from './problems.js';
 import { t } from './text.js';
+import { button, icon } from './widgets.js';
 
-const pause = (isPaused) => call('console/pause', { pause: isPaused }).then(refreshMembers, toastError);
+const pause = (isPaused) => openDialog(isPaused ? t('Pause autopilot?') : t('Resume autopilot?'), () => ({
+  effects: [{
+    text: isPaused ? t('The cluster neither replaces failed voters nor frees space until you resume.') : t('The cluster replaces failed voters and frees space again.'),
+    command: isPaused ? 'kvorumctl pause' : 'kvorumctl resume',
+    run: () => call('console/pause', { pause: isPaused }),
+  }],
+  label: isPaused ? t('Pause') : t('Resume'),
+}));
 
 /** The leader's messages are in English. */
 export function activityNotice(leads) {

@@ -1,29 +1,25 @@
 // The members: their roles, health, measurements and actions.
 
-import { call, now } from './api.js';
+import { now } from './api.js';
 import { activityNotice } from './autopilot.js';
-import { button, commandLine, fill, h, icon, iconButton, openDialog, openMenu, toast, toastError, submitButton, table, tag, visibleText } from './dom.js';
-import { duration, hexId, number, shellWord, size } from './format.js';
-import { leader, live, refreshMembers, state } from './live.js';
-import { addMember, giveLeadership, removeMember } from './membership.js';
-import { ceiling, plot } from './plots.js';
+import { h } from './dom.js';
+import { duration, milliseconds, number, size } from './format.js';
+import { latencySection } from './latency.js';
+import { isCurrent, leader, sources, state } from './live.js';
+import { clearAlarm, compact, defragment } from './maintenance.js';
+import { addMember, giveLeadership, nameOf, removeMember } from './membership.js';
+import { menuButton } from './menu.js';
+import { ceiling, Plot } from './plots.js';
 import { byCause, causeCard, causeCounts } from './problems.js';
+import { Quotas } from './quotas.js';
 import { counted, language, t } from './text.js';
+import { loaded, page, View } from './view.js';
+import { button, icon, table, tag, visibleText } from './widgets.js';
 
 const COLORS = 5;
 const MIB = 2 ** 20;
 
-function milliseconds(value) {
-  if (value === 0) return '–'; // nothing happened
-  return value >= 1000 ? `${Number((value / 1000).toPrecision(2))} s` : `${value >= 100 ? Math.round(value) : Number(value.toPrecision(2))} ms`;
-}
-
-const PLOTS = [
-  [t('Requests per second'), 'requests_per_second', (value) => number(value >= 10 ? Math.round(value) : Number(value.toFixed(1)))],
-  [t('Request time (p99)'), 'request_milliseconds', milliseconds],
-  [t('Disk sync time (p99)'), 'sync_milliseconds', milliseconds],
-  [t('Database size'), 'database_megabytes', (value) => size(value * MIB), (most) => ceiling(most * MIB) / MIB],
-];
+const ALARM_OF_CODE = { 'nospace-alarm': 'NOSPACE', 'corrupt-alarm': 'CORRUPT' };
 
 // The words of `kvorumctl status`, by their names in JSON.
 const STATES = {
@@ -55,6 +51,7 @@ const OUTAGES = {
 };
 
 function summary() {
+  if (!isCurrent()) return t('The state of the cluster is unknown.');
   const { members, failureTolerance: spare } = state;
   const leads = leader();
   const down = members.filter((member) => member.state === 'silent');
@@ -64,149 +61,85 @@ function summary() {
       name: visibleText(leads.name), term: number(Math.max(...members.map(({ report }) => Number(report?.term ?? 0)))),
     })),
     down.length === 0 ? members.length > 1 && t('All members are reachable.')
-      : t('Unreachable: {names}.', { names: down.map(({ name, ID }) => visibleText(name) || hexId(ID)).join(', ') }),
+      : t('Unreachable: {names}.', { names: down.map(nameOf).join(', ') }),
     !outage && counted(spare, 'The cluster tolerates {n} failure.', 'The cluster tolerates {n} failures.'),
   ].filter(Boolean).join(language === 'zh' ? '' : ' ');
 }
 
-export class ClusterView {
-  constructor() {
-    this.sentence = h('p', { class: 'soft' });
-    this.counts = h('button', { type: 'button', class: 'tags counts', hidden: true, on: { click: () => this.problems.scrollIntoView() } });
-    this.add = h('div', { class: 'actions', hidden: true }, button(t('Add a member'), () => addMember(), { name: 'plus' }));
-    this.members = h('div', { class: 'members' });
-    this.problems = h('section', { class: 'problems', hidden: true });
-    this.autopilot = h('div', { hidden: true });
-    this.plots = h('div', { class: 'plots' });
-    // As in `kvorumctl doctor`, the members come first, so that no number of problems pushes them off the screen.
-    this.element = h('div', { class: 'page' },
-      h('header', {}, h('div', {}, h('h1', {}, t('Cluster')), this.sentence, h('div', { role: 'status' }, this.counts)), this.add),
-      h('section', {}, h('h2', {}, t('Members')), this.members),
-      this.problems, this.autopilot,
-      h('section', {}, h('h2', {}, t('Measurements')), this.plots));
-    this.onMembers = () => this.render();
-    live.addEventListener('members', this.onMembers);
-    if (state.members) this.render();
-  }
+const actions = (member, leads) => [
+  member.isLearner && !state.runsItself && !member.report?.profile?.is_replica && ['check', t('Continue adding this member'), () => addMember({ learner: member })],
+  !member.isLearner && member !== leads && member.answers && ['cluster', t('Transfer leadership here'), () => giveLeadership(member)],
+  ['undo', t('Compact the history'), compact],
+  ['leases', t('Defragment the database'), () => defragment(member)],
+  !member.isLearner && !state.runsItself && ['undo', t('Replace this member'), () => addMember({ replaced: member })],
+  ['trash', t('Remove this member'), () => removeMember(member), true],
+];
 
-  end() {
-    live.removeEventListener('members', this.onMembers);
-  }
+/** With old data, a row claims nothing about the member's role or health. */
+function memberRow(member, i) {
+  const { report } = member;
+  const isKnown = isCurrent();
+  const isDown = isKnown && !member.answers;
+  const bad = (text, title = null) => h('span', { class: ['verb', 'bad'], title }, text);
+  const condition = member.state === 'well' ? STATES.well : bad(STATES[member.state], member.error || null);
+  return h('tr', { key: member.ID, class: isDown && 'down' },
+    h('td', { class: 'member-name' }, isDown ? icon('warning') : h('span', { class: `swatch line-${(i % COLORS) + 1}` }),
+      h('strong', {}, visibleText(member.name) || t('(not started)')),
+      isKnown && tag(ROLES[member.role] ?? member.role, member.role === 'leader' && 'accent'),
+      report?.profile?.zone && tag(visibleText(report.profile.zone))),
+    h('td', { 'data-label': t('State') }, isKnown ? condition : t('unknown')),
+    h('td', { 'data-label': t('May stop') }, !isKnown ? t('unknown') : member.mayStop ? t('yes') : bad(t('no'))),
+    h('td', { 'data-label': t('Database') }, report ? t('{size} of {quota}', { size: size(report.database_bytes), quota: report.quota_bytes > 0 ? size(report.quota_bytes) : '∞' }) : '–'),
+    h('td', { 'data-label': t('Release') }, visibleText(member.release) || '–'),
+    h('td', { 'data-label': t('Uptime'), class: 'only-wide' }, isKnown && report?.started_unix_seconds ? duration(now() - report.started_unix_seconds) : '–'),
+    h('td', { 'data-label': t('Address'), class: 'soft address only-wide' }, (member.clientURLs ?? member.peerURLs ?? []).map((url) => url.replace(/^https?:\/\//, '')).join(' ')),
+    h('td', { class: 'end' }, state.session.administrator && menuButton(t('Actions for {name}', { name: nameOf(member) }), () => actions(member, leader()))));
+}
 
-  /** Avoids redrawing text that the user may be reading or selecting. */
-  renderProblems() {
-    const shown = JSON.stringify(state.problems);
-    if (shown === this.shownProblems) return;
-    this.shownProblems = shown;
-    const groups = byCause(state.problems);
-    this.counts.hidden = this.problems.hidden = groups.length === 0;
-    fill(this.counts, causeCounts(groups));
-    fill(this.problems, h('h2', {}, t('Problems')), groups.map((group) => causeCard(group, alarmButton(group))));
+function memberTable(members) {
+  const onlyWide = (name) => h('th', { scope: 'col', class: 'only-wide' }, name);
+  return table([t('Name'), t('State'), t('May stop'), t('Database'), t('Release'), onlyWide(t('Uptime')), onlyWide(t('Address')), ''], members.map(memberRow));
+}
+
+const linesOf = (field) => (state.members ?? []).map(({ name, measurements }, i) => ({
+  name, color: (i % COLORS) + 1, values: measurements[field] ?? [], last: measurements.last, step: measurements.step,
+})).filter((line) => line.last > 0);
+
+export class ClusterView extends View {
+  plots = [
+    new Plot(t('Requests per second'), 'requests_per_second', (value) => number(value >= 10 ? Math.round(value) : Number(value.toFixed(1)))),
+    new Plot(t('Request time (p99)'), 'request_milliseconds', milliseconds),
+    new Plot(t('Disk sync time (p99)'), 'sync_milliseconds', milliseconds),
+    new Plot(t('Database size'), 'database_megabytes', (value) => size(value * MIB), (most) => ceiling(most * MIB) / MIB),
+  ];
+  quotas = null; // loaded only for the problem that needs them
+
+  card(group) {
+    const alarm = group.map(({ code }) => ALARM_OF_CODE[code]).find(Boolean);
+    const isAboutQuota = group.some(({ code }) => code === 'prefix-full');
+    if (isAboutQuota) this.quotas ??= this.own(new Quotas());
+    return causeCard(group, {
+      actions: alarm && state.session.administrator && button(t('Clear the alarm'), () => clearAlarm(alarm)),
+      details: isAboutQuota && this.quotas.renderFull(),
+    });
   }
 
   render() {
-    const { members } = state;
-    const leads = leader();
-    const works = !OUTAGES[state.service];
-    this.sentence.textContent = summary();
-    this.add.hidden = !state.session.administrator || !works || state.runsItself;
-    this.renderProblems();
-    const activity = works && activityNotice(leads);
-    fill(this.autopilot, activity);
-    this.autopilot.hidden = !activity;
-    if (!document.querySelector('.menu')) fill(this.members, memberTable(members, leads));
-    if (this.plots.querySelector('.pointed')) return;
-    fill(this.plots, ...PLOTS.map(([title, name, format, roof]) => plot(title, members.map((member, i) => ({
-      name: member.name,
-      color: (i % COLORS) + 1,
-      values: member.measurements[name] ?? [],
-      last: member.measurements.last,
-      step: member.measurements.step,
-    })).filter((line) => line.last > 0), format, roof)));
+    const groups = isCurrent() ? byCause(state.problems) : [];
+    const works = isCurrent() && !OUTAGES[state.service];
+    const showProblems = () => document.querySelector('.problems').scrollIntoView();
+    // As in `kvorumctl doctor`, the members come first, so that no number of problems pushes them off the screen.
+    return page(t('Cluster'), {
+      head: [
+        state.members && h('p', { class: 'soft' }, summary()),
+        h('div', { role: 'status' }, groups.length > 0 && h('button', { type: 'button', class: 'tags counts', on: { click: showProblems } }, causeCounts(groups))),
+      ],
+      actions: state.session.administrator && works && !state.runsItself && button(t('Add a member'), () => addMember(), { name: 'plus' }),
+    },
+    h('section', {}, h('h2', {}, t('Members')), h('div', { class: 'members' }, loaded(sources.members, memberTable))),
+    groups.length > 0 && h('section', { class: 'problems' }, h('h2', {}, t('Problems')), groups.map((group) => this.card(group))),
+    works && activityNotice(leader()),
+    latencySection(),
+    h('section', {}, h('h2', {}, t('Measurements')), h('div', { class: 'plots' }, this.plots.map((plot) => plot.render(linesOf(plot.field), !isCurrent())))));
   }
-}
-
-function memberTable(members, leads) {
-  const row = (member, i) => {
-    const { report } = member;
-    const role = tag(ROLES[member.role] ?? member.role, member.role === 'leader' && 'accent');
-    const condition = h('span', { class: member.state !== 'well' && ['verb', 'bad'], title: member.error || null }, STATES[member.state]);
-    return h('tr', { class: !member.answers && 'down' },
-      h('td', { class: 'member-name' }, member.answers ? h('span', { class: `swatch line-${(i % COLORS) + 1}` }) : icon('warning'),
-        h('strong', {}, visibleText(member.name) || t('(not started)')), role, report?.profile?.zone && tag(visibleText(report.profile.zone))),
-      h('td', { 'data-label': t('State') }, condition),
-      h('td', { 'data-label': t('May stop') }, member.mayStop ? t('yes') : h('span', { class: ['verb', 'bad'] }, t('no'))),
-      h('td', { 'data-label': t('Database') }, report ? t('{size} of {quota}', { size: size(report.database_bytes), quota: report.quota_bytes > 0 ? size(report.quota_bytes) : '∞' }) : '–'),
-      h('td', { 'data-label': t('Release') }, visibleText(member.release) || '–'),
-      h('td', { 'data-label': t('Uptime'), class: 'only-wide' }, report?.started_unix_seconds ? duration(now() - report.started_unix_seconds) : '–'),
-      h('td', { 'data-label': t('Address'), class: 'soft address only-wide' }, (member.clientURLs ?? member.peerURLs ?? []).map((url) => url.replace(/^https?:\/\//, '')).join(' ')),
-      h('td', { class: 'end' }, state.session.administrator && iconButton('more', t('Actions for {name}', { name: member.name || hexId(member.ID) }),
-        ({ currentTarget }) => openMenu(currentTarget, actions(member, leads)), { 'aria-haspopup': 'menu' })));
-  };
-  const onlyWide = (name) => h('th', { scope: 'col', class: 'only-wide' }, name);
-  return table([t('Name'), t('State'), t('May stop'), t('Database'), t('Release'), onlyWide(t('Uptime')), onlyWide(t('Address')), ''], members.map(row));
-}
-
-function actions(member, leads) {
-  return [
-    member.isLearner && !state.runsItself && !member.report?.profile?.is_replica && ['check', t('Continue adding this member'), () => addMember({ learner: member })],
-    !member.isLearner && member !== leads && member.answers && ['cluster', t('Transfer leadership here'), () => giveLeadership(member, leads)],
-    ['undo', t('Compact the history'), compact],
-    ['leases', t('Defragment the database'), () => defragment(member)],
-    !member.isLearner && !state.runsItself && ['undo', t('Replace this member'), () => addMember({ replaced: member })],
-    ['trash', t('Remove this member'), () => removeMember(member), true],
-  ].filter(Boolean);
-}
-
-const isHere = (member) => member.name === state.session.member_name;
-
-/** A member can defragment only its own database, so the page shows the command for other members. */
-function defragment(member) {
-  const command = commandLine(`kvorumctl defrag --endpoints ${shellWord((member.clientURLs ?? [''])[0])}`);
-  const { database_bytes: total, database_bytes_in_use: used } = member.report ?? {};
-  openDialog(t('Defragment the database of {name}', { name: member.name }), [
-    h('p', {}, t('This frees the disk space of deleted and compacted data, about {size}. The member stays available.', { size: size(Number(total ?? 0) - Number(used ?? 0)) })),
-    command,
-  ], isHere(member) ? {
-    actions: [submitButton(t('Defragment'))],
-    submit: async () => {
-      await call('maintenance/defragment');
-      toast(t('The database was defragmented.'));
-      await refreshMembers();
-    },
-  } : {});
-}
-
-const ALARM_OF_CODE = { 'nospace-alarm': 'NOSPACE', 'corrupt-alarm': 'CORRUPT' };
-
-function alarmButton(problems) {
-  const alarm = problems.map(({ code }) => ALARM_OF_CODE[code]).find(Boolean);
-  return alarm && state.session.administrator && button(t('Clear the alarm'), () => clearAlarm(alarm));
-}
-
-function compact() {
-  const { revision } = state;
-  openDialog(t('Compact the history?'), [
-    h('p', {}, t('This deletes the older values of all keys, on all members. After that, you can only restore them from an archive.')),
-    commandLine(`kvorumctl compact ${revision}`), commandLine('kvorumctl defrag --cluster', t('Then free the disk space')),
-  ], {
-    actions: [submitButton(t('Compact'), { danger: true })],
-    submit: async () => {
-      await call('kv/compaction', { revision: String(revision), physical: true });
-      toast(t('The history was compacted. Now defragment each member.'));
-      await refreshMembers();
-    },
-  });
-}
-
-function clearAlarm(alarm) {
-  openDialog(t('Clear the alarm?'), [
-    h('p', {}, t('The alarm is raised again if the cause has not been fixed.')), commandLine('kvorumctl alarm disarm'),
-  ], {
-    actions: [submitButton(t('Clear'))],
-    submit: async () => {
-      for (const raised of state.alarms.filter((each) => each.alarm === alarm)) await call('maintenance/alarm', { action: 'DEACTIVATE', ...raised });
-      await refreshMembers().catch(toastError);
-    },
-  });
 }

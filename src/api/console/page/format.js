@@ -1,7 +1,7 @@
 // Numbers, sizes and times as people read them.
 
 import { fromText, now, toText } from './api.js';
-import { t } from './text.js';
+import { counted, t } from './text.js';
 
 export { number } from './text.js';
 
@@ -27,14 +27,35 @@ export function duration(seconds) {
   return t('{n} days', { n: Math.floor(whole / 86400) });
 }
 
+/** To the second: "1 h 59 min 58 s". */
+export function exactDuration(seconds) {
+  const whole = Math.max(0, Math.round(seconds));
+  const [days, hours, minutes] = [Math.floor(whole / 86400), Math.floor(whole / 3600) % 24, Math.floor(whole / 60) % 60];
+  return [
+    days > 0 && counted(days, '{n} day', '{n} days'), hours > 0 && t('{n} h', { n: hours }), minutes > 0 && t('{n} min', { n: minutes }),
+    (whole % 60 > 0 || whole === 0) && t('{n} s', { n: whole % 60 }),
+  ].filter(Boolean).join(' ');
+}
+
+export function milliseconds(value) {
+  if (!value) return '–'; // nothing happened
+  return value >= 1000 ? `${Number((value / 1000).toPrecision(2))} s` : `${value >= 100 ? Math.round(value) : Number(value.toPrecision(2))} ms`;
+}
+
+export const percent = (share) => (share > 0 && share < 0.01 ? '<1%' : `${Math.round(100 * share)}%`);
+
 /** How long ago a time in seconds since 1970 was. */
 export function ago(unixSeconds) {
   const seconds = now() - Number(unixSeconds);
   return seconds < 5 ? t('just now') : t('{time} ago', { time: duration(seconds) });
 }
 
-export const clock = (unixSeconds) =>
-  new Date(Number(unixSeconds) * 1000).toLocaleString(locale, { dateStyle: 'medium', timeStyle: 'medium' });
+let clockFormat = null; // slow to create
+
+export function clock(unixSeconds) {
+  clockFormat ??= new Intl.DateTimeFormat(locale, { dateStyle: 'medium', timeStyle: 'medium' });
+  return clockFormat.format(Number(unixSeconds ?? 0) * 1000);
+}
 
 /** The ids of members and leases, which are 64 bits long, as etcdctl prints them. */
 export const hexId = (id) => BigInt.asUintN(64, BigInt(id ?? 0)).toString(16);

@@ -1,98 +1,151 @@
 // Dialogs for actions on keys, each with the equivalent command.
 
-import { call, changeIf, fromBase64, fromText, putOperation, rangeOf, read, toBase64, toText } from './api.js';
-import { commandLine, field, h, keyName, openDialog, toast, submitButton } from './dom.js';
-import { keyCommand, number } from './format.js';
-import { undoPrefix } from './prefix_actions.js';
+import { goTo } from './address.js';
+import { call, changeIf, deleteOperation, fromBase64, fromText, putOperation, rangeOf, read, toBase64, toText } from './api.js';
+import { openDialog, openPreviewDialog } from './dialog.js';
+import { h } from './dom.js';
+import { hexId, keyCommand, number } from './format.js';
+import { Task, toast } from './messages.js';
 import { counted, t } from './text.js';
+import { undoPrefix } from './undo.js';
+import { differenceView } from './value_views.js';
+import { bound, field, nameBlock, textInput, VERBATIM } from './widgets.js';
 
-const nameInput = (value) => h('input', {
-  name: 'key', required: true, autocomplete: 'off', spellcheck: 'false', autocapitalize: 'off', autofocus: true, value,
-});
+const LISTED_KEYS = 1000;
+const MAX_INLINE_BYTES = 1000;
 
-/** Prompts for a new key, and calls `done(key)` after the write. */
-export function createKey(prefix, done) {
-  const name = nameInput(toText(prefix) ?? '');
-  const value = h('textarea', { name: 'value', rows: 6, spellcheck: 'false' });
-  openDialog(t('New key'), [
-    field(t('Name'), name), field(t('Value'), value),
-    commandLine(() => keyCommand('put', fromText(name.value || 'NAME'), fromText(value.value)), undefined, [name, value]),
-  ], {
-    actions: [submitButton(t('Create'))],
-    submit: async () => {
-      const key = fromText(name.value);
-      if ((await changeIf(key, 0, putOperation(key, fromText(value.value)))) === false) {
-        throw new Error(t('A key with this name already exists.'));
-      }
-      done(key);
-    },
+const changedError = () => new Error(t('The key was changed in the meantime. Check it again.'));
+const existsError = () => new Error(t('A key with this name already exists.'));
+
+/** A long or binary value comes from a file. */
+const putCommand = (key, value, flags = '') => (value.length > MAX_INLINE_BYTES || value.includes('\0')
+  ? `${keyCommand(`put${flags}`, key)} < FILE` : keyCommand(`put${flags}`, key, value));
+
+/** Like `changeIf`, but throws if the key has changed. */
+async function change(key, modRevision, operation) {
+  const revision = await changeIf(key, modRevision, operation);
+  if (revision === false) throw changedError();
+  return revision;
+}
+
+export function createKey(prefix) {
+  const values = { key: toText(prefix) ?? '', value: '' };
+  openDialog(t('New key'), () => {
+    const [key, value] = [fromText(values.key), fromText(values.value)];
+    return {
+      content: [field(t('Name'), textInput(values, 'key')), field(t('Value'), h('textarea', { rows: 6, ...VERBATIM, ...bound(values, 'value') }))],
+      command: putCommand(key || 'NAME', value),
+      label: t('Create'),
+      submit: async (task) => {
+        if ((await changeIf(key, 0, putOperation(key, value))) === false) throw existsError();
+        if (task.isWatched()) goTo(key);
+      },
+    };
   });
 }
 
-/** Prompts for a name, copies or moves the value there, and calls `done(name)`. */
-export function copyKey(key, done, { moves = false } = {}) {
-  const name = nameInput(toText(key) ?? '');
-  openDialog(moves ? t('Rename the key') : t('Copy the key'), [
-    h('p', {}, keyName(key, { class: 'key-name block' })),
-    field(t('New name'), name),
-    commandLine(() => keyCommand(moves ? 'mv' : 'cp', key, fromText(name.value)), undefined, [name]),
-  ], {
-    actions: [submitButton(moves ? t('Rename') : t('Copy'))],
-    submit: async () => {
-      const to = fromText(name.value);
-      const record = await read(key);
-      if (!record) throw new Error(t('The key was changed in the meantime. Check it again.'));
-      const answer = await call('kv/txn', {
-        compare: [
-          { key: toBase64(to), target: 'VERSION', result: 'EQUAL', version: '0' },
-          { key: toBase64(key), target: 'MOD', result: 'EQUAL', mod_revision: record.mod_revision },
-        ],
-        success: [
-          putOperation(to, record.value, { lease: record.lease ?? '0' }),
-          ...(moves ? [{ request_delete_range: { key: toBase64(key) } }] : []),
-        ],
-        failure: [{ request_range: { key: toBase64(to), count_only: true } }],
-      });
-      if (!answer.succeeded) {
-        const isTaken = Number(answer.responses?.[0]?.response_range?.count ?? 0) > 0;
-        throw new Error(isTaken ? t('A key with this name already exists.') : t('The key was changed in the meantime. Check it again.'));
-      }
-      done(to);
-    },
+async function copyOrMove(key, to, moves) {
+  const record = await read(key);
+  if (!record) throw changedError();
+  const answer = await call('kv/txn', {
+    compare: [
+      { key: toBase64(to), target: 'VERSION', result: 'EQUAL', version: '0' },
+      { key: toBase64(key), target: 'MOD', result: 'EQUAL', mod_revision: record.mod_revision },
+    ],
+    success: [putOperation(to, record.value, { lease: record.lease ?? '0' }), ...(moves ? [deleteOperation(key)] : [])],
+    failure: [{ request_range: { key: toBase64(to), count_only: true } }],
   });
+  if (!answer.succeeded) throw Number(answer.responses?.[0]?.response_range?.count ?? 0) > 0 ? existsError() : changedError();
+}
+
+export function copyKey(key, { moves = false } = {}) {
+  const values = { key: toText(key) ?? '' };
+  openDialog(moves ? t('Rename the key') : t('Copy the key'), () => {
+    const to = fromText(values.key);
+    return {
+      content: [nameBlock(key), field(t('New name'), textInput(values, 'key'))],
+      effects: [
+        moves && { isDeletion: true, text: t('The key with the old name is deleted.') },
+        { text: t('The new key gets the same value and lease.') },
+      ],
+      command: keyCommand(moves ? 'mv' : 'cp', key, to),
+      label: moves ? t('Rename') : t('Copy'),
+      submit: async (task) => {
+        await copyOrMove(key, to, moves);
+        if (task.isWatched()) goTo(to);
+      },
+    };
+  });
+}
+
+export function deleteKey(key, record) {
+  openDialog(t('Delete this key?'), () => ({
+    content: [nameBlock(key), h('p', { class: 'soft' }, t('Until the next compaction, you can restore it from its history.'))],
+    command: keyCommand('del', key),
+    label: t('Delete'),
+    danger: true,
+    submit: () => change(key, record.mod_revision, deleteOperation(key)),
+  }));
+}
+
+/** Writes an earlier version back. A key that exists (`record`) keeps its lease, and a deleted one gets the version's lease. */
+export function restoreVersion(key, version, record) {
+  const difference = differenceView(record?.value ?? '', version.value);
+  const lease = record ? record.lease : version.lease;
+  const isAlive = async (signal) => Boolean(lease) && Number((await call('lease/timetolive', { ID: lease }, { signal })).TTL ?? 0) >= 0;
+  const undo = (revision) => new Task(t('Undo')).run(async () => {
+    await change(key, revision, record ? putOperation(key, record.value, { ignore_lease: true }) : deleteOperation(key));
+    toast(t('The restore was undone.'));
+  });
+  openPreviewDialog(t('Restore the value of revision {n}?', { n: number(version.revision) }), isAlive, (hasLease) => ({
+    content: [nameBlock(key), difference],
+    effects: [lease && hasLease !== undefined && {
+      text: hasLease ? t('The key keeps the lease {id}, and expires with that lease.', { id: hexId(lease) })
+        : t('The lease {id} has ended, so the key becomes permanent.', { id: hexId(lease) }),
+    }],
+    command: putCommand(key, version.value, record ? ' --ignore-lease' : hasLease ? ` --lease ${hexId(lease)}` : ''),
+    label: t('Restore'),
+    submit: async () => {
+      const options = record ? { ignore_lease: true } : { lease: hasLease ? lease : '0' };
+      const revision = await change(key, record?.mod_revision ?? 0, putOperation(key, version.value, options));
+      toast(t('The value of revision {n} was restored.', { n: number(version.revision) }), { label: t('Undo'), action: () => undo(revision) });
+    },
+  }), { wide: true });
 }
 
 /** Deletes all keys that begin with a prefix, once their number was confirmed. */
-export async function deletePrefix(prefix, done) {
-  const counting = await call('kv/range', { ...rangeOf(prefix), limit: '5', keys_only: true });
-  const count = Number(counting.count ?? 0);
-  const { revision } = counting.header;
-  const typed = h('input', { inputmode: 'numeric', autocomplete: 'off', autofocus: true, required: true });
-  openDialog(t('Delete all keys below this name?'), [
-    h('p', {}, keyName(prefix, { class: 'key-name block' })),
-    h('p', {}, counted(count, '{n} key will be deleted, such as', '{n} keys will be deleted, such as')),
-    h('ul', { class: 'examples' }, (counting.kvs ?? []).map((pair) => h('li', {}, keyName(fromBase64(pair.key))))),
-    count > 1 && field(t('Type the number of keys to continue'), typed),
-    commandLine(keyCommand('del --prefix', prefix)),
-  ], {
-    actions: [submitButton(t('Delete'), { danger: true })],
+export function deletePrefix(prefix) {
+  const values = { count: '' };
+  const list = async (signal) => {
+    const { kvs = [], count = 0, header } = await call('kv/range', { ...rangeOf(prefix), limit: String(LISTED_KEYS), keys_only: true }, { signal });
+    return { keys: kvs.map(({ key }) => fromBase64(key)), count: Number(count), revision: Number(header.revision) };
+  };
+  openPreviewDialog(t('Delete all keys below this name?'), list, (found, preview) => ({
+    content: nameBlock(prefix),
+    effects: [found && {
+      isDeletion: true, text: counted(found.count, '{n} key will be deleted:', '{n} keys will be deleted:'),
+      keys: found.keys, unlisted: found.count - found.keys.length,
+    }],
+    confirmation: field(t('Type the number of keys to continue'), textInput(values, 'count', { inputmode: 'numeric' })),
+    command: keyCommand('del --prefix', prefix),
+    label: t('Delete'),
+    danger: true,
     submit: async () => {
-      if (count > 1 && typed.value.replace(/\D/g, '') !== String(count)) throw new Error(t('This is not the number of keys.'));
-      // The user has not agreed to delete keys that were created after the count.
+      if (values.count.replace(/\D/g, '') !== String(found.count)) throw new Error(t('This is not the number of keys.'));
+      // The user has not agreed to delete keys that were created after the preview.
       const answer = await call('kv/txn', {
-        compare: [{ ...rangeOf(prefix), target: 'CREATE', result: 'LESS', create_revision: String(Number(revision) + 1) }],
+        compare: [{ ...rangeOf(prefix), target: 'CREATE', result: 'LESS', create_revision: String(found.revision + 1) }],
         success: [{ request_delete_range: rangeOf(prefix) }],
-        failure: [{ request_range: { ...rangeOf(prefix), count_only: true } }],
       });
-      const [response] = answer.responses;
       if (!answer.succeeded) {
-        throw new Error(t('There are now {n} keys. Check again.', { n: number(response.response_range.count) }));
+        preview.reset();
+        values.count = '';
+        throw new Error(t('Nothing was deleted, because there are new keys. Check the list again.'));
       }
-      done();
-      toast(counted(response.response_delete_range.deleted ?? 0, '{n} key was deleted.', '{n} keys were deleted.'), {
+      toast(counted(answer.responses[0].response_delete_range.deleted ?? 0, '{n} key was deleted.', '{n} keys were deleted.'), {
         label: t('Undo…'),
         action: () => undoPrefix(prefix, Number(answer.header.revision) - 1),
       });
     },
-  });
+  }));
 }

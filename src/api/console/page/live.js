@@ -1,52 +1,94 @@
-// The cluster state that all views share, polled every few seconds while the page is visible.
+// The data that all views share: the session, the latest changes and the members.
 
-import { call, fromBase64, hasLogin, Unreachable } from './api.js';
+import { call, fromBase64, login, Unreachable } from './api.js';
+import { distrustAll, notifyAll, refreshAll, Source } from './data.js';
 
+const SESSION_MS = 2000;
+const SESSION_TIMEOUT_MS = 5000; // a member that cannot answer this local request in time counts as unreachable
 const CHANGES_MS = 2000;
 const MEMBERS_MS = 3000;
-const HIDDEN_MS = 60000;
 const RECENT = 100;
 const MAX_AT_ONCE = 200;
 const SAMPLES = 360;
 
-/** Emits 'changes' (detail: the new changes, newest first, and `more`), 'members' and 'reachable'. */
+/** Emits 'changes' (detail: the new changes, or null if some are unknown), and 'returned' when the member answers again. */
 export const live = new EventTarget();
 
-export const state = {
+const initialState = () => ({
   session: {},
+  reachable: true,
   revision: 0,
   recent: null, // the newest changes, newest first; null: not known yet
   members: null, // see joinMembers
   failureTolerance: 0,
   alarms: [],
   problems: [], // as the server lists them, the most severe first
-  reachable: true,
-};
+  compactRevision: null,
+});
 
-const emit = (name, detail) => live.dispatchEvent(new CustomEvent(name, { detail }));
+/** `epoch` grows when data may have changed without a change of a key, as after a compaction or with other permissions. */
+export const state = { ...initialState(), epoch: 0 };
 
-const decode = (change) => ({ ...change, key: fromBase64(change.key), revision: Number(change.revision) });
+/** The sources that fill `state`. */
+export const sources = { session: null, changes: null, members: null };
+
+function beginEpoch() {
+  state.epoch += 1;
+  refreshAll();
+}
+
+/** Whether the members' state is known and recent. Otherwise the page must give no advice. */
+export const isCurrent = () => state.members !== null && state.reachable && !sources.members.isOld;
 
 /** Whether to use serializable reads, which work without a leader. */
 export const isSerializable = () => state.members === null || !leader();
 
-export async function refreshChanges() {
-  const after = state.revision;
-  const answer = await call('console/recent', {
-    serializable: isSerializable(),
-    after_revision: String(after),
-    limit: String(state.recent ? MAX_AT_ONCE : RECENT),
+/** Calls a method that reads, and that also works without a leader. */
+export const query = (path, body, signal) => call(path, { serializable: isSerializable(), ...body }, { signal });
+
+export const fetchSession = (options) => call('console/session', { serializable: true }, { timeoutMs: SESSION_TIMEOUT_MS, ...options });
+
+const rightsOf = ({ user, administrator, readable, writable }) => JSON.stringify([user, administrator, readable, writable]);
+
+async function loadSession(signal) {
+  const session = await fetchSession({ signal }).catch((error) => {
+    state.reachable = !(error instanceof Unreachable);
+    if (!state.reachable) distrustAll();
+    throw error;
   });
-  if (Number(answer.header.revision) < after) { // the revision went back, so the cluster was restored
-    Object.assign(state, { revision: 0, recent: null });
-    return refreshChanges();
+  if (session.authentication && !session.user) {
+    login.dispatchEvent(new Event('ended'));
+    return session;
   }
-  const changes = (answer.changes ?? []).map(decode);
-  const isFirst = state.recent === null;
-  state.revision = Math.max(after, Number(answer.header.revision));
-  state.recent = [...changes, ...(state.recent ?? [])].slice(0, RECENT);
-  if (isFirst || changes.length > 0) emit('changes', { changes, more: answer.more ?? false, isFirst });
-  return undefined;
+  const hasReturned = !state.reachable;
+  if (hasReturned || rightsOf(session) !== rightsOf(state.session)) beginEpoch();
+  Object.assign(state, { session, reachable: true });
+  if (hasReturned) live.dispatchEvent(new Event('returned'));
+  return session;
+}
+
+export const decodeChange = (change) => ({ ...change, key: fromBase64(change.key), revision: Number(change.revision) });
+
+/** Returns the position up to which all changes were seen. */
+async function loadChanges(signal, position) {
+  const { epoch } = state;
+  const isFresh = position?.epoch !== epoch;
+  const after = isFresh ? 0 : position.revision;
+  const answer = await query('console/recent', { after_revision: String(after), limit: String(isFresh ? RECENT : MAX_AT_ONCE) }, signal);
+  const revision = Number(answer.header.revision);
+  if (revision < after) { // the cluster was restored
+    beginEpoch();
+    return position;
+  }
+  const changes = (answer.changes ?? []).map((change) => ({ ...decodeChange(change), isNew: !isFresh }));
+  // A response's header can be newer than the list, but the previous header cannot.
+  const seen = Math.max(changes[0]?.revision ?? 0, isFresh ? 0 : state.revision);
+  state.revision = revision;
+  state.recent = [...changes, ...(isFresh ? [] : state.recent)].slice(0, RECENT);
+  const detail = isFresh || answer.more ? null : changes;
+  live.dispatchEvent(new CustomEvent('changes', { detail }));
+  notifyAll(detail);
+  return { epoch, revision: seen || revision };
 }
 
 const PLOTTED = ['requests_per_second', 'request_milliseconds', 'sync_milliseconds', 'entries_behind', 'database_megabytes'];
@@ -89,13 +131,13 @@ function joinMembers(listed, reports, isAll) {
   });
 }
 
-export async function refreshMembers() {
+async function loadMembers(signal) {
   const answering = (state.members ?? []).filter((member) => member.report);
   const isKnown = answering.length > 0 && answering.every((member) => member.measurements.isAll);
   const since = isKnown ? Math.min(...answering.map((member) => member.measurements.last)) : 0;
   const [list, reports] = await Promise.all([
-    call('cluster/member/list', { linearizable: false }),
-    call('console/members', { since_unix_seconds: String(since) }),
+    call('cluster/member/list', { linearizable: false }, { signal }),
+    call('console/members', { since_unix_seconds: String(since) }, { signal }),
   ]);
   state.members = joinMembers(list.members ?? [], reports.members ?? [], since === 0);
   state.service = reports.service;
@@ -104,7 +146,10 @@ export async function refreshMembers() {
   state.isPaused = Boolean(reports.is_paused);
   state.runsItself = Boolean(reports.runs_itself);
   state.alarms = (reports.alarms ?? []).map((alarm, i) => ({ alarm, memberID: reports.alarm_members?.[i] ?? '0' }));
-  emit('members');
+  const compactRevision = Number(state.members.find(isHere)?.report?.compact_revision ?? 0);
+  if (compactRevision !== (state.compactRevision ?? compactRevision)) beginEpoch();
+  state.compactRevision = compactRevision;
+  return state.members;
 }
 
 export const leader = () => {
@@ -113,65 +158,26 @@ export const leader = () => {
   return state.members?.find((member) => member.ID === newest?.leader) ?? null;
 };
 
+/** Whether this member serves the page. */
+export const isHere = (member) => member.ID === state.session.header?.member_id;
+
 /** Whether the member that serves this page is a shadow. False until the members are known. */
-export const isShadow = () =>
-  (state.members ?? []).some(({ ID, report }) => ID === state.session.header?.member_id && report?.profile?.is_shadow);
+export const isShadow = () => Boolean(state.members?.find(isHere)?.report?.profile?.is_shadow);
 
-let stopped = true;
+/** The other members that have a console, as { name, href }. `hash` is the place in that console. */
+export const otherConsoles = (hash) => (state.members ?? [])
+  .filter((member) => member.report && !isHere(member) && /^https?:/.test(member.clientURLs?.[0]))
+  .map(({ name, clientURLs }) => ({ name, href: `${clientURLs[0]}/console/${hash}` }));
 
-function repeat(refresh, interval) {
-  let timer = 0;
-  let asking = false;
-  const turn = async () => {
-    clearTimeout(timer);
-    if (stopped) return;
-    if (asking) return;
-    asking = true;
-    try {
-      await refresh();
-      setReachable(true);
-    } catch (error) {
-      setReachable(!(error instanceof Unreachable));
-    }
-    asking = false;
-    // A hidden page polls just often enough to keep the login alive.
-    if (!stopped) timer = setTimeout(turn, document.hidden ? HIDDEN_MS : interval);
-  };
-  document.addEventListener('visibilitychange', () => {
-    if (!document.hidden) turn();
-  });
-  return turn;
+/** Begins to poll, until the next logout. The session is polled in a hidden tab too, which keeps the login alive. */
+export function start(session) {
+  state.session = session;
+  sources.session = new Source(loadSession, { everyMs: SESSION_MS, runsHidden: true });
+  sources.changes = new Source(loadChanges, { everyMs: CHANGES_MS });
+  sources.members = new Source(loadMembers, { everyMs: MEMBERS_MS });
 }
 
-function setReachable(reachable) {
-  if (state.reachable === reachable) return;
-  state.reachable = reachable;
-  emit('reachable');
-}
-
-const turns = [repeat(refreshChanges, CHANGES_MS), repeat(refreshMembers, MEMBERS_MS)];
-
-export function start() {
-  if (!stopped) return;
-  stopped = false;
-  turns.forEach((turn) => turn());
-}
-
-export function stop() {
-  stopped = true;
-}
-
-/** Fetches the current session. */
-export async function refreshSession() {
-  const session = await call('console/session', { serializable: isSerializable() }, { quiet: true });
-  state.session = {
-    ...session,
-    needsLogin: Boolean(session.authentication) && !session.user,
-    hasToken: hasLogin(),
-  };
-  emit('session');
-  return state.session;
-}
+login.addEventListener('cleared', () => Object.assign(state, initialState()));
 
 /** Whether the session's user may write some key with this prefix. */
 export function mayWrite(key) {

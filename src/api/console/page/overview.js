@@ -1,10 +1,14 @@
-// The overview: the leader, the largest prefixes and the latest changes.
+// The overview: the leader, the largest prefixes, the quotas and the latest changes.
 
-import { fill, h, icon, keyName, nothing, timeAgo } from './dom.js';
+import { address } from './address.js';
+import { h } from './dom.js';
 import { number, size } from './format.js';
-import { leader, live, state } from './live.js';
+import { isCurrent, leader, sources, state } from './live.js';
+import { Quotas } from './quotas.js';
 import { t } from './text.js';
-import { allBytes, byBytes, measure, Recount, usageItems } from './usage.js';
+import { allBytes, byBytes, measure, measuredHeading, usageList } from './usage.js';
+import { loaded, View } from './view.js';
+import { definitions, icon, keyName, nothing, timeAgo, verb, visibleText } from './widgets.js';
 
 const BIGGEST = 6;
 const CHANGES = 12;
@@ -25,80 +29,49 @@ async function count(signal) {
   return usage;
 }
 
-export class Overview {
-  /** `open(name, isPrefix)` is called for the selected item. */
-  constructor(open) {
-    this.open = open;
-    this.facts = h('dl', { class: 'figures' });
-    this.biggest = h('ul', { class: 'biggest' });
-    this.changes = h('ol', { class: 'changes' });
-    this.element = h('article', { class: 'overview' },
-      h('h1', { class: 'only-screen-reader' }, t('Overview')), this.facts,
-      h('section', {}, h('h2', {}, t('Largest prefixes and keys')), this.biggest),
-      h('section', {}, h('h2', {}, t('Latest changes')), this.changes));
-    this.onMembers = () => this.renderFacts();
-    this.onChanges = ({ detail }) => {
-      this.renderChanges(detail.isFirst ? 0 : detail.changes.length);
-      this.renderFacts();
-      if (!detail.isFirst) this.recount.soon();
-    };
-    live.addEventListener('members', this.onMembers);
-    live.addEventListener('changes', this.onChanges);
-    if (state.recent) this.renderChanges(0);
-    this.renderFacts();
-    this.timer = setInterval(() => this.renderChanges(0), 30000);
-    this.recount = new Recount((signal) => this.count(signal));
-  }
+export class Overview extends View {
+  usage = this.source(count, { isCostly: true, follows: () => true });
+  quotas = this.own(new Quotas());
+  focused = null; // the change whose link has the focus
 
-  end() {
-    live.removeEventListener('members', this.onMembers);
-    live.removeEventListener('changes', this.onChanges);
-    clearInterval(this.timer);
-    this.recount.end();
-  }
-
-  async count(signal) {
-    const usage = await count(signal);
-    this.keys = usage.keys;
-    fill(this.biggest, usage.children.length > 0 ? usageItems(usage.children.slice(0, BIGGEST), usage, this.open)
-      : h('li', { class: 'soft' }, t('There are no keys yet.')));
-    this.renderFacts();
-  }
-
-  renderFacts() {
-    const leads = leader();
-    const database = state.members?.map((member) => Number(member.report?.database_bytes ?? 0)) ?? [];
-    const facts = [
-      [t('Leader'), state.members === null ? '…' : leads ? leads.name : t('none')],
-      [t('Keys'), this.keys === undefined ? '…' : number(this.keys)],
+  figures() {
+    const databases = state.members?.map((member) => Number(member.report?.database_bytes ?? 0));
+    return definitions('figures', [
+      [t('Leader'), state.members === null ? '…' : !isCurrent() ? t('unknown') : visibleText(leader()?.name ?? t('none'))],
+      [t('Keys'), this.usage.value ? number(this.usage.value.keys) : '…'],
       [t('Revision'), state.revision === 0 ? '…' : number(state.revision)],
-      [t('Database'), database.length === 0 ? '…' : size(Math.max(...database))],
-    ];
-    fill(this.facts, ...facts.map(([name, text]) => h('div', {}, h('dt', {}, name), h('dd', {}, text))));
+      [t('Database'), databases ? size(Math.max(0, ...databases)) : '…'],
+    ]);
   }
 
-  renderChanges(fresh) {
-    const recent = state.recent ?? [];
+  line(change, times) {
+    const on = { focus: () => (this.focused = change), blur: () => (this.focused = null) };
+    return h('li', { key: change.key, class: change.isNew && 'changed' }, h('a', { href: address(change.key), on },
+      verb(change), h('span', {}, keyName(change.key), times > 1 && h('span', { class: 'count' }, ` ×${times}`)),
+      change.user && h('span', { class: 'soft who' }, visibleText(change.user)),
+      change.unix_seconds > 0 ? timeAgo(change.unix_seconds) : h('span', { class: 'soft' }, t('revision {n}', { n: number(change.revision) })),
+      icon('chevron')));
+  }
+
+  changes() {
+    const { recent } = state;
     if (recent.length === 0) {
-      fill(this.changes, h('li', {}, nothing(t('There are no changes yet'), t('Write your first key, and it appears here:')),
-        h('code', { class: 'block' }, 'kvorumctl put greeting hello')));
-      return;
+      return nothing(t('There are no changes yet'), t('Write your first key, and it appears here:'), h('code', { class: 'block' }, 'kvorumctl put greeting hello'));
     }
     // Each key once, so that one that changes all the time does not hide the others.
-    const times = new Map();
-    for (const { key } of recent) times.set(key, (times.get(key) ?? 0) + 1);
-    const newest = recent.filter((change, i) => recent.findIndex(({ key }) => key === change.key) === i);
-    const freshKeys = new Set(recent.slice(0, fresh).map(({ key }) => key));
-    fill(this.changes, ...newest.slice(0, CHANGES).map((change) => {
-      const [verb, kind] = change.deleted ? [t('deleted'), 'bad'] : change.created ? [t('created'), 'good'] : [t('changed'), ''];
-      return h('li', { class: freshKeys.has(change.key) && 'changed' },
-        h('button', { type: 'button', on: { click: () => this.open(change.key, false) } },
-          h('span', { class: ['verb', kind] }, verb), h('span', {}, keyName(change.key), times.get(change.key) > 1 && h('span', { class: 'count' }, ` ×${times.get(change.key)}`)),
-          change.user && h('span', { class: 'soft who' }, change.user),
-          change.unix_seconds > 0
-            ? timeAgo(change.unix_seconds)
-            : h('span', { class: 'soft' }, t('revision {n}', { n: number(change.revision) })),
-          icon('chevron')));
-    }));
+    const shown = recent.filter((change, i) => recent.findIndex(({ key }) => key === change.key) === i).slice(0, CHANGES);
+    if (this.focused && !shown.some(({ key }) => key === this.focused.key)) shown.push(this.focused);
+    return h('ol', { class: 'changes' }, shown.map((change) => this.line(change, recent.filter(({ key }) => key === change.key).length)));
+  }
+
+  render() {
+    return h('article', { class: 'overview' },
+      h('h1', { class: 'only-screen-reader' }, t('Overview')), this.figures(),
+      h('section', {}, measuredHeading(t('Largest prefixes and keys'), this.usage),
+        loaded(this.usage, (usage) => (usage.children.length > 0 ? usageList(usage, BIGGEST) : h('p', { class: 'soft' }, t('There are no keys yet.'))))),
+      this.quotas.render(''),
+      h('section', {},
+        h('div', { class: 'section-head' }, h('h2', {}, t('Latest changes')), h('a', { href: address('', true) }, t('All changes'))),
+        loaded(sources.changes, () => this.changes())));
   }
 }

@@ -1,7 +1,10 @@
-// The server's list of problems, which `kvorumctl doctor` prints too. The page adds no advice of its own. The texts are in English.
+// The server's list of problems, which `kvorumctl doctor` prints too. The server's texts are in English. In another
+// language, each code has a general title and remedy, and the server's texts follow with the details.
 
-import { h, tag, visibleText } from './dom.js';
-import { counted, t } from './text.js';
+import { h } from './dom.js';
+import { state } from './live.js';
+import { counted, t, translatedProblems } from './text.js';
+import { tag, visibleText } from './widgets.js';
 
 const SEVERITIES = {
   critical: { label: t('critical'), kind: 'bad', count: (n) => counted(n, '{n} critical problem', '{n} critical problems') },
@@ -29,16 +32,25 @@ export function byCause(problems) {
 }
 
 /** One line of a group: the severity, and what is wrong. */
-export const finding = ({ severity, what }) =>
-  h('p', { class: 'finding' }, tag(SEVERITIES[severity].label, kindOf(severity)), h('span', { lang: 'en' }, withCommands(what)));
+export function finding({ severity, what, code, member }) {
+  const [title] = translatedProblems[code] ?? [];
+  const name = state.members?.find(({ ID }) => ID === member)?.name;
+  return h('p', { class: 'finding' }, tag(SEVERITIES[severity].label, kindOf(severity)), title
+    ? h('span', {}, name && `${visibleText(name)}：`, title, h('small', { lang: 'en' }, withCommands(what)))
+    : h('span', { lang: 'en' }, withCommands(what)));
+}
 
-/** The problems of one cause, their remedy and their codes. `actions` are buttons. */
-export function causeCard(problems, actions = null) {
-  const [{ severity, remedy = '' }] = problems;
-  return h('article', { class: ['cause', kindOf(severity)] },
-    problems.map(finding),
-    h('div', { class: 'remedy', lang: 'en' }, remedy.split('\n').map((line) => h('p', {}, withCode(line, /\B`([^`]+)`\B/)))),
-    h('footer', {}, actions, h('span', { class: 'soft codes' }, [...new Set(problems.map(({ code }) => code))].join(', '))));
+const remedyLines = (remedy) => remedy.split('\n').map((line) => h('p', {}, withCode(line, /\B`([^`]+)`\B/)));
+
+/** The problems of one cause, their remedy and their codes. `actions` are buttons, and `details` follow the findings. */
+export function causeCard(problems, { actions = null, details = null } = {}) {
+  const [{ severity, remedy = '', code, member }] = problems;
+  const [, translated] = translatedProblems[code] ?? [];
+  return h('article', { key: `${code} ${member}`, class: ['cause', kindOf(severity)] },
+    problems.map(finding), details && h('div', { class: 'remedy' }, details),
+    translated && h('div', { class: 'remedy' }, remedyLines(translated)),
+    remedy && h('div', { class: ['remedy', translated && 'original'], lang: 'en' }, remedyLines(remedy)),
+    h('footer', {}, actions, h('span', { class: 'soft codes' }, [...new Set(problems.map((problem) => problem.code))].join(', '))));
 }
 
 /** For each severity, the number of its groups. */

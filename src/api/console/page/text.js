@@ -4,7 +4,12 @@ export const languages = { en: 'English', zh: '中文' };
 
 const chosen = localStorage.getItem('kvorum.language') || (navigator.language.startsWith('zh') ? 'zh' : 'en');
 export const language = chosen in languages ? chosen : 'en';
-const dictionary = language === 'zh' ? (await import('./zh.js')).default : {};
+const translation = language === 'zh' ? await import('./zh.js') : { default: {}, problems: {} };
+const dictionary = translation.default;
+
+/** By problem code: [title, remedy]. Empty in English, which the server writes. */
+export const translatedProblems = translation.problems;
+
 document.documentElement.lang = language === 'zh' ? 'zh-CN' : 'en';
 
 export function setLanguage(name) {

@@ -1,228 +1,207 @@
 // The keys as a tree. A level is loaded when opened, a page at a time.
 
-import { call, fromBase64, toBase64 } from './api.js';
-import { fill, h, icon, keyName } from './dom.js';
+import { focusOn, h, redrawNow } from './dom.js';
 import { number } from './format.js';
-import { isSerializable, live } from './live.js';
+import { Level } from './level.js';
+import { live } from './live.js';
 import { counted, t } from './text.js';
+import { loaded, View } from './view.js';
+import { flash, icon, keyName } from './widgets.js';
 
-const PAGE = 200; // later pages grow with the level, so that a long level needs few requests
-const MAX_PAGE = 1000;
-const RELOAD_MS = 1000;
+const EVERY_MS = 5000; // costs a request only if a key was created or deleted
 
-export class KeyTree {
-  /** `open(name, isPrefix)` is called for the selected item. */
-  constructor(open) {
-    this.open = open;
-    this.root = { name: '', isPrefix: true, keys: 0, isOpen: true, level: 0, entries: null, next: '' };
-    this.rows = new Map(); // elements by name and kind
-    this.shown = []; // nodes in display order
-    this.active = null; // the name of the row with the keyboard focus
-    this.chosen = null;
-    this.element = h('div', {
-      class: 'tree', role: 'tree', 'aria-label': t('Keys'), on: { keydown: (event) => this.onKey(event) },
+const idOf = ({ isGap, isPrefix, name }) => `${isGap ? 'g' : isPrefix ? 'p' : 'k'}${name}`;
+
+export class KeyTree extends View {
+  #levels = new Map([['', new Level('')]]); // by prefix; a prefix is open if it has a level
+  #wanted = []; // what the user has asked for: functions that load more
+  #shown = []; // { id, entry, level, depth, row }, in display order; `row` is the last description
+  #flashes = new Map(); // by id
+  #active = null; // the id of the row that has the keyboard focus
+  #chosen = null;
+  #rendered = null;
+  #onChoose;
+
+  /** `onChoose(name, isPrefix)` is called for the selected item. */
+  constructor(onChoose) {
+    super();
+    this.#onChoose = onChoose;
+    this.data = this.source((signal, previous) => this.#load(signal, previous === undefined), { everyMs: EVERY_MS });
+    const onChanges = ({ detail }) => this.#onChanges(detail);
+    live.addEventListener('changes', onChanges);
+    this.own({ end: () => live.removeEventListener('changes', onChanges) });
+  }
+
+  /** Expands the path to a key or prefix, and selects that item. */
+  async reveal(name, isPrefix) {
+    const id = idOf({ name, isPrefix });
+    this.#chosen = id;
+    await this.#ask(async (signal) => {
+      for (let level = this.#levels.get(''); level;) {
+        // A key that the user has just created may not have been reported yet.
+        if (!level.find(name)) level.invalidate(name);
+        await level.refresh(signal);
+        if (level.find(name)?.isGap) await level.loadMore(level.groupOf(name), signal);
+        const entry = level.find(name);
+        level = entry?.isPrefix ? await this.#open(entry.name, signal) : null;
+        if (entry?.name === name) break;
+      }
+      this.#active = id;
     });
-    this.onChanges = ({ detail }) => this.mark(detail);
-    live.addEventListener('changes', this.onChanges);
+    redrawNow();
+    if (this.#chosen === id) document.querySelector('.row[aria-selected=true]')?.scrollIntoView({ block: 'nearest' });
   }
 
-  end() {
-    live.removeEventListener('changes', this.onChanges);
-    clearTimeout(this.reloading);
+  /** All loads run in the source, one at a time, so that a refresh and a click cannot undo each other. */
+  #ask(load) {
+    this.#wanted.push(load);
+    return this.data.refresh();
   }
 
-  /** Loads a level's next entries, one request at a time. */
-  load(node, limit = PAGE) {
-    node.loading ??= this.loadNext(node, limit).finally(() => (node.loading = null));
-    return node.loading;
+  async #open(prefix, signal) {
+    if (!this.#levels.has(prefix)) this.#levels.set(prefix, new Level(prefix));
+    const level = this.#levels.get(prefix);
+    if (level.keys === null) await level.loadMore(prefix, signal);
+    return level;
   }
 
-  async loadNext(node, limit) {
-    const answer = await call('console/level', {
-      serializable: isSerializable(),
-      prefix: toBase64(node.name), from: toBase64(node.next), limit: String(limit),
-    });
-    const entries = (answer.entries ?? []).map((entry) => ({
-      name: fromBase64(entry.name),
-      isPrefix: entry.is_prefix ?? false,
-      keys: Number(entry.keys ?? 0),
-      revision: Number(entry.mod_revision ?? 0),
-      parent: node,
-      level: node.level + 1,
-      isOpen: false,
-      entries: null,
-      next: '',
-    }));
-    node.entries = [...(node.entries ?? []), ...entries];
-    node.next = fromBase64(answer.next);
-    node.keys = Number(answer.keys ?? 0);
-  }
-
-  async begin() {
-    await this.load(this.root);
+  async #load(signal, isFirst) {
+    let level = await this.#open('', signal);
     // Expand a prefix that all keys share, such as "/registry/".
-    for (let node = this.root; node.entries?.length === 1 && node.entries[0].isPrefix;) {
-      [node] = node.entries;
-      if (node.entries === null) await this.load(node);
-      node.isOpen = true;
+    while (isFirst && level.entries.length === 1 && level.entries[0].isPrefix) level = await this.#open(level.entries[0].name, signal);
+    while (this.#wanted.length > 0) {
+      await this.#wanted[0](signal);
+      this.#wanted.shift();
     }
-    this.render();
+    await this.#refresh('', signal);
+    this.#layOut();
+    return true;
   }
 
-  /** Reloads the levels, and keeps expanded nodes expanded. */
-  async reload(node = this.root) {
-    const before = new Map((node.entries ?? []).filter((entry) => entry.isOpen).map((entry) => [entry.name, entry]));
-    const fresh = { ...node, entries: null, next: '', loading: null };
-    await this.load(fresh, Math.min(MAX_PAGE, Math.max(PAGE, node.entries?.length ?? 0)));
-    for (const entry of fresh.entries) {
-      const old = entry.isPrefix && before.get(entry.name);
-      if (!old) continue;
-      Object.assign(entry, { isOpen: true, entries: old.entries, next: old.next });
-      await this.reload(entry);
+  async #refresh(prefix, signal) {
+    const level = await this.#open(prefix, signal);
+    const wereOpen = level.entries.filter((entry) => this.#isOpen(entry)).map(({ name }) => name);
+    await level.refresh(signal);
+    // A prefix is as long as its keys have in common, so "a/b/" becomes "a/" with a new key "a/c". Both are the same folder.
+    const groups = new Set(wereOpen.filter((name) => this.#levels.has(name)).map((name) => level.groupOf(name)));
+    for (const entry of level.entries.filter(({ isPrefix }) => isPrefix)) {
+      if (this.#isOpen(entry) || (!wereOpen.includes(entry.name) && groups.has(level.groupOf(entry.name)))) await this.#refresh(entry.name, signal);
     }
-    fresh.entries.forEach((entry) => (entry.parent = node));
-    Object.assign(node, { entries: fresh.entries, next: fresh.next, keys: fresh.keys });
-    if (node === this.root) this.render();
   }
 
-  async toggle(node, isOpen = !node.isOpen) {
-    node.isOpen = isOpen;
-    if (isOpen && node.entries === null) await this.load(node);
-    this.render();
+  #isOpen(entry) {
+    return entry.isPrefix && this.#levels.has(entry.name);
   }
 
-  /** Expands the path to a key, and selects the key. */
-  async reveal(name) {
-    this.chosen = name;
-    let node = this.root;
-    while (node) {
-      if (node.entries === null) await this.load(node);
-      node.isOpen = true;
-      node = node.entries.find((entry) => entry.isPrefix && name.startsWith(entry.name));
+  #layOut() {
+    const before = new Map(this.#shown.map((item) => [item.id, item]));
+    const at = this.#shown.findIndex(({ id }) => id === this.#active);
+    const hadFocus = document.activeElement.matches('.row');
+    this.#shown = [];
+    const visit = (level, depth) => level.entries.forEach((entry) => {
+      const id = idOf(entry);
+      this.#shown.push({ ...before.get(id), id, entry, level, depth });
+      if (this.#isOpen(entry) && this.#levels.get(entry.name).keys !== null) visit(this.#levels.get(entry.name), depth + 1);
+    });
+    visit(this.#levels.get(''), 0);
+    this.#rendered = null;
+    if (this.#shown.some(({ id }) => id === this.#active)) return;
+    // The row that takes the place of a vanished one inherits the focus.
+    this.#active = (this.#shown[Math.max(at, 0)] ?? this.#shown.at(-1))?.id ?? null;
+    if (hadFocus) focusOn('.row[tabindex="0"]', { preventScroll: true });
+  }
+
+  /** Highlights the rows where something has changed, and reloads the levels that have gained or lost a key. */
+  #onChanges(changes) {
+    const marked = new Set();
+    for (const change of changes ?? [{ key: null, created: true }]) {
+      if (change.created || change.deleted) {
+        this.#levels.forEach((level, prefix) => (change.key?.startsWith(prefix) ?? true) && level.invalidate(change.key));
+        this.data.soon();
+      }
+      if (change.key !== null) marked.add(this.#rowOf(change.key));
     }
-    this.active = name;
-    this.render();
-    this.rows.get(`k${name}`)?.scrollIntoView({ block: 'nearest' });
+    const flashes = new Map([...marked].map((id) => [id, (this.#flashes.get(id) ?? 0) + 1]));
+    if (flashes.size > 0) [this.#flashes, this.#rendered] = [flashes, null];
   }
 
-  choose(node) {
-    this.active = node.name;
-    this.chosen = node.name;
-    this.open(node.name, node.isPrefix);
+  /** The id of the key's row, or of the closed folder that holds the key. */
+  #rowOf(key) {
+    let entry = this.#levels.get('').find(key);
+    while (entry && this.#isOpen(entry)) entry = this.#levels.get(entry.name).find(key);
+    return idOf(entry ?? { name: key });
+  }
+
+  #toggle({ entry }) {
+    if (!this.#isOpen(entry)) {
+      this.#levels.set(entry.name, new Level(entry.name));
+      this.#rendered = null;
+      return this.data.refresh();
+    }
+    for (const prefix of this.#levels.keys()) if (prefix.startsWith(entry.name)) this.#levels.delete(prefix);
+    return this.#layOut();
+  }
+
+  #act(item) {
+    const { id, entry, level } = item;
+    this.#active = id;
+    this.#rendered = null;
+    if (entry.isGap) return this.#ask((signal) => level.find(entry.name)?.isGap && level.loadMore(entry.name, signal));
+    this.#chosen = id;
+    this.#onChoose(entry.name, entry.isPrefix);
+    return entry.isPrefix && this.#toggle(item);
+  }
+
+  #onKey(event) {
+    const at = this.#shown.findIndex(({ id }) => id === this.#active);
+    const item = this.#shown[at];
+    if (!item || event.ctrlKey || event.metaKey || event.altKey) return undefined;
+    const go = (to) => {
+      if (!to) return;
+      this.#active = to.id;
+      this.#rendered = null;
+      focusOn('.row[tabindex="0"]');
+    };
+    const isOpen = this.#isOpen(item.entry);
+    const action = {
+      ArrowDown: () => go(this.#shown[at + 1]),
+      ArrowUp: () => go(this.#shown[at - 1]),
+      Home: () => go(this.#shown[0]),
+      End: () => go(this.#shown.at(-1)),
+      ArrowRight: () => (item.entry.isPrefix && !isOpen ? this.#toggle(item) : go(this.#shown[at + 1])),
+      ArrowLeft: () => (isOpen ? this.#toggle(item) : go(this.#shown.find(({ id }) => id === `p${item.level.prefix}`))),
+      Enter: () => this.#act(item),
+      ' ': () => this.#act(item),
+    }[event.key];
+    if (action) event.preventDefault();
+    return action?.();
+  }
+
+  /** Reuses the description of an unchanged row, so that thousands of rows cost little. */
+  #row(item) {
+    const { id, entry, level, depth } = item;
+    const [isOpen, isActive, isChosen, flashes] = [this.#isOpen(entry), id === this.#active, id === this.#chosen, this.#flashes.get(id)];
+    const look = `${depth} ${level.prefix.length} ${entry.isGap ? level.keys : entry.keys} ${isOpen} ${isActive} ${isChosen} ${flashes}`;
+    if (item.look === look) return item.row;
+    const name = entry.name.slice(level.prefix.length);
+    item.look = look;
+    item.row = h('div', {
+      key: id, class: ['row', entry.isGap && 'more', flash(flashes)], role: 'treeitem', tabindex: isActive ? 0 : -1, vars: { level: depth },
+      'aria-level': depth + 1, 'aria-selected': String(isChosen), 'aria-expanded': entry.isPrefix && String(isOpen),
+      on: { click: () => this.#act(this.#shown.find((each) => each.id === id)) },
+    }, entry.isGap ? h('span', {}, t('Show more'), h('span', { class: 'count' }, ` ${counted(level.keys, '{n} key in all', '{n} keys in all')}`)) : [
+      entry.isPrefix && icon('chevron'),
+      name === '' ? h('span', { class: 'key-name soft' }, t('(key with exactly this name)')) : keyName(name),
+      entry.isPrefix && h('span', { class: 'count', title: counted(entry.keys, '{n} key', '{n} keys') }, number(entry.keys)),
+    ]);
+    return item.row;
   }
 
   render() {
-    this.shown = [];
-    const visit = (node) => {
-      for (const entry of node.entries ?? []) {
-        this.shown.push(entry);
-        if (entry.isOpen) visit(entry);
-      }
-      if (node.next) this.shown.push({ isMore: true, parent: node, level: node.level + 1, name: `${node.name}\0more` });
-    };
-    visit(this.root);
-    const hadFocus = this.element.contains(document.activeElement);
-    if (!this.shown.some((node) => node.name === this.active)) this.active = this.shown[0]?.name ?? null;
-    const rows = new Map();
-    for (const node of this.shown) {
-      const key = `${node.isMore ? 'm' : node.isPrefix ? 'p' : 'k'}${node.name}`;
-      rows.set(key, this.row(node, this.rows.get(key)));
-    }
-    this.rows = rows;
-    fill(this.element, ...rows.values());
-    if (hadFocus) this.element.querySelector('[tabindex="0"]')?.focus({ preventScroll: true });
-  }
-
-  row(node, known) {
-    const state = `${node.level}/${node.keys}/${node.isOpen}/${node.parent.name.length}`;
-    const row = known?.dataset.state === state ? known : this.newRow(node);
-    row.dataset.state = state;
-    row.node = node;
-    row.tabIndex = node.name === this.active ? 0 : -1;
-    row.setAttribute('aria-selected', String(!node.isMore && node.name === this.chosen));
-    return row;
-  }
-
-  newRow(node) {
-    const options = { class: 'row', role: 'treeitem', 'aria-level': node.level, vars: { level: node.level - 1 } };
-    const onClick = () => this.act(row.node);
-    let row = null;
-    if (node.isMore) {
-      const left = node.parent.keys;
-      row = h('div', { ...options, class: 'row more', on: { click: onClick } },
-        h('span', {}, t('Show more'), h('span', { class: 'count' }, ` ${counted(left, '{n} key in all', '{n} keys in all')}`)));
-      return row;
-    }
-    const name = node.name.slice(node.parent.name.length);
-    row = h('div', {
-      ...options, 'aria-expanded': node.isPrefix ? String(node.isOpen) : null, on: { click: onClick },
-    },
-      node.isPrefix ? icon('chevron') : h('span', { class: 'leaf' }),
-      name === '' ? h('span', { class: 'key-name soft' }, t('(key with exactly this name)')) : keyName(name),
-      node.isPrefix && h('span', { class: 'count', title: counted(node.keys, '{n} key', '{n} keys') }, number(node.keys)));
-    return row;
-  }
-
-  async act(node) {
-    this.active = node.name;
-    if (node.isMore) {
-      const known = node.parent.entries.length;
-      await this.load(node.parent, Math.min(MAX_PAGE, Math.max(PAGE, known)));
-      this.active = node.parent.entries[known]?.name;
-      return this.render();
-    }
-    if (node.isPrefix) await this.toggle(node);
-    this.choose(node);
-    this.render();
-    return undefined;
-  }
-
-  async onKey(event) {
-    const at = this.shown.findIndex((node) => node.name === this.active);
-    const node = this.shown[at];
-    if (!node || event.ctrlKey || event.metaKey || event.altKey) return;
-    const go = (to) => {
-      if (to === undefined) return;
-      this.active = to.name;
-      this.render();
-      this.element.querySelector('[tabindex="0"]')?.focus();
-    };
-    const actions = {
-      ArrowDown: () => go(this.shown[at + 1]),
-      ArrowUp: () => go(this.shown[at - 1]),
-      Home: () => go(this.shown[0]),
-      End: () => go(this.shown.at(-1)),
-      ArrowRight: () => (node.isPrefix && !node.isOpen ? this.toggle(node, true) : go(this.shown[at + 1])),
-      ArrowLeft: () => (node.isOpen ? this.toggle(node, false) : node.parent !== this.root && go(node.parent)),
-      Enter: () => this.act(node),
-      ' ': () => this.act(node),
-    };
-    if (!actions[event.key]) return;
-    event.preventDefault();
-    await actions[event.key]();
-  }
-
-  /** Shows for a moment where something changed, and brings names and counts up to date. */
-  mark({ changes, more, isFirst }) {
-    if (isFirst || this.root.entries === null) return;
-    const marked = new Set();
-    for (const { key } of changes) {
-      let node = this.root;
-      while (node?.isOpen) {
-        const next = node.entries?.find((entry) => (entry.isPrefix ? key.startsWith(entry.name) : entry.name === key));
-        if (!next) break;
-        node = next;
-      }
-      if (node !== this.root) marked.add(`${node.isPrefix ? 'p' : 'k'}${node.name}`);
-    }
-    const flash = () => marked.forEach((key) => {
-      const row = this.rows.get(key);
-      row?.classList.remove('changed');
-      requestAnimationFrame(() => row?.classList.add('changed'));
-    });
-    flash();
-    if (!more && !changes.some((change) => change.created || change.deleted)) return;
-    clearTimeout(this.reloading);
-    this.reloading = setTimeout(() => this.reload().then(flash, () => {}), RELOAD_MS);
+    return loaded(this.data, () => {
+      this.#rendered ??= h('div', { class: 'tree', role: 'tree', 'aria-label': t('Keys'), on: { keydown: (event) => this.#onKey(event) } },
+        this.#shown.map((item) => this.#row(item)));
+      return this.#rendered;
+    }, t('The keys cannot be shown'));
   }
 }

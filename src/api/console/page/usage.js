@@ -1,13 +1,14 @@
 // Measures and lists the space that keys use.
 
-import { call, fromBase64, toBase64 } from './api.js';
-import { h, keyName } from './dom.js';
-import { size } from './format.js';
-import { isSerializable } from './live.js';
+import { address } from './address.js';
+import { fromBase64, toBase64 } from './api.js';
+import { h } from './dom.js';
+import { duration, size } from './format.js';
+import { query } from './live.js';
 import { counted, t } from './text.js';
+import { keyName } from './widgets.js';
 
-const RECOUNT_MS = 1000;
-const IDLE_SHARE = 20; // the pause between counts, as a multiple of a count's duration
+const NOTABLE_AGE_SECONDS = 45;
 
 export const allBytes = ({ bytes, historyBytes }) => bytes + historyBytes;
 export const byBytes = (a, b) => allBytes(b) - allBytes(a);
@@ -24,8 +25,8 @@ export async function measure(prefix, signal) {
   });
   let piece = {};
   do {
-    const request = { serializable: isSerializable(), prefix: toBase64(prefix), depth: 1, from: piece.next, from_revision: piece.next_revision };
-    piece = await call('console/usage', request, { signal });
+    const request = { prefix: toBase64(prefix), depth: 1, from: piece.next, from_revision: piece.next_revision };
+    piece = await query('console/usage', request, signal);
     add(all, piece);
     for (const part of piece.prefixes ?? []) {
       below.set(part.name, add(below.get(part.name) ?? { name: fromBase64(part.name), isPrefix: !part.is_key, ...zero }, part));
@@ -34,48 +35,15 @@ export async function measure(prefix, signal) {
   return { ...all, children: [...below.values()].sort(byBytes) };
 }
 
-/** Runs `count(signal)` at once, and again after `soon()`, but never so often that it burdens the member. */
-export class Recount {
-  constructor(count) {
-    this.count = count;
-    this.stop = new AbortController();
-    this.lastDuration = 0;
-    this.run();
-  }
+/** The heading of a costly source, whose data can be minutes old in a large database. */
+export const measuredHeading = (title, source) => h('div', { class: 'section-head' }, h('h2', {}, title),
+  source.value !== undefined && source.age > NOTABLE_AGE_SECONDS && h('span', { class: 'count' }, t('measured {time} ago', { time: duration(source.age) })));
 
-  async run() {
-    const began = performance.now();
-    this.isDue = false;
-    this.isBusy = true;
-    // After an error, the old result stays, and the page shows that the member is unreachable.
-    await this.count(this.stop.signal).catch(() => (this.isDue = true));
-    if (this.stop.signal.aborted) return;
-    // A single slow count may only have waited for an election or the network, and must not freeze the view.
-    const duration = performance.now() - began;
-    const cost = Math.min(duration, this.lastDuration);
-    this.lastDuration = duration;
-    this.timer = setTimeout(() => {
-      this.isBusy = false;
-      if (this.isDue) this.run();
-    }, Math.max(RECOUNT_MS, Math.min(IDLE_SHARE * cost, 600000)));
-  }
-
-  soon() {
-    this.isDue = true;
-    if (!this.isBusy) this.run();
-  }
-
-  end() {
-    this.stop.abort();
-    clearTimeout(this.timer);
-  }
-}
-
-/** Items of a list of the class "biggest". `open(name, isPrefix)` is called for the selected item. */
-export const usageItems = (children, total, open) => children.map((child) => h('li', {},
-  h('button', { type: 'button', on: { click: () => open(child.name, child.isPrefix) }, vars: { share: allBytes(child) / allBytes(total) } },
+/** The `count` largest children of a result of `measure`. */
+export const usageList = (usage, count) => h('ul', { class: 'biggest' }, usage.children.slice(0, count).map((child) => h('li', { key: address(child.name, child.isPrefix) },
+  h('a', { href: address(child.name, child.isPrefix), vars: { share: allBytes(child) / allBytes(usage) } },
     keyName(child.name), h('span', { class: 'count' }, [
       size(child.bytes),
       child.historyBytes > 0 && t('{size} of history', { size: size(child.historyBytes) }),
       child.isPrefix && counted(child.keys, '{n} key', '{n} keys'),
-    ].filter(Boolean).join(' · ')))));
+    ].filter(Boolean).join(' · '))))));

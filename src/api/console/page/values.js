@@ -21,7 +21,7 @@ export function describe(binary) {
   }
   const text = toText(binary);
   if (text === null || CONTROLS.test(text)) {
-    return { kind: 'bytes', text: null, shown: hexDump(binary), editable: binary.length <= MAX_BYTES };
+    return { kind: 'bytes', text: null, shown: hexDump(binary.slice(0, MAX_BYTES)) + (binary.length > MAX_BYTES ? '\n…' : ''), editable: binary.length <= MAX_BYTES };
   }
   if (isJson(text)) return { kind: 'JSON', text, shown: layOutJson(text), editable: true };
   return { kind: isYaml(text) ? 'YAML' : 'text', text, shown: text, editable: true };
@@ -37,7 +37,7 @@ export function preview(binary) {
 export const isLong = (shown) => shown.length > MAX_TEXT;
 export const beginning = (shown) => shown.slice(0, MAX_TEXT);
 
-function isJson(text) {
+export function isJson(text) {
   if (!/^\s*[[{]/.test(text)) return false;
   try {
     JSON.parse(text);
@@ -102,14 +102,13 @@ export function highlight(shown, kind) {
 
 export function hexDump(binary) {
   const lines = [];
-  for (let at = 0; at < Math.min(binary.length, MAX_BYTES); at += 16) {
+  for (let at = 0; at < binary.length; at += 16) {
     const part = binary.slice(at, at + 16);
     const hex = [...part].map((c) => c.charCodeAt(0).toString(16).padStart(2, '0'));
     const left = hex.slice(0, 8).join(' ').padEnd(23);
     const right = hex.slice(8).join(' ').padEnd(23);
     lines.push(`${at.toString(16).padStart(6, '0')}  ${left}  ${right}  ${part.replace(/[^\x20-\x7e]/g, '·')}`);
   }
-  if (binary.length > MAX_BYTES) lines.push('…');
   return lines.join('\n');
 }
 

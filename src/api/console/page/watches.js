@@ -1,15 +1,19 @@
 // Watches: live changes below a prefix, and this member's watchers.
 
-import { call, fromBase64, fromText, rangeOf, watch } from './api.js';
-import { button, explain, fill, h, keyName, nothing, table, visibleText } from './dom.js';
+import { address } from './address.js';
+import { call, endOf, fromBase64, fromText, login, rangeOf, Watch } from './api.js';
+import { h, redraw } from './dom.js';
 import { number } from './format.js';
-import { address } from './keys.js';
-import { state } from './live.js';
+import { live, state } from './live.js';
+import { explain, toast } from './messages.js';
 import { counted, t } from './text.js';
 import { preview } from './values.js';
+import { loaded, page, View } from './view.js';
+import { keyName, nothing, table, textInput, verb, visibleText, warning } from './widgets.js';
 
 const KEPT = 200;
-const REFRESH_MS = 5000;
+const EVERY_MS = 5000;
+const REDRAW_MS = 100;
 const SHOWN_RANGES = 5;
 
 /** A range in words: "app/…" for a prefix. */
@@ -18,100 +22,117 @@ export function rangeText(range) {
   const end = fromBase64(range.range_end);
   if (end === '') return keyName(key);
   if (end === '\0') return key === '' || key === '\0' ? t('all keys') : [keyName(key), ' ', t('and all keys after it')];
-  const next = key.slice(0, -1) + String.fromCharCode(key.charCodeAt(key.length - 1) + 1);
-  return end === next ? [keyName(key), '…'] : [keyName(key), ' – ', keyName(end)];
+  return end === endOf(key) ? [keyName(key), '…'] : [keyName(key), ' – ', keyName(end)];
 }
 
-export class Watches {
-  constructor() {
-    this.name = h('input', { 'aria-label': t('Key or prefix'), placeholder: t('Prefix (empty: all keys)'), autocomplete: 'off', spellcheck: 'false', autocapitalize: 'off' });
-    this.toggle = button(t('Watch'), () => this.startOrStop(), { kind: 'primary' });
-    this.events = h('ol', { class: 'events' });
-    this.status = h('p', { class: 'soft', role: 'status' }, t('Changes appear here immediately.'));
-    this.watchers = h('div', {});
-    const form = h('form', { class: 'watch-form', on: { submit: (event) => { event.preventDefault(); this.startOrStop(); } } }, this.name, this.toggle);
-    this.element = h('div', { class: 'page' }, h('header', {}, h('h1', {}, t('Watches'))),
-      h('section', {}, h('h2', {}, t('Watch keys')), form, this.status, this.events),
-      state.session.administrator && h('section', {}, h('h2', {}, t('Clients that watch keys on {name}', { name: state.session.member_name })), this.watchers));
-    if (state.session.administrator) {
-      this.refresh();
-      this.timer = setInterval(() => !document.hidden && this.refresh(), REFRESH_MS);
-    }
+function eventLine({ type, kv }, id) {
+  const key = fromBase64(kv.key);
+  const deleted = type === 'DELETE';
+  return h('li', { key: id, class: 'changed' }, h('a', { href: address(key) },
+    verb({ deleted, created: kv.create_revision === kv.mod_revision }), keyName(key),
+    h('span', { class: 'preview' }, deleted ? '' : visibleText(preview(fromBase64(kv.value)))),
+    h('span', { class: 'revision' }, number(kv.mod_revision))));
+}
+
+/** The user's watch, which continues while other views are open. */
+class LiveWatch {
+  prefix = '';
+  watches = [];
+  lines = [];
+  seen = 0;
+  gapUntil = 0;
+  ending = t('Changes appear here immediately.');
+  redrawTimer = 0;
+
+  get isRunning() {
+    return this.watches.length > 0;
   }
 
-  end() {
-    this.stop?.();
-    clearInterval(this.timer);
-  }
-
-  startOrStop() {
-    if (this.stop) {
-      this.stop();
-      this.showStopped(t('Stopped.'));
-      return;
-    }
-    const prefix = fromText(this.name.value);
+  start() {
+    Object.assign(this, { lines: [], seen: 0, gapUntil: 0 });
     // A user who may not read all keys watches the readable ranges.
     const readable = state.session.readable ?? [];
-    const ranges = prefix === '' && readable.length > 0 ? readable : [rangeOf(prefix)];
-    let seen = 0;
-    const onResponse = (response) => {
-      for (const event of response.events ?? []) {
-        seen += 1;
-        this.events.prepend(this.line(event));
-      }
-      while (this.events.childElementCount > KEPT) this.events.lastChild.remove();
-      this.status.textContent = seen === 0 ? t('Watching. Nothing has changed yet.') : counted(seen, '{n} change', '{n} changes');
-    };
-    const stops = ranges.map((range) => watch(range, onResponse, (reason) => {
-      this.stop?.();
-      this.showStopped(t('The watch has ended: {reason}.', { reason }));
-    }));
-    this.stop = () => stops.forEach((each) => each());
-    fill(this.events);
-    this.status.textContent = t('Watching. Nothing has changed yet.');
-    this.toggle.lastChild.textContent = t('Stop');
-    this.toggle.classList.remove('primary');
+    const ranges = this.prefix === '' && readable.length > 0 ? readable : [rangeOf(fromText(this.prefix))];
+    this.watches = ranges.map((range) => new Watch(range, this));
   }
 
-  showStopped(text) {
-    this.stop = null;
-    this.status.textContent = text;
-    this.toggle.lastChild.textContent = t('Watch');
-    this.toggle.classList.add('primary');
+  stop(ending) {
+    this.watches.forEach((watch) => watch.end());
+    Object.assign(this, { watches: [], ending });
   }
 
-  line({ type, kv }) {
-    const key = fromBase64(kv.key);
-    const isDeletion = type === 'DELETE';
-    const isNew = !isDeletion && kv.create_revision === kv.mod_revision;
-    return h('li', { class: 'changed' }, h('a', { href: address(key) },
-      h('span', { class: ['verb', isDeletion ? 'bad' : isNew && 'good'] }, isDeletion ? t('deleted') : isNew ? t('created') : t('changed')),
-      keyName(key),
-      h('span', { class: 'preview' }, isDeletion ? '' : visibleText(preview(fromBase64(kv.value)))),
-      h('span', { class: 'revision' }, number(kv.mod_revision))));
+  onEvents(events) {
+    this.seen += events.length;
+    const lines = events.slice(-KEPT).reverse().map((event, i) => eventLine(event, this.seen - i));
+    this.lines = [...lines, ...this.lines].slice(0, KEPT);
+    this.redrawTimer ||= setTimeout(() => {
+      this.redrawTimer = 0;
+      redraw();
+    }, REDRAW_MS);
   }
 
-  async refresh() {
-    try {
-      const answer = await call('console/watchers');
-      const streams = answer.streams ?? [];
-      if (streams.length === 0) {
-        fill(this.watchers, nothing(t('No client watches keys on this member'), ''));
-        return;
-      }
-      fill(this.watchers,
-        table([t('Client'), t('User'), t('Keys')], streams.map(streamRow)),
-        Number(answer.all_streams) > streams.length && h('p', { class: 'soft' }, t('{shown} of {all} clients.', { shown: number(streams.length), all: number(answer.all_streams) })) || '');
-    } catch (error) {
-      fill(this.watchers, nothing(t('This cannot be shown'), explain(error)));
-    }
+  onGap(revision) {
+    this.gapUntil = revision;
+  }
+
+  onEnd(error) {
+    this.stop(t('The watch has ended: {reason}', { reason: explain(error) }));
+    toast(this.ending, { bad: true });
+  }
+
+  status() {
+    if (!this.isRunning) return this.ending;
+    if (!state.reachable || !this.watches.every((watch) => watch.isConnected)) return t('Connecting… The watch continues where it was.');
+    return this.seen === 0 ? t('Watching. Nothing has changed yet.') : counted(this.seen, '{n} change', '{n} changes');
   }
 }
+
+let watch = new LiveWatch();
+
+export const isWatching = () => watch.isRunning;
+
+// The connection may have died without a notice.
+live.addEventListener('returned', () => watch.watches.forEach((each) => each.reconnect()));
+login.addEventListener('cleared', () => {
+  watch.stop();
+  watch = new LiveWatch();
+});
 
 const streamRow = (stream) => h('tr', {},
   h('td', {}, h('code', {}, stream.address)),
-  h('td', { 'data-label': t('User') }, stream.user || h('span', { class: 'soft' }, '–')),
-  h('td', { 'data-label': t('Keys'), class: 'lease-keys' }, h('div', {},
+  h('td', { 'data-label': t('User') }, stream.user ? visibleText(stream.user) : h('span', { class: 'soft' }, '–')),
+  h('td', { 'data-label': t('Keys'), class: 'lease-keys wraps' }, h('div', {},
     (stream.ranges ?? []).slice(0, SHOWN_RANGES).map((range) => h('span', {}, rangeText(range))),
-    Number(stream.watchers ?? 0) > SHOWN_RANGES && h('span', { class: 'soft' }, counted(Number(stream.watchers) - SHOWN_RANGES, 'and {n} more', 'and {n} more')))));
+    Number(stream.watchers ?? 0) > SHOWN_RANGES && h('span', { class: 'soft' }, t('and {n} more', { n: number(stream.watchers - SHOWN_RANGES) })))));
+
+function watcherList({ streams = [], all_streams: all }) {
+  if (streams.length === 0) return nothing(t('No client watches keys on this member'), '');
+  return [
+    table([t('Client'), t('User'), t('Keys')], streams.map(streamRow)),
+    Number(all) > streams.length && h('p', { class: 'soft' }, t('{shown} of {all} clients.', { shown: number(streams.length), all: number(all) })),
+  ];
+}
+
+function startOrStop(event) {
+  event.preventDefault();
+  if (watch.isRunning) watch.stop(t('Stopped.'));
+  else watch.start();
+}
+
+export class Watches extends View {
+  watchers = this.source((signal) => (state.session.administrator ? call('console/watchers', {}, { signal }) : {}), { everyMs: EVERY_MS });
+
+  render() {
+    const { isRunning } = watch;
+    return page(t('Watches'), {},
+      h('section', {}, h('h2', {}, t('Watch keys')),
+        h('form', { class: 'watch-form', on: { submit: startOrStop } },
+          textInput(watch, 'prefix', { required: false, readonly: isRunning, 'aria-label': t('Key or prefix'), placeholder: t('Prefix (empty: all keys)') }),
+          h('button', { type: 'submit', class: ['button', !isRunning && 'primary'] }, isRunning ? t('Stop') : t('Watch'))),
+        h('p', { class: 'soft watch-status', role: 'status' }, watch.status()),
+        watch.gapUntil > 0 && warning(t('Changes before revision {n} may be missing, because they were compacted during an interruption.', { n: number(watch.gapUntil) })),
+        h('ol', { class: 'events' }, watch.lines)),
+      state.session.administrator && h('section', {}, h('h2', {}, t('Clients that watch keys on {name}', { name: visibleText(state.session.member_name) })),
+        loaded(this.watchers, watcherList)));
+  }
+}

@@ -1,0 +1,98 @@
+// Logging in and out.
+
+import { allowRequests, forgetLogin, hasLogin, isLoginGone, logIn, login } from './api.js';
+import { openDialog } from './dialog.js';
+import { h } from './dom.js';
+import { fetchSession, state } from './live.js';
+import { t } from './text.js';
+import { button, field, textInput, visibleText } from './widgets.js';
+
+const IDLE_MS = 30 * 60 * 1000; // log out after this long without a key press or click
+const IDLE_CHECK_MS = 1000;
+const RETRY_MS = 2000;
+
+/**
+ * Resolves to whether the user has logged in. The dialog can be closed only if the browser has a client certificate, whose user is
+ * `certificate.user`.
+ */
+function askForPassword({ reason = '', user = '', certificate }) {
+  const values = { username: user, password: '' };
+  return new Promise((resolve) => {
+    const close = openDialog(t('Log in to Kvorum'), () => ({
+      content: [
+        reason && h('p', { class: 'soft' }, reason),
+        field(t('User'), textInput(values, 'username', { autocomplete: 'username' })),
+        field(t('Password'), textInput(values, 'password', { type: 'password', autocomplete: 'current-password' })),
+      ],
+      buttons: certificate.user && button(t('Continue as {name}', { name: visibleText(certificate.user) }), () => close()),
+      label: t('Log in'),
+      submit: async () => {
+        await logIn(values.username, values.password).catch((error) => {
+          throw /authentication failed/.test(error.message) ? new Error(t('User or password is wrong.')) : error;
+        });
+        resolve(true);
+      },
+    }), { locked: !certificate.isChosen, onlyReads: true, onClose: () => resolve(false) });
+  });
+}
+
+/** The session without a login, or with the stored one. Waits for an unreachable member, and calls `onError` meanwhile. */
+async function awaitSession(onError) {
+  for (;;) {
+    try {
+      return await fetchSession({ beforeLogin: true });
+    } catch (error) {
+      if (hasLogin() && isLoginGone(error)) {
+        forgetLogin();
+      } else {
+        onError(error);
+        await new Promise((resolve) => { setTimeout(resolve, RETRY_MS); });
+      }
+    }
+  }
+}
+
+/** Returns a session in which the user may work. With a `reason`, asks even if the browser has a client certificate. */
+export async function openSession({ reason = '', user = '' }, onError) {
+  let session = await awaitSession(onError);
+  for (let mustAsk = reason !== ''; session.authentication && (mustAsk || !session.user); mustAsk = false) {
+    onError(null);
+    await askForPassword({ reason, user, certificate: { user: session.user } });
+    session = await awaitSession(onError);
+  }
+  allowRequests();
+  return session;
+}
+
+/** Emits 'restart' (detail: the options of `openSession`) after the page was cleared. */
+export const sessions = new EventTarget();
+
+function endSession(reason) {
+  const detail = { reason, user: reason ? state.session.user : '' };
+  forgetLogin();
+  sessions.dispatchEvent(new CustomEvent('restart', { detail }));
+}
+
+export const logOut = () => endSession('');
+
+/** A login takes precedence over the client certificate, until the user logs out. */
+export async function switchUser() {
+  if (await askForPassword({ certificate: { user: state.session.user, isChosen: true } })) location.reload();
+}
+
+login.addEventListener('ended', () => endSession(hasLogin() ? t('Your session has expired.') : t('Authentication is on now.')));
+
+let lastInput = Date.now();
+
+/** Also runs before an input counts, because timers stand still while a computer sleeps. */
+function checkIdle() {
+  if (hasLogin() && state.session.user && Date.now() - lastInput > IDLE_MS) endSession(t('You were logged out after 30 minutes of inactivity.'));
+}
+
+for (const type of ['pointerdown', 'keydown']) {
+  addEventListener(type, () => {
+    checkIdle();
+    lastInput = Date.now();
+  }, { passive: true, capture: true });
+}
+setInterval(checkIdle, IDLE_CHECK_MS);

@@ -1,0 +1,228 @@
+"""An action in the console shows all that will happen, and reports every failure."""
+
+import datetime
+import os
+import subprocess
+import time
+
+import calls
+import pytest
+from browser import Keys, browser
+from console_clients import delete, paused, put_many, writing
+
+import cluster
+
+pytestmark = pytest.mark.part("clients")
+
+
+@pytest.fixture(name="member")
+def single_member(new_cluster) -> cluster.Member:
+    return new_cluster(["kvorum"], flags=["--bcrypt-cost=4"]).start().members[0]
+
+
+def run_shown_command(page) -> None:
+    path = f"{os.path.dirname(cluster.KVORUM)}:{os.environ['PATH']}"
+    subprocess.run(["bash", "-eo", "pipefail", "-c", page.text("dialog .command code")], check=True,
+                   env={"PATH": path, "ETCDCTL_ENDPOINTS": page.member.endpoint})
+
+
+def test_an_undo_lists_deletions_first_and_does_only_what_it_lists(member) -> None:
+    client = member.client()
+    keys = [f"shop/{i:02}" for i in range(50)]
+    put_many(client, [(key, "v") for key in keys])
+    with browser(member) as page, writing(member):
+        page.open("#/keys/?shop/")
+        page.click(".prefix .actions [aria-label='Delete…']")
+        page.wait("50 keys will be deleted", "dialog")
+        client.put("shop/unseen", "v")
+        page.type("dialog input", "50" + Keys.ENTER)
+        page.wait("Nothing was deleted, because there are new keys.", "dialog")
+        page.wait("shop/unseen", "dialog .deletion")
+        delete(client, "shop/unseen")
+        page.type("dialog input", "51" + Keys.ENTER)
+        page.wait("50 keys were deleted", ".messages")
+
+        client.put("shop/theirs", "v")
+        page.click(".message .button", "Undo")
+        page.wait("1 deleted, 50 restored, 0 changed", "dialog")
+        assert page.text(".effects").split() == ["1", "key", "will", "be", "deleted:", "shop/theirs", "50", "keys", "will", "be", "restored:", *keys]
+        page.check_widths()
+        client.put("shop/later", "v")
+        page.press(Keys.ENTER)
+        page.wait("51 keys were rolled back", ".messages")
+        assert sorted(client.prefix("shop/")) == [*keys, "shop/later"]
+
+
+def test_a_failure_is_reported_after_the_dialog_was_closed(member) -> None:
+    client = member.client()
+    put_many(client, [(f"big/{i:04}", "v") for i in range(5000)])
+    delete(client, "big/", prefix=True)
+    client.call("console/quotas", {"pattern": "big/", "max_keys": "512"})
+    with browser(member) as page:
+        page.open("#/keys/?big/")
+        page.click(".deletions .button", "Undo")
+        page.wait("5,000 restored", "dialog")
+        with paused(member):
+            page.submit()
+            page.press(Keys.ESCAPE)
+            page.wait("Undo changes…", ".messages")
+            page.go("#/leases")
+        shown = page.wait('"Undo changes" failed: prefix quota exceeded', ".message.bad")
+        assert f"Keys rolled back so far: {len(client.prefix('big/'))} of 5,000." in shown, shown
+
+
+def test_an_undo_takes_times_and_always_answers(member) -> None:
+    client = member.client()
+    revision = client.put("app/mode", "good")
+
+    good = int(client.call("history/changes", {"key": cluster.text64("app/mode")})["changes"][0]["unix_seconds"])
+    cluster.wait_until(lambda: time.time() > good + 2, "a later second")
+    client.put("app/mode", "bad")
+    moment = datetime.datetime.fromtimestamp(good, datetime.UTC)
+    # In this zone, it is about noon, so that no time of day lies in the future or on another day.
+    hours = 12 - moment.hour
+    local = moment + datetime.timedelta(hours=hours)
+    back = f"Back to revision {revision}: 0 deleted, 0 restored, 1 changed"
+    answers = {f"{local:%H:%M:%S}": back, "soon": "Enter a revision, a time such as 10:30", f"{local:%Y-%m-%d %H:%M:%S}": back,
+               "23:30": "in the future", f"{moment:%Y-%m-%dT%H:%M:%S}Z": back, "2026-02-30": "Enter a revision",
+               f"{moment - datetime.timedelta(hours=2):%Y-%m-%d %H:%M:%S} -02:00": back, "0s": "Nothing would change",
+               "999,999": "does not exist yet", "15m": "no record of that time", "10:30": "no record of that time"}
+    with browser(member) as page:
+        page.driver.execute_cdp_cmd("Emulation.setTimezoneOverride", {"timezoneId": f"Etc/GMT{-hours:+}"})
+        page.open("#/keys/?app/")
+        page.click(".prefix .actions .button", "Undo")
+        for text, answer in answers.items():
+            page.type("dialog input", text)
+            page.until(lambda: "Comparing" not in page.text("dialog"), f"an answer for {text}")
+            assert answer in page.text("dialog"), text
+
+        with paused(member):
+            page.type("dialog input", f"{revision}{Keys.ENTER}")
+            page.wait("Nothing was changed, because the preview was not ready.", "dialog")
+        page.wait("1 changed", "dialog")
+        assert client.get("app/mode") == "bad"
+        client.put("app/mode", "theirs")
+        page.press(Keys.ENTER)
+        page.wait("1 key was changed in the meantime and left alone.", ".message.bad")
+
+        page.go("#/keys/app/mode")
+        page.click(".version .button", "Restore")
+        page.until(lambda: "Comparing" not in page.wait("+bad", "dialog"), "the preview")
+        page.submit()
+        page.wait("was restored", ".messages")
+        client.put("app/mode", "theirs again")
+        page.click(".message .button", "Undo")
+        page.wait('"Undo" failed: The key was changed in the meantime.', ".messages")
+        assert client.get("app/mode") == "theirs again"
+
+
+def test_a_restored_key_keeps_a_lease_that_is_alive(member) -> None:
+    client = member.client()
+    for lease, key in enumerate(("alive", "by-command", "ended"), 1):
+        client.call("lease/grant", {"TTL": 600, "ID": lease})
+        client.put(key, "v\n", lease=lease)
+        delete(client, key)
+    client.call("lease/revoke", {"ID": 3})
+    with browser(member) as page:
+        for key, text, lease in (("alive", "keeps the lease 1", "1"), ("by-command", "keeps the lease 2", "2"), ("ended", "becomes permanent", None)):
+            page.open(f"#/keys/{key}")
+            page.click(".version .button", "Restore")
+            page.wait(text, "dialog")
+            if key == "by-command":
+                run_shown_command(page)
+            else:
+                page.submit()
+            cluster.wait_until(lambda key=key: client.get(key) == "v\n", "the key is back")
+            assert client.call("kv/range", {"key": cluster.text64(key)})["kvs"][0].get("lease") == lease
+
+
+def test_an_empty_form_grants_nothing(member) -> None:
+    client = member.client()
+    client.call("auth/role/add", {"name": "app"})
+
+    def permissions() -> list:
+        return [(one.get("permType", "READ"), cluster.plain(one["key"])) for one in client.call("auth/role/get", {"role": "app"}).get("perm", [])]
+
+    with browser(member) as page:
+        page.open("#/users")
+        page.choose("[aria-label='Actions for app']", "Give access to more keys")
+        page.press(Keys.ENTER)
+        assert page.count("dialog input:invalid") == 1
+        page.press("app/", Keys.ENTER)
+        page.wait("app/…", ".roles")
+        assert permissions() == [("READ", "app/")]
+
+        page.choose("[aria-label='Actions for app']", "Give access to more keys")
+        page.find("dialog select[name=kind]").send_keys(Keys.END)
+        page.wait("New permission: read for all keys", "dialog")
+        page.press(Keys.ENTER)
+        page.wait("all keys", ".roles")
+        assert permissions() == [("READ", "\0"), ("READ", "app/")]
+
+
+def test_root_can_log_in_after_authentication_was_turned_on(member) -> None:
+    client = member.client()
+    client.call("auth/user/add", {"name": "root", "options": {"no_password": True}})
+    client.call("auth/user/add", {"name": "carol", "password": "old"})
+    with browser(member) as page:
+        page.open("#/users")
+        page.click("main .button", "Turn authentication on")
+        page.wait("The user root may have no password.", "dialog .notice")
+        page.check_widths()
+        page.press(Keys.ENTER)
+        assert page.count("dialog input:invalid") == 1
+        page.press("secret", Keys.ENTER)
+        page.wait("Log in to Kvorum", "dialog")
+        page.log_in("root", "secret")
+
+        page.choose("[aria-label='Actions for carol']", "New password")
+        page.press("new", Keys.ENTER)
+        page.wait("The password was changed.", ".messages")
+        assert calls.login(member, "carol", "new")
+
+
+def test_no_user_is_created_with_a_deleted_role(member) -> None:
+    client = member.client()
+    client.call("auth/role/add", {"name": "gone"})
+    with browser(member) as page:
+        page.open("#/users")
+        page.click("main .button", "New user")
+        page.press("dave", Keys.TAB, "pw", Keys.TAB, " ")
+        page.wait("Give dave the role gone.", ".effects")
+        client.call("auth/role/delete", {"role": "gone"})
+        page.press(Keys.ENTER)
+        page.wait("Nothing was changed, because the role gone has been deleted.", "dialog")
+        assert "users" not in client.call("auth/user/list", {})
+        page.press(" ", Keys.TAB)
+        page.submit()
+        page.wait("dave", ".users")
+
+
+def test_removing_a_member_counts_the_dead_ones(new_cluster) -> None:
+    members = new_cluster(["kvorum"] * 3).start()
+    with browser(members.members[0]) as page:
+        page.open("#/cluster")
+        page.choose("[aria-label='Actions for m2']", "Remove this member")
+        page.wait("stops working if any member fails", "dialog")
+        members.members[2].kill()
+        page.wait("The cluster would stop at once", "dialog")
+        page.press(Keys.ESCAPE)
+        page.choose("[aria-label='Actions for m3']", "Remove this member")
+        page.wait("stops working if any member fails", "dialog")
+
+
+def test_revoking_a_lease_deletes_only_keys_that_were_shown(member) -> None:
+    client = member.client()
+    client.call("lease/grant", {"TTL": 600, "ID": 0xABC})
+    client.put("first", "v", lease=0xABC)
+    with browser(member) as page:
+        page.open("#/leases/abc")
+        page.click("main .button", "Revoke")
+        page.wait("first", "dialog .deletion")
+        client.put("second", "v", lease=0xABC)
+        page.submit()
+        page.wait("second", "dialog .deletion")
+        assert client.get("first") == "v"
+        page.submit()
+        page.wait("This lease has ended", "main")
+        assert client.get("first") is None and client.get("second") is None
