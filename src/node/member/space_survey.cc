@@ -40,7 +40,8 @@ void SpaceSurvey::Add(const mvcc::RevisionSize& record) {
     use_.live_bytes += RoomFor(record.stored_bytes);
     use_.uncompressed_live_bytes += RoomFor(record.plain_bytes);
   } else if (record.is_deletion) {
-    AddHistory(record.revision, RoomFor(record.stored_bytes));
+    // A compaction keeps the deletions of its own revision.
+    AddHistory(record.revision + 1, RoomFor(record.stored_bytes));
   } else {
     superseded_bytes_ = RoomFor(record.stored_bytes);
   }

@@ -133,6 +133,7 @@ bool SpaceKeeper::Lead(const health::ClusterHealth& health) {
   ReadSpace();
   space_.is_kubernetes = member_.database().IsCompactedByKubernetes();
   space_.has_alarm = std::ranges::count(health.alarms, "NOSPACE", &health::Alarm::name) > 0;
+  space_.is_other_member_full = FindFullerMember(health) != nullptr;
   std::erase_if(next_defragmentations_,
                 [&health](const auto& entry) { return health.Find(entry.first) == nullptr; });
   // A commit or a defragmentation that compresses shrinks live data, too.
@@ -149,7 +150,7 @@ bool SpaceKeeper::Lead(const health::ClusterHealth& health) {
       member == nullptr || !(member->answers || member->is_healthy()))
     EndDefragmentation(absl::UnavailableError("the member is unreachable"));
   if (!health.is_paused()) {
-    if (MayNeedCompaction(space_) && IsFree(Lane::kCompacting)) MeasureAndCompact();
+    if (MayNeedCompaction(space_) && space_ != fruitless_ && IsFree(Lane::kCompacting)) MeasureAndCompact();
     const health::MemberHealth* const bloated =
         DecideDefragmentation(health, next_defragmentations_, ports_.executor->clock().Now());
     if (bloated != nullptr && IsFree(Lane::kDefragmenting)) Defragment(*bloated);
@@ -241,13 +242,14 @@ void SpaceKeeper::Measure(bool visits_history, absl::AnyInvocable<void(const mem
 }
 
 void SpaceKeeper::MeasureAndCompact() {
-  Measure(/*visits_history=*/true, [this, began = ports_.executor->clock().Now(),
+  Measure(/*visits_history=*/true, [this, before = space_, began = ports_.executor->clock().Now(),
                                     end = Begin(Lane::kCompacting, "", 0, nullptr)](
                                        const member::SpaceUse* use) mutable {
     ReadSpace();
     const bool may_act = use != nullptr && !space_.is_paused && member_.status().is_leader;
     if (const std::optional<int64_t> revision = may_act ? DecideCompaction(space_, *use) : std::nullopt)
       return Compact(*revision, std::move(end));
+    if (may_act) fruitless_ = before;
     ports_.scheduler->Pause(Lane::kCompacting, ports_.executor->clock().Now() - began);
     end();
   });

@@ -66,6 +66,7 @@ class SpaceKeeper {
   member::Member& member_;
   metrics::Gauge* live_bytes_ = nullptr;
   Space space_;
+  Space fruitless_;  // the last state in which a measurement has found nothing to compact
   /// The last measurement of the live data, and the database at the start of that measurement.
   struct Measurement {
     int64_t revision = 0;

@@ -11,6 +11,9 @@ namespace {
 
 int64_t Percent(int64_t bytes, int percent) { return bytes / 100 * percent; }
 
+/// An alarm stays until its member uses less than this share of its limit.
+constexpr int kDisarmPercent = 85;
+
 /// In percent of the quota, except for `rest_divisor`.
 struct CompactionLimits {
   int start;         ///< compact once this much is in use
@@ -36,8 +39,10 @@ const health::Report* ReportOf(const health::ClusterHealth& health, const health
 int64_t ExcessHistory(const Space& space, int64_t live, int64_t history) {
   const CompactionLimits& limits = space.is_kubernetes ? kKubernetesLimits : kUsualLimits;
   if (!space.may_compact || space.revision <= std::max<int64_t>(space.compacted, 1) ||
-      (space.held && *space.held <= space.compacted) || live + history < Percent(space.quota, limits.start))
+      (space.held && *space.held <= space.compacted))
     return 0;
+  if (space.is_other_member_full) return (history + 1) / 2;
+  if (live + history < Percent(space.quota, limits.start)) return 0;
   // No compaction would make the data fit, and the quota may be a mistake.
   if (live > space.quota || IsPlanted(PlantedBug::kHistoryKept)) return 0;
   const int64_t kept =
@@ -49,6 +54,20 @@ int64_t ExcessHistory(const Space& space, int64_t live, int64_t history) {
 }
 
 }  // namespace
+
+const health::MemberHealth* FindFullerMember(const health::ClusterHealth& health) {
+  const health::Report& own = health.local.report;
+  for (const health::Alarm& alarm : health.alarms) {
+    const health::MemberHealth* const owner = health.Find(alarm.member);
+    if (alarm.name != "NOSPACE" || owner == nullptr || !owner->answers || !owner->report) continue;
+    const health::Report& report = *owner->report;
+    if (own.quota_bytes > 0 && report.quota_bytes == own.quota_bytes &&
+        report.compact_revision == own.compact_revision && own.database_bytes_in_use < own.quota_bytes &&
+        report.database_bytes_in_use >= Percent(apply::Quota::Stretched(report.quota_bytes), kDisarmPercent))
+      return owner;
+  }
+  return nullptr;
+}
 
 bool MayNeedCompaction(const Space& space) {
   return space.live && ExcessHistory(space, *space.live, space.in_use - *space.live) > 0;
@@ -77,7 +96,8 @@ const health::MemberHealth* DecideDefragmentation(const health::ClusterHealth& h
     const int64_t size = report->database_bytes;
     const int64_t free = size - report->database_bytes_in_use;
     const bool is_due = (size >= Percent(quota, 80) && free >= Percent(quota, 15)) ||
-                        (free >= size / 2 && free >= Percent(quota, 25));
+                        (free >= size / 2 && free >= Percent(quota, 25)) ||
+                        &member == FindFullerMember(health);
     if (is_due && (chosen == nullptr || size > chosen->report->database_bytes)) chosen = &member;
   }
   return chosen;
@@ -93,7 +113,8 @@ std::optional<health::Alarm> DecideNoSpaceDisarm(const health::ClusterHealth& he
     if (space.may_compact && (!space.live || *space.live >= Percent(space.quota, 95))) continue;
     const int64_t limit = space.may_compact && !space.is_paused ? apply::Quota::Stretched(report->quota_bytes)
                                                                 : report->quota_bytes;
-    if (report->database_bytes_in_use < Percent(limit, 85) && report->database_bytes < Percent(limit, 120))
+    if (report->database_bytes_in_use < Percent(limit, kDisarmPercent) &&
+        report->database_bytes < Percent(limit, 120))
       return alarm;
   }
   return std::nullopt;

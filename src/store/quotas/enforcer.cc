@@ -15,6 +15,7 @@
 #include "fmt/format.h"
 #include "store/apply/kv.h"
 #include "store/mvcc/record_format.h"
+#include "store/quotas/growth_allowance.h"
 
 namespace kvorum::quotas {
 namespace {
@@ -25,14 +26,8 @@ constexpr size_t kMaxCachedPrefixes = 3'500;  // fills a table of 4,096 slots
 /// A longer prefix is not cached, and is shortened in messages.
 constexpr size_t kMaxPrefixBytes = 256;
 
-/// A write may grow the values of a full prefix by this much, which is ample for a deletion timestamp, a
-/// finalizer or a renewal.
-constexpr int64_t kSmallGrowthBytes = 512;
 /// The revisions, the version and the lease of two records differ by less than this in size.
 constexpr int64_t kMaxMetadataBytes = 48;
-
-/// How far small growth may take a prefix beyond `rule.bytes`.
-int64_t HeadroomOf(const Rule& rule) { return std::max<int64_t>(rule.bytes / 20, 16 << 10); }
 
 /// What a request would add to one prefix.
 struct Demand {
@@ -62,15 +57,11 @@ absl::Status QuotaExceededError(const Demand& demand, const mvcc::Usage& total) 
       Quoted(demand.match.prefix), creates ? "new keys" : "larger values", Quoted(rule.pattern), limit));
 }
 
-bool IsSmallGrowth(const Demand& demand) {
-  return demand.usage.keys == 0 && demand.usage.bytes <= kSmallGrowthBytes;
-}
-
 /// Whether a prefix may reach `total` through `demand`.
 bool IsAllowed(const Demand& demand, const mvcc::Usage& total) {
   const Rule& rule = *demand.match.rule;
   if (demand.usage.keys > 0) return !Exceeds(rule, total);
-  return rule.bytes <= 0 || total.bytes - rule.bytes <= (IsSmallGrowth(demand) ? HeadroomOf(rule) : 0);
+  return rule.bytes <= 0 || demand.usage.bytes == 0 || total.bytes <= rule.bytes;
 }
 
 }  // namespace
@@ -96,19 +87,25 @@ class Enforcer::Rules {
   /// Errors: ResourceExhausted; those of the store.
   absl::Status Admit(Puts puts) const {
     absl::Status status;
+    std::vector<GrowthAllowance::Growth> growths;
     const Demands demands = DemandsOf(puts, [&](const apply::PutRequestView& put) {
       const absl::StatusOr<mvcc::Usage> growth = ReadGrowth(put);
       status.Update(growth.status());
+      if (growth.ok() && growth->bytes > 0)
+        growths.push_back(
+            {.key = put.key, .value_bytes = std::ssize(put.value), .added_bytes = growth->bytes});
       return growth.value_or(mvcc::Usage());
     });
     KVORUM_RETURN_IF_ERROR(status);
     for (const Demand& demand : demands) {
       if (demand.usage == mvcc::Usage()) continue;
-      const bool is_partial = store_.lacks_sizes();
-      const mvcc::Usage usage = Measure(demand.match.prefix);
-      if (IsAllowed(demand, usage + demand.usage)) continue;
-      if (!IsSmallGrowth(demand) || !(is_partial || FitsAboveLowestUsage(demand, usage.bytes)))
-        return QuotaExceededError(demand, usage + demand.usage);
+      const mvcc::Usage total = Measure(demand.match.prefix) + demand.usage;
+      if (IsAllowed(demand, total)) continue;
+      const auto is_granted = [&](const GrowthAllowance::Growth& growth) {
+        return matcher_.Find(growth.key).prefix != demand.match.prefix || allowance_.Grant(growth);
+      };
+      if (demand.usage.keys > 0 || !std::ranges::all_of(growths, is_granted))
+        return QuotaExceededError(demand, total);
     }
     return absl::OkStatus();
   }
@@ -161,17 +158,6 @@ class Enforcer::Rules {
     return mvcc::Usage{.bytes = std::max<int64_t>(growth, 0)};
   }
 
-  /// A prefix can be far beyond a limit that is new. So that its objects can still be deleted, such a prefix
-  /// gets its headroom above the lowest usage that this member has seen here.
-  bool FitsAboveLowestUsage(const Demand& demand, int64_t usage_bytes) const {
-    const absl::MutexLock lock(&mutex_);
-    if (lowest_usages_.size() > kMaxCachedPrefixes) lowest_usages_.clear();
-    const std::string name(demand.match.prefix.substr(0, kMaxPrefixBytes));
-    int64_t& lowest = lowest_usages_.try_emplace(name, usage_bytes).first->second;
-    lowest = std::min(lowest, usage_bytes);
-    return usage_bytes + demand.usage.bytes <= lowest + HeadroomOf(*demand.match.rule);
-  }
-
   mvcc::Usage UsageOfNew(const apply::PutRequestView& put) const {
     const int64_t revision = store_.current_revision() + 1;
     const size_t bytes = mvcc::RecordSize({.key = put.key,
@@ -208,7 +194,7 @@ class Enforcer::Rules {
   mutable absl::Mutex mutex_;
   /// Invariant: a prefix's usage is at most its baseline plus Store::growth.
   mutable absl::flat_hash_map<std::string, mvcc::Usage> baselines_ ABSL_GUARDED_BY(mutex_);
-  mutable absl::flat_hash_map<std::string, int64_t> lowest_usages_ ABSL_GUARDED_BY(mutex_);
+  mutable GrowthAllowance allowance_;
 };
 
 Enforcer::Enforcer(mvcc::Store* store, metrics::Registry* metrics)

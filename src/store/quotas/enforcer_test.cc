@@ -124,22 +124,26 @@ TEST(Enforcer, AFullPrefixRefusesLargeGrowth) {
               HasSubstr(R"(no room for larger values (quota "/*/" --bytes 10000))"));
 }
 
-TEST(Enforcer, SmallGrowthHasACeilingEvenFarBeyondTheLimit) {
+TEST(Enforcer, EachKeyOfAFullPrefixHasItsOwnSmallGrowth) {
   constexpr size_t kLimit = 1'000'000;
   for (const size_t initial : {kLimit - 100, 3 * kLimit}) {
     Limited limited({{.pattern = "/a/", .bytes = kLimit}});
     limited.Force("/a/large", std::string(initial, 'v'));
     limited.Force("/a/k");
+    limited.Force("/a/other");
     limited.Surveyed();
     std::string value;
     while (value.size() < kLimit && limited.Put("/a/k", value + std::string(500, 'v')))
       value.append(500, 'v');
-    EXPECT_GE(value.size(), kLimit / 20 - 1000);
-    EXPECT_LE(value.size(), kLimit / 10 + 1000);
+    EXPECT_GE(value.size(), 2000);
+    EXPECT_TRUE(limited.Put("/a/k", value.append(200, 'v'))) << "the growing key can still be deleted";
+    while (value.size() < kLimit && limited.Put("/a/k", value + 'v')) value += 'v';
+    EXPECT_LE(value.size(), 4096);
     // Renewals pass while the version and the revision gain bytes, and open no way for more growth.
-    while (limited.Put("/a/k", value + 'v')) value += 'v';
-    for (int i = 0; i < 200; ++i) ASSERT_TRUE(limited.Put("/a/k", value));
+    for (int i = 0; i < 200; ++i)
+      ASSERT_TRUE(limited.Put("/a/k", value.substr(static_cast<size_t>(1 - (i % 2)))));
     EXPECT_FALSE(limited.Put("/a/k", value + 'v'));
+    EXPECT_TRUE(limited.Put("/a/other", std::string(512, 'v')));
     EXPECT_TRUE(limited.Put("/a/k", "smaller"));
   }
 }

@@ -90,6 +90,22 @@ def test_a_member_defragments_before_sparse_pages_fill_the_disk() -> None:
         assert not tool.run("alarm", "list")
 
 
+def test_the_leader_compacts_the_deletions_that_its_last_compaction_has_kept() -> None:
+    """The deletion of a key takes almost as much space as the key with an empty value."""
+    quota, chance = 2 << 20, random.Random(1)
+    with alone("kvorum", FAST, "--auto-maintenance", "--compression=false", f"--quota-backend-bytes={quota}") as tool:
+        (member,) = tool.members
+
+        def fill(prefix: str, share: float) -> None:
+            put_all(member, [(prefix + chance.randbytes(200).hex(), b"") for _ in range(int(share * quota) // 450)])
+
+        fill("gone/", 0.85)
+        tool.run("del", "--prefix", "gone/")
+        wait_until(lambda: in_use(member) < quota and "compacted" in tool.run("get", "k", "--rev=2", status=None), "the values are compacted")
+        fill("live/", 0.5)
+        wait_until(lambda: in_use(member) < 0.7 * quota, "the deletions are compacted")
+
+
 def test_the_file_has_a_limit_of_its_own() -> None:
     chance = random.Random(1)
     with alone("kvorum", FAST, f"--quota-backend-bytes={QUOTA}") as tool:
