@@ -107,6 +107,8 @@ EtcdEvidence EvidenceOfLead(uint64_t lead) {
 
 void Update(EtcdEvidence& known, EtcdEvidence fresh) {
   const bool keeps_known = [&] {
+    if (known.kind == Kind::kEqual && fresh.kind == Kind::kUnknown)
+      return !std::exchange(known.is_stale, true);
     if (known.kind != Kind::kDifferent) return fresh.kind == Kind::kUnknown && known.kind != Kind::kUnknown;
     if (fresh.kind == Kind::kDifferent) return false;
     // Only the kind of evidence that has proven a difference can refute the difference.

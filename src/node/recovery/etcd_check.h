@@ -42,6 +42,7 @@ struct EtcdEvidence {
   Offset revision{};
   Offset auth_revision{};
   std::optional<Hash> hash{};  ///< etcd's, if the evidence is a hash
+  bool is_stale = false;       ///< the last comparison has not renewed the equality
 };
 using EvidenceByMember = std::map<MemberId, EtcdEvidence>;
 
@@ -57,7 +58,7 @@ struct Scrape {
 EtcdEvidence JudgeScrapes(std::span<const Scrape> scrapes, uint64_t min_index);
 /// The evidence of a request whose auth revision exceeded the local one by `lead`.
 EtcdEvidence EvidenceOfLead(uint64_t lead);
-/// Replaces `known` with `fresh`, unless `known` says more.
+/// Replaces `known` with `fresh`, unless `known` says more. Equality outlasts only one failed comparison.
 void Update(EtcdEvidence& known, EtcdEvidence fresh);
 
 /// What the contested entries since the last successful comparison may have changed.

@@ -129,5 +129,13 @@ TEST(RecoveryEtcdCheck, OnlyTheSameKindOfEvidenceRefutesADifference) {
   EXPECT_EQ(by_lead.kind, Kind::kEqual);
 }
 
+TEST(RecoveryEtcdCheck, EqualityExpiresWithoutNewEvidence) {
+  EtcdEvidence known{.kind = Kind::kEqual};
+  for (const Kind kind : {Kind::kUnknown, Kind::kEqual, Kind::kUnknown}) Update(known, {.kind = kind});
+  EXPECT_EQ(known.kind, Kind::kEqual);
+  Update(known, {.kind = Kind::kUnknown});
+  EXPECT_EQ(known.kind, Kind::kUnknown);
+}
+
 }  // namespace
 }  // namespace kvorum::recovery

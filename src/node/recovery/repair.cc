@@ -18,6 +18,7 @@ Turn JudgeTurn(health::ClusterHealth health, MonotonicTime asked_at) {
   if (!possible.ok()) return {.why = std::string(possible.message())};
   if (health.local.report.integrity.has_hash_mismatch)
     return {.why = "hash mismatch with another voter, and neither hash has a majority"};
+  if (health.local.report.integrity.differs_from_etcd()) return {.why = "the data differs from etcd's"};
 
   bool is_contested = false;
   for (const health::MemberHealth& member : health.members) {
@@ -128,7 +129,8 @@ const health::MemberHealth* FindSource(const health::ClusterHealth& health) {
     if (source != nullptr && rank <= best) continue;
     source = &member;
     best = rank;
-    has_hash_mismatch = member.report->integrity.has_hash_mismatch;
+    has_hash_mismatch =
+        member.report->integrity.has_hash_mismatch || member.report->integrity.differs_from_etcd();
   }
   return has_hash_mismatch ? nullptr : source;
 }

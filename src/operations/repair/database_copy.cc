@@ -13,6 +13,10 @@ constexpr size_t kChunkBytes = 1 << 20;
 
 void DatabaseCopy::Write(std::string path, Done done) {
   if (parts_.env->Exists(path).value_or(false)) return done(absl::OkStatus());
+  Replace(std::move(path), std::move(done));
+}
+
+void DatabaseCopy::Replace(std::string path, Done done) {
   path_ = std::move(path);
   done_ = std::move(done);
   parts_.member->database().Read(/*with_v2_keys=*/false,

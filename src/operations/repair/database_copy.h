@@ -19,6 +19,8 @@ class DatabaseCopy {
   /// would take disk space that the member needs. REQUIRES: on the background executor; no other copy is
   /// under way
   void Write(std::string path, Done done);
+  /// The same, but an existing file stays only until the new one is complete.
+  void Replace(std::string path, Done done);
 
  private:
   absl::Status Begin(absl::StatusOr<member::DatabaseView> database);

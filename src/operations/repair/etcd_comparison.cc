@@ -104,6 +104,7 @@ std::vector<cluster::Member> EtcdComparison::FollowMembers() {
 void EtcdComparison::FollowEvents() {
   const member::AppliedTrace::Events before = std::exchange(events_, beside_.trace.events());
   if (events_.snapshot_index != before.snapshot_index) {
+    if (resync_.is_running()) trusts_leads_ = false;
     resync_.Stop();
     evidence_.clear();
     suspicion_ = Suspicion::kNone;
@@ -138,7 +139,8 @@ void EtcdComparison::OnMetrics(MemberId id, EtcdEvidence evidence) {
     recovery::Update(known->second, std::move(evidence));
     // A token from another cluster can cause a lead too, so the metrics take precedence.
     const uint64_t lead = beside_.trace.AuthRevisionLeadOf(id);
-    if (lead != 0 && known->second.kind < EtcdEvidence::Kind::kEqual)
+    if (lead != 0 && known->second.kind == EtcdEvidence::Kind::kEqual) trusts_leads_ = false;
+    if (lead != 0 && trusts_leads_ && known->second.kind < EtcdEvidence::Kind::kEqual)
       recovery::Update(known->second, recovery::EvidenceOfLead(lead));
   }
   if (--round_.missing > 0) return;

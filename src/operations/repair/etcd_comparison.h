@@ -76,6 +76,8 @@ class EtcdComparison {
   std::set<MemberId> converting_;  // no longer run etcd, but have not published themselves as Kvorum members
   bool has_marker_;
   recovery::Suspicion suspicion_;
+  // After a resync, or once the metrics have refuted a lead, further leads only raise a suspicion.
+  bool trusts_leads_ = true;
   health::EtcdCheck check_ = health::EtcdCheck::kNone;
   Round round_;
   MonotonicTime due_at_{};

@@ -79,11 +79,8 @@ void EtcdResync::KeepDatabase() {
   parts_.background->Post([this, on_copied] {
     // The member keeps the first and the latest of the databases that differed.
     std::string path = directory_ + "/db";
-    if (parts_.env->Exists(path).value_or(false)) {
-      path = directory_ + "/0000000000000000.snap.db";
-      parts_.env->RemoveFile(path).IgnoreError();
-    }
-    writer_.Write(path, [this, on_copied](const absl::Status& status) {
+    if (parts_.env->Exists(path).value_or(false)) path = directory_ + "/0000000000000000.snap.db";
+    writer_.Replace(path, [this, on_copied](const absl::Status& status) {
       parts_.executor->Post([on_copied, status] { on_copied(status); });
     });
   });
