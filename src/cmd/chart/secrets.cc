@@ -287,8 +287,6 @@ class CertificatePass {
 
   absl::Status Publish(const CaNumbers& numbers, const std::string& bundle) {
     const bool has_old_key = !clients_.Data("tls.key").empty();
-    // A rollback to the chart of 0.2 needs its secret unchanged.
-    if (has_old_key && numbers == present_) return absl::OkStatus();
     KubernetesSecret next = clients_;
     if (has_old_key && !HasNumber(numbers, kCaOfRelease02)) {
       // A secret's type cannot change, and the type kubernetes.io/tls requires a key.
