@@ -127,8 +127,7 @@ def test_the_check_agrees_with_a_start(new_cluster):
         for entry in entries:
             Path(member.directory, entry).mkdir(parents=True)
         member.start()
-        wait_until(lambda member=member: not member.alive() or member.serves(), "the member starts or exits")
-        assert member.alive() == starts, (flag, entries)
+        wait_until(member.serves if starts else lambda member=member: not member.alive(), f"a member with {flag} and {entries} starts: {starts}")
         member.kill()
         assert (not check(members.folder, *member.process.args[1:])[0]) == starts, (flag, entries)
     assert Path(members.folder, "by-url.log").stat().st_size > 0
