@@ -169,14 +169,30 @@ void Log(Call call) {
       &AnswerLog);
 }
 
+/// Without authentication everybody counts as root, but the archive also has the values that were deleted.
+absl::Status CheckCallerWithoutLogin(const Call& call) {
+  const std::string_view remote = call.info().remote;
+  const bool is_local = remote == "@" || remote.starts_with("127.") || remote.starts_with("[::1]:");
+  const bool has_certificate = call.core().options().credentials.certificates &&
+                               call.info().request != nullptr && call.info().request->secure;
+  if (!is_local && !has_certificate) {
+    return absl::FailedPreconditionError(
+        "kvorum: while authentication is off, the archive needs a client certificate, or a connection to the "
+        "member's loopback address");
+  }
+  if (!HasV2Authentication(call.member().v2_store())) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      "kvorum: the archive contains protected v2 keys, so enable the authentication of the v3 API");
+}
+
 void Archive(Call call) {
   kvorumpb::ArchiveRequest request;
   if (!Parse(call.request(), &request)) return call.FailWith(MalformedRequestError());
   const auto& read = call.core().options().read_archive;
   if (!read) return call.FailWith(absl::FailedPreconditionError("kvorum: this member has no archive"));
-  if (!call.core().gate().closed() && HasV2Authentication(call.member().v2_store())) {
-    return call.FailWith(absl::PermissionDeniedError(
-        "kvorum: the archive contains protected v2 keys, so enable the authentication of the v3 API"));
+  if (!call.core().gate().closed()) {
+    if (const absl::Status allowed = CheckCallerWithoutLogin(call); !allowed.ok())
+      return call.FailWith(allowed);
   }
   read(request, [call = std::move(call)](absl::StatusOr<std::string> body) mutable {
     http::Loop& loop = call.loop();

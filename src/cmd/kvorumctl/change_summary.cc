@@ -41,7 +41,8 @@ std::string ChangeSummary::SharedPrefix(const std::string& a, const std::string&
 
 ChangeSummary::Tally& ChangeSummary::TallyOf(const std::string& key) {
   // A slash right after the prefix ends no segment.
-  const size_t slash = key.find('/', prefix_.size() + 1);
+  const size_t slash = key.find(
+      '/', std::max(prefix_.size() + 1, key.starts_with(layout_.root()) ? layout_.root().size() : 0));
   std::string_view name =
       std::string_view(key).substr(0, slash == std::string::npos ? prefix_.size() : slash + 1);
   if (tallies_.size() >= kMaxSummaryGroups && !tallies_.contains(name)) name = prefix_;

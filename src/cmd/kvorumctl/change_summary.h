@@ -15,7 +15,7 @@ namespace kvorum::ctl {
 /// Groups changes by prefix in bounded memory, and finds the deletions that somebody may want to undo.
 class ChangeSummary {
  public:
-  /// All keys have `prefix`. A group has one more segment.
+  /// All keys have `prefix`. A group has one more segment, and is never all of Kubernetes' keys.
   explicit ChangeSummary(std::string prefix) : prefix_(std::move(prefix)) {}
 
   /// The changes of keys with this prefix need their values.

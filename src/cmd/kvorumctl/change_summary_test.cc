@@ -45,6 +45,13 @@ TEST(ChangeSummary, OneRequestIsOneDeletionAcrossGroups) {
       ::testing::ElementsAre("shop/ --to 4"));
 }
 
+TEST(ChangeSummary, DeletionsOfDifferentResourcesStayApart) {
+  EXPECT_THAT(
+      UndoCommands("", {DeletionAt(5, "/registry/secrets/a/b"), DeletionAt(6, "/registry/configmaps/c/d")}),
+      ::testing::ElementsAre("/registry/configmaps/c/d --exact --to 5",
+                             "/registry/secrets/a/b --exact --to 4"));
+}
+
 TEST(ChangeSummary, ANamespaceIsUndoneFromBeforeItsDeletionBegan) {
   const std::string key = "/registry/namespaces/shop";
   const std::string terminating = R"({"metadata":{"uid":"n","deletionTimestamp":"2026-05-01T10:30:00Z"}})";

@@ -102,7 +102,10 @@ class ChangePrinter {
         fmt::format("\nDeleted{} at {}: {}. To preview the undo{}:\n  {}",
                     deletion.user.empty() ? "" : " by " + cli::ReadableKey(deletion.user),
                     cli::ChangeTime(deletion.first_unix_seconds), what,
-                    deletion.is_unfinished ? ", once the namespace is gone" : "", deletion.UndoCommand()),
+                    deletion.is_unfinished                  ? ", once the namespace is gone"
+                    : deletion.kubernetes_namespace.empty() ? ", which also reverts later changes there"
+                                                            : "",
+                    deletion.UndoCommand()),
         cli::JsonObject().Text("undo", deletion.UndoCommand()).Add("keys", deletion.keys));
   }
 

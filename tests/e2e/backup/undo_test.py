@@ -4,12 +4,14 @@ import json
 import re
 import shlex
 import shutil
+import subprocess
 from pathlib import Path
 
 import pytest
 from archive_test import archived, run
 from calls import fields, grpc, request, secure
 from revision_time_test import passing_second
+from stored_files import ran_in_own_network
 from tool import Tool
 
 ROOT, ANN = "--user=root:root", "--user=ann:ann"
@@ -134,6 +136,25 @@ def test_a_revision_of_several_pages_is_listed_once(new_cluster):
     assert [change["key"] for change in changes] == keys
     assert group == {"prefix": "jobs/", "deleted": len(keys), "created": 0, "changed": 0}
     assert undo["undo"] == f"kvorumctl rollback jobs/ --to {changes[0]['revision'] - 1}"
+
+
+def test_without_a_login_the_archive_is_not_for_other_machines(new_cluster):
+    if ran_in_own_network():
+        return
+    subprocess.run(["ip", "address", "add", "192.0.2.1/32", "dev", "lo"], check=True)
+    members = new_cluster(["kvorum"], ["--unsafe-no-fsync"])
+    (member,) = members.members
+    members.start(extra=[f"--archive={members.folder}/archive", f"--listen-client-urls=http://0.0.0.0:{member.client_port}"])
+    archived(f"{members.folder}/archive", 1)
+    tool = Tool([member], members.folder)
+    tool.run("put", "secret", "purged")
+    tool.run("del", "secret")
+    compact(tool)
+    assert "purged" in tool.run("rollback", "secret", "--to=2")
+    tool.endpoints = f"192.0.2.1:{member.client_port}"
+    said = tool.run("rollback", "secret", "--to=2", status=1)
+    assert "needs a client certificate" in said
+    assert "purged" not in said
 
 
 def test_a_member_relays_only_its_own_archive(new_cluster):
