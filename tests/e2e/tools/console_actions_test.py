@@ -226,3 +226,67 @@ def test_revoking_a_lease_deletes_only_keys_that_were_shown(member) -> None:
         page.submit()
         page.wait("This lease has ended", "main")
         assert client.get("first") is None and client.get("second") is None
+
+
+def test_roles_and_users_are_changed_as_listed(member) -> None:
+    client = member.client()
+    client.call("auth/user/add", {"name": "carol", "password": "pw"})
+    client.call("auth/role/add", {"name": "old"})
+    client.call("auth/role/grant", {"name": "old", "perm": {"key": cluster.text64("one-key")}})
+    client.call("auth/user/grant", {"user": "carol", "role": "old"})
+    with browser(member) as page:
+        def confirm(*effects: str) -> None:
+            page.until(lambda: page.text(".effects > li > p").split("\n") == list(effects), f"the effects {effects}")
+            page.submit()
+            page.wait_gone("dialog")
+
+        page.open("#/users")
+        page.click("main .button", "New role")
+        page.press("new")
+        confirm("Create the role new.")
+        page.choose("[aria-label='Actions for carol']", "Roles")
+        page.click("dialog .choice", "new")
+        page.click("dialog .choice", "old")
+        confirm("Take the role old from carol.", "Give carol the role new.")
+        assert client.call("auth/user/get", {"name": "carol"})["roles"] == ["new"]
+        page.click("[aria-label='Revoke this permission']")
+        confirm("old loses the access to one-key")
+        assert "perm" not in client.call("auth/role/get", {"role": "old"})
+        page.choose("[aria-label='Actions for new']", "Delete")
+        confirm("These users lose the access that the role gives them:")
+        page.choose("[aria-label='Actions for carol']", "Delete")
+        confirm("Clients that use it lose access immediately.")
+        page.wait("There are no users", ".users")
+        assert client.call("auth/role/list", {})["roles"] == ["old"]
+        page.check_quiet()
+
+
+def test_a_member_is_maintained_and_replaced(new_cluster) -> None:
+    members = new_cluster(["kvorum"] * 2).start()
+    leader, (follower,) = members.leader(), members.followers()
+    client = leader.client()
+    revision = [client.put("key", str(i)) for i in range(3)][-1]
+    with browser(leader) as page:
+        page.open("#/cluster")
+        for item, text, result in (("Compact", f"before revision {revision}", "was compacted"), ("Defragment", "frees", "was defragmented")):
+            page.choose(f"[aria-label='Actions for {leader.name}']", item)
+            page.wait(text, "dialog")
+            page.submit()
+            page.wait(result, ".messages")
+        assert len(client.call("history/changes", {"key": cluster.text64("key")})["changes"]) == 1
+
+        joining = members.new_member("kvorum")
+        page.choose(f"[aria-label='Actions for {follower.name}']", "Replace")
+        page.press(joining.name, Keys.TAB, joining.peer_url)
+        # A cluster accepts a member only after its members have been connected for some seconds.
+        page.until(lambda: page.run("document.querySelector('dialog [type=submit]')?.click()") or page.count(".waiting"), "the member is added")
+        joining.start(members.initial_cluster(), state="existing")
+        page.click("dialog [type=submit]", "Promote to voter")
+        page.click("dialog [type=submit]", f"Remove {follower.name}")
+        page.until(lambda: page.run("document.querySelector('dialog [type=submit]')?.click()") or not page.count("dialog"), "the member is removed")
+        members.members.remove(follower)
+        follower.wait()
+
+        page.choose(f"[aria-label='Actions for {joining.name}']", "Transfer leadership here")
+        page.submit()
+        page.wait(f"{joining.name} is the leader", ".summary")
