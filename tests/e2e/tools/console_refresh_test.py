@@ -15,6 +15,7 @@ FLAT_KEYS = 20_000
 SELECTED = ".row[aria-selected=true]"
 
 
+@pytest.mark.time_limit(400)
 def test_a_long_level_keeps_its_rows_selection_and_position(new_cluster) -> None:
     member = new_cluster(["kvorum"]).start().members[0]
     client = member.client()

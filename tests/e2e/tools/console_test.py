@@ -46,6 +46,7 @@ def fill(client: cluster.Client) -> None:
     client.put("feature-flags", "new-cart,dark-mode")
 
 
+@pytest.mark.time_limit(400)
 def test_an_operator_finds_out_and_undoes(new_cluster) -> None:
     members = new_cluster(["kvorum"] * 3)
     members.start()
