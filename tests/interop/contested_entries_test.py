@@ -147,6 +147,17 @@ def test_without_a_majority_of_etcd_a_person_chooses(new_cluster):
 
 
 @in_part_etcd
+def test_a_differing_etcd_member_that_is_converted_anyway_resyncs(new_cluster):
+    members = new_cluster(["etcd", "kvorum", "kvorum"], cluster_class=MixedCluster).bootstrap()
+    etcd, kvorum, _ = members.members
+    assert send(etcd, nested_put("secret/new"))
+    wait_until(lambda: check_of(kvorum) == Check.DISPUTED, "the difference is reported")
+    members.convert(etcd)
+    await_same_data(members)
+    assert "differs from the majority's" in etcd.log()
+
+
+@in_part_etcd
 def test_a_new_member_does_not_replay_what_etcd_has_applied(new_cluster):
     members = new_cluster(["etcd", "etcd"], cluster_class=MixedCluster).bootstrap()
     assert send(members.members[0], nested_put("secret/new"))

@@ -95,10 +95,11 @@ void Comparison::Run(maintenance::Scheduler::Done done) {
 }
 
 void Comparison::ProposeDigest() {
-  const auto could_answer = [this](const cluster::Member& member) {
-    return member.id != member_.id() && member.is_kvorum;
+  // A database that comes from etcd does not say which members run Kvorum, but their reports do.
+  const auto could_answer = [this](const health::MemberHealth& member) {
+    return member.id != member_.id() && (member.is_kvorum || recovery::TakesPartInComparison(member));
   };
-  round_.is_inconclusive = std::ranges::any_of(member_.cluster().members(), could_answer);
+  round_.is_inconclusive = std::ranges::any_of(member_.health().Current().members, could_answer);
   if (!round_.is_inconclusive) return End();
   member_.writes().ProposeControl(
       apply::DigestRequest(), member::Leader::kAny, [this](const apply::Result& result) {

@@ -62,8 +62,28 @@ void EtcdResync::Step() {
   if (!has_source) return Await("one of the agreeing etcd voters to lead; run `kvorumctl move-leader`");
   if (proposed_ >= kMaxEntries) return Await("a snapshot; if none comes, lower etcd's snapshot-count");
   Await("the leader to compact its log");
-  member_.writes().ProposeNoOps(kEntriesPerStep);
-  proposed_ += kEntriesPerStep;
+  if (pending_probes_ > 0) return;
+  if (std::exchange(is_etcd_keeping_up_, true)) {
+    member_.writes().ProposeNoOps(kEntriesPerStep);
+    proposed_ += kEntriesPerStep;
+  }
+  for (const health::MemberHealth& member : health.members) {
+    if (member.runs_etcd() && member.votes() && member.answers) ProbeBacklog(member);
+  }
+}
+
+void EtcdResync::ProbeBacklog(const cluster::Member& etcd) {
+  // Before it looks a lease up, etcd applies all committed entries. No lease has the ID 0.
+  ++pending_probes_;
+  parts_.calls->LeaseTimeToLive(
+      etcd.peer_urls, LeaseId(0), /*with_keys=*/false,
+      parts_.executor->clock().Now() + member_.options().request_timeout(),
+      [this](const absl::StatusOr<lease::LeaseView>& answer) {
+        parts_.executor->Post([this, has_applied = absl::IsNotFound(answer.status())] {
+          --pending_probes_;
+          is_etcd_keeping_up_ = is_etcd_keeping_up_ && has_applied;
+        });
+      });
 }
 
 void EtcdResync::KeepDatabase() {

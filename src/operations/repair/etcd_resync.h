@@ -26,6 +26,8 @@ class EtcdResync {
   enum class Copy : uint8_t { kMissing, kRunning, kDone };
 
   void Step();
+  /// etcd refuses all writes while it has a backlog of 5,000 entries, so each step waits for etcd's voters.
+  void ProbeBacklog(const cluster::Member& etcd);
   void KeepDatabase();
   /// Logs each new reason once.
   void Await(const std::string& reason);
@@ -40,6 +42,8 @@ class EtcdResync {
   uint64_t snapshot_index_ = 0;  // see member::AppliedTrace::Events, at the start
   Copy copy_ = Copy::kMissing;
   size_t proposed_ = 0;
+  int pending_probes_ = 0;
+  bool is_etcd_keeping_up_ = true;  // by the last probes
   std::string awaited_;
 };
 
