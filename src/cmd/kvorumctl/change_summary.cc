@@ -12,6 +12,7 @@ namespace {
 
 /// Further keys count for the prefix of the whole list, and further namespaces as plain keys.
 constexpr size_t kMaxSummaryGroups = 20'000;
+constexpr size_t kMaxCreations = 200'000;
 /// A longer pause ends a run of deletions.
 constexpr int64_t kMaxPauseSeconds = 5;
 
@@ -25,6 +26,8 @@ ChangeSummary::Deletion DeletionFrom(const archive::Change& change) {
 }  // namespace
 
 std::string ChangeSummary::Deletion::UndoCommand() const {
+  // A shell would cut the argument there, and so widen the prefix.
+  if (prefix.find('\0') != std::string::npos) return "";
   const std::string target = fmt::format("--to {}", first_revision - 1);
   if (!kubernetes_namespace.empty())
     return fmt::format("kvorumctl rollback --kubernetes-namespace {} {}", ShellWord(kubernetes_namespace),
@@ -69,16 +72,22 @@ void ChangeSummary::FollowNamespace(const std::string& name, const archive::Chan
   deletion.is_certain = object.has_value();
 }
 
+void ChangeSummary::Extend(Deletion& run, const archive::Change& change) const {
+  if (run.keys == 0) run = DeletionFrom(change);
+  if (++run.keys > 1) run.prefix = SharedPrefix(run.prefix, change.key);
+  run.last_unix_seconds = change.unix_seconds;
+}
+
 void ChangeSummary::AddDeletion(Tally& tally, const archive::Change& change) {
   Deletion& run = tally.current;
-  if (run.keys == 0 || run.user != change.user ||
-      change.unix_seconds - run.last_unix_seconds > kMaxPauseSeconds) {
-    run = DeletionFrom(change);
-  } else {
-    run.prefix = SharedPrefix(run.prefix, change.key);
-  }
-  ++run.keys;
-  run.last_unix_seconds = change.unix_seconds;
+  if (tally.last_revision.first_revision != change.revision) tally.last_revision = {};
+  // The state before the run lacks a key that was created later.
+  const auto creation = creations_.find(std::hash<std::string>()(change.key));
+  const bool is_younger = creation != creations_.end() && creation->second >= run.first_revision;
+  if (is_younger || run.user != change.user || change.unix_seconds - run.last_unix_seconds > kMaxPauseSeconds)
+    run = tally.last_revision;
+  Extend(run, change);
+  Extend(tally.last_revision, change);
   if (run.keys >= tally.largest.keys) tally.largest = run;
 }
 
@@ -87,6 +96,10 @@ void ChangeSummary::Add(const archive::Change& change, bool is_listed) {
   const auto known = namespaces_.find(name);
   const bool is_of_namespace = known != namespaces_.end() && known->second.is_unfinished;
   if (!name.empty() && change.key == layout_.KeyOfNamespace(name)) FollowNamespace(name, change);
+  if (change.is_creation) {
+    if (creations_.size() == kMaxCreations) creations_.clear();
+    creations_[std::hash<std::string>()(change.key)] = change.revision;
+  }
   if (!is_listed) return;
   Tally& tally = TallyOf(change.key);
   ++(change.is_deletion   ? tally.group.deleted

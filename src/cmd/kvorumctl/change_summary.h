@@ -45,7 +45,7 @@ class ChangeSummary {
     int64_t last_unix_seconds = 0;
     std::string user{};
 
-    /// The command that previews the undo.
+    /// The command that previews the undo. Empty if no command line can contain the prefix.
     std::string UndoCommand() const;
   };
   /// Namespaces first, and then the largest deletion of each group; each kind by size.
@@ -54,6 +54,7 @@ class ChangeSummary {
  private:
   struct Tally {
     Group group;
+    Deletion last_revision{};  ///< the part of `current` in its last revision
     Deletion current{};
     Deletion largest{};
   };
@@ -61,6 +62,7 @@ class ChangeSummary {
   Tally& TallyOf(const std::string& key);
   std::string SharedPrefix(const std::string& a, const std::string& b) const;
   void FollowNamespace(const std::string& name, const archive::Change& change);
+  void Extend(Deletion& run, const archive::Change& change) const;
   void AddDeletion(Tally& tally, const archive::Change& change);
 
   const std::string prefix_;
@@ -68,6 +70,7 @@ class ChangeSummary {
   std::map<std::string, Tally, std::less<>> tallies_;
   /// The namespaces whose deletion has or may have begun, by name.
   std::map<std::string, Deletion, std::less<>> namespaces_;
+  std::map<size_t, int64_t> creations_;  ///< the revisions of recent creations, by the hash of the key
 };
 
 }  // namespace kvorum::ctl

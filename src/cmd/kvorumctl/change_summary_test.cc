@@ -39,6 +39,20 @@ TEST(ChangeSummary, APauseOrAnotherUserEndsADeletion) {
       ::testing::ElementsAre("a/x/ --to 4", ::testing::StartsWith("--exact --to 8 -- '-b/it")));
 }
 
+TEST(ChangeSummary, TheUndoRestoresEveryKeyThatItCounts) {
+  EXPECT_THAT(UndoCommands("", {DeletionAt(4, "s/tmp"),
+                                {.revision = 5, .key = "s/b", .is_creation = true},
+                                DeletionAt(6, "s/a"),
+                                DeletionAt(6, "s/b"),
+                                DeletionAt(6, "s/c")}),
+              ::testing::ElementsAre("s/ --to 5"));
+}
+
+TEST(ChangeSummary, APrefixWithANullByteGetsNoCommand) {
+  const ChangeSummary::Deletion deletion{.prefix = std::string("a\0/", 3), .keys = 2, .first_revision = 5};
+  EXPECT_EQ(deletion.UndoCommand(), "");
+}
+
 TEST(ChangeSummary, OneRequestIsOneDeletionAcrossGroups) {
   EXPECT_THAT(
       UndoCommands("shop/", {DeletionAt(5, "shop/a/1"), DeletionAt(5, "shop/b/1"), DeletionAt(5, "shop/c")}),

@@ -24,7 +24,10 @@ class ChangePrinter {
  public:
   ChangePrinter(Session* session, const std::string& prefix) : session_(*session), summary_(prefix) {}
 
+  bool has_seen_changes() const { return has_seen_changes_; }
+
   absl::Status Print(const archive::Change& change) {
+    has_seen_changes_ = true;
     const bool has_kind = change.is_deletion || !session_.IsOn("deleted");
     const bool wants_user = session_.arguments().IsGiven("by");
     if (has_kind && wants_user && change.user.empty()) ++without_user_;
@@ -98,20 +101,28 @@ class ChangePrinter {
         deletion.kubernetes_namespace.empty()
             ? keys
             : fmt::format("the namespace {}, with {}", cli::ReadableKey(deletion.kubernetes_namespace), keys);
-    session_.PrintResult(
-        fmt::format("\nDeleted{} at {}: {}. To preview the undo{}:\n  {}",
-                    deletion.user.empty() ? "" : " by " + cli::ReadableKey(deletion.user),
-                    cli::ChangeTime(deletion.first_unix_seconds), what,
+    const std::string command = deletion.UndoCommand();
+    std::string undo =
+        fmt::format("To preview the undo{}:\n  {}",
                     deletion.is_unfinished                  ? ", once the namespace is gone"
                     : deletion.kubernetes_namespace.empty() ? ", which also reverts later changes there"
                                                             : "",
-                    deletion.UndoCommand()),
-        cli::JsonObject().Text("undo", deletion.UndoCommand()).Add("keys", deletion.keys));
+                    command);
+    if (command.empty()) {
+      undo = fmt::format("No command line can name {}: use the library's Rollback, to revision {}.",
+                         cli::ReadableKey(deletion.prefix), deletion.first_revision - 1);
+    }
+    if (command.empty() && session_.json()) return;
+    session_.PrintResult(fmt::format("\nDeleted{} at {}: {}. {}",
+                                     deletion.user.empty() ? "" : " by " + cli::ReadableKey(deletion.user),
+                                     cli::ChangeTime(deletion.first_unix_seconds), what, undo),
+                         cli::JsonObject().Text("undo", command).Add("keys", deletion.keys));
   }
 
   Session& session_;
   ChangeSummary summary_;
   int64_t without_user_ = 0;
+  bool has_seen_changes_ = false;
 };
 
 /// Passes the member's history, from the window's next revision to `reach.current_revision`.
@@ -184,10 +195,10 @@ absl::Status ShowChanges(Session& session) {
        .on_gap =
            [&incomplete](int64_t revision, int64_t unix_seconds) {
              incomplete.Update(cli::ExitWith(
-                 cli::kExitError,
-                 fmt::format("the list is complete only after {}: neither the history nor the archive has "
-                             "all earlier changes",
-                             PointText(revision, unix_seconds))));
+                 cli::kExitError, fmt::format("the list is complete only after {}. Earlier changes are not "
+                                              "in the archive, or are in an "
+                                              "earlier timeline, which `kvorumutl changes --timeline` reads",
+                                              PointText(revision, unix_seconds))));
              return absl::OkStatus();
            }});
   if (window.Lacks(reach.compact_revision, reach.compact_unix_seconds)) {
@@ -200,6 +211,14 @@ absl::Status ShowChanges(Session& session) {
   }
   KVORUM_RETURN_IF_ERROR(ReadMembersHistory(*connection, reach, window));
   printer.PrintSummary();
+  if (!since && reach.compact_revision > 0) {
+    cli::PrintNotice(
+        fmt::format("the list begins after the last compaction, at {}; --since goes further back\n",
+                    PointText(reach.compact_revision, reach.compact_unix_seconds)));
+  }
+  if (incomplete.ok() && !printer.has_seen_changes() && prefix.find('*') != std::string::npos)
+    return BadArguments(
+        "the prefix is literal, and no changed key begins with it: leave out the * and what follows");
   return incomplete;
 }
 

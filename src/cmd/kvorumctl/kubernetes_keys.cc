@@ -26,9 +26,9 @@ std::string_view KubernetesKeys::NamespaceOf(std::string_view key) const {
 }
 
 bool KubernetesKeys::IsTransient(std::string_view key) const {
-  static constexpr std::array<std::string_view, 7> kTransient = {
-      "events/",         "leases/", "masterleases/", "peerserverleases/", "services/endpoints/",
-      "endpointslices/", "pods/"};
+  static constexpr std::array<std::string_view, 8> kTransient = {
+      "ipaddresses/",        "events/",         "leases/", "masterleases/", "peerserverleases/",
+      "services/endpoints/", "endpointslices/", "pods/"};
   return std::ranges::count(kTransient, ResourceOf(key)) > 0;
 }
 

@@ -24,8 +24,8 @@ class KubernetesKeys {
   std::string_view ResourceOf(std::string_view key) const;
   /// The namespace that contains the object, or that the object is. Empty for other keys.
   std::string_view NamespaceOf(std::string_view key) const;
-  /// Whether the key is an event, a Lease, an endpoint or a Pod. These describe running processes, so old
-  /// versions would be wrong.
+  /// Whether the key is an event, a Lease, an endpoint, a Pod or an allocated address. Kubernetes creates
+  /// these by itself, so old versions would be wrong.
   bool IsTransient(std::string_view key) const;
   /// A client::Seek for the keys of one namespace.
   std::optional<std::string> Seek(std::string_view name, const std::string& key) const;

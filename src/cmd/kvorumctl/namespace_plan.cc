@@ -116,6 +116,8 @@ std::string NamespacePlan::ReasonToLeaveOut(const KeyVersions& versions) const {
   const std::optional<KubernetesObject> object = ParseKubernetesObject(versions.then->value);
   if (!options_.selection->HasPatternFor(key)) {
     if (options_.layout.IsTransient(key)) {
+      if (options_.layout.ResourceOf(key) == "services/endpoints/")
+        return "it lists addresses; a controller lists them again only for a Service with a selector";
       const bool is_lost = options_.layout.ResourceOf(key) == "pods/" && object && object->owner_uids.empty();
       return is_lost ? "it is a Pod; this one has no controller that creates it again"
                      : "events, Leases, endpoints and Pods describe running processes";

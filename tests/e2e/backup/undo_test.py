@@ -103,6 +103,7 @@ def test_patterns_select_keys_and_the_rules_for_leases_and_writes_stay(new_clust
     assert client.prefix("t") | client.prefix("u") == dict.fromkeys(wanted, "v") | {"t/c/logs/2": "newer"}
     assert "use --pattern 't/*/logs/'" in tool.run("rollback", "t/*/logs/", "--to", moment, "--yes", status=128)
     assert "whole segment" in tool.run("rollback", "--pattern=t/a*/", "--to", moment, status=128)
+    assert "the prefix is literal" in tool.run("changes", "t/*/logs/", status=128)
     assert "1 key was" in tool.run("rollback", "--exact", "t/a/zoo/1", "--to", moment, "--yes")
 
 
