@@ -45,6 +45,7 @@ kvorum_library(backend
     lmdb_backend_test.cc
     lmdb_env_test.cc
     lmdb_view_test.cc
+    locate_scattered_test.cc
     memory_backend_test.cc
     record_stream_test.cc
     sizes_test.cc

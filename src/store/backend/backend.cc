@@ -37,6 +37,14 @@ absl::StatusOr<std::optional<Located>> ReadView::Locate(Bucket bucket, std::stri
   return Located{.value = *value};
 }
 
+absl::Status ReadView::LocateScattered(std::span<const std::string_view> keys,
+                                       std::span<std::optional<Located>> records) {
+  for (size_t i = 0; i < keys.size(); ++i) {
+    KVORUM_ASSIGN_OR_RETURN(records[i], Locate(Bucket::kKey, keys[i]));
+  }
+  return absl::OkStatus();
+}
+
 absl::Status ReadView::Check(Bucket, std::string_view, std::string_view) { return absl::OkStatus(); }
 
 absl::StatusOr<std::string_view> ReadView::Decompress(Bucket, std::string_view, std::string_view value,

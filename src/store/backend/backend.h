@@ -65,6 +65,10 @@ class ReadView {
   /// As Get, but may leave the checksum to Check, and so not touch the value. For reads of so many records
   /// that their bytes should pass through the processor once: when they are used, not when they are found.
   virtual absl::StatusOr<std::optional<Located>> Locate(Bucket bucket, std::string_view key);
+  /// As Locate in Bucket::kKey for each key. Faster for a few dozen keys that are far apart, because their
+  /// waits for memory overlap. REQUIRES: both spans have the same size
+  virtual absl::Status LocateScattered(std::span<const std::string_view> keys,
+                                       std::span<std::optional<Located>> records);
   /// DataLoss where the checksum of a record does not fit. REQUIRES: Locate gave `value` for `key`, unchecked
   virtual absl::Status Check(Bucket bucket, std::string_view key, std::string_view value);
   /// The record that a value of Locate stands for: itself, or a copy in `buffer`. Errors: DataLoss. REQUIRES:

@@ -4,6 +4,7 @@
 #include <optional>
 #include <string_view>
 
+#include "base/prefetch.h"
 #include "store/backend/lmdb_format.h"
 
 namespace kvorum::backend::lmdb {
@@ -49,6 +50,13 @@ class Page {
   [[gnu::always_inline]] std::string_view key(size_t i) const { return KeyAt(OffsetAt(SlotOf(i))); }
   /// REQUIRES: node_count() > 0
   std::string_view last_key() const { return KeyAt(OffsetAt(offsets_end_ - 2)); }
+  /// Asks the processor for the beginning of node `i`.
+  [[gnu::always_inline]] void PrefetchNode(size_t i) const {
+    constexpr size_t kHeadAndShortKeyBytes = 32;
+    const char* const node = bytes_.data() + OffsetAt(SlotOf(i));
+    Prefetch(node, 1);
+    Prefetch(node + kHeadAndShortKeyBytes, 1);
+  }
 
   // For branch pages.
 

@@ -10,6 +10,7 @@
 #include "store/backend/compressed_record.h"
 #include "store/backend/records.h"
 #include "store/backend/summaries.h"
+#include "store/backend/tree_pages.h"
 
 namespace kvorum::backend {
 
@@ -59,6 +60,25 @@ absl::StatusOr<std::optional<Located>> LmdbView::Locate(Bucket bucket, std::stri
   absl::StatusOr<std::optional<Located>> located = LocateStored(bucket, key);
   if (!located.ok()) return Noted(located.status());
   return located;
+}
+
+bool LmdbView::MayBeBuffered(std::string_view key) const {
+  for (size_t i = 0; i < state_->buffers.size(); ++i) {
+    if (state_->buffers[i]->Find(Bucket::kKey, key, sequence_, AppendedTo(i)).kind != Finding::Kind::kUnknown)
+      return true;
+  }
+  return false;
+}
+
+absl::Status LmdbView::LocateScattered(std::span<const std::string_view> keys,
+                                       std::span<std::optional<Located>> records) {
+  if (!txn_.ok()) return Noted(txn_.status());
+  SearchTogether(state_->env->TableOf(*txn_, Bucket::kKey), keys, records);
+  for (size_t i = 0; i < keys.size(); ++i) {
+    if (records[i] && !MayBeBuffered(keys[i])) continue;
+    KVORUM_ASSIGN_OR_RETURN(records[i], Locate(Bucket::kKey, keys[i]));
+  }
+  return absl::OkStatus();
 }
 
 absl::Status LmdbView::Noted(absl::Status status) {

@@ -41,6 +41,8 @@ class LmdbView final : public ReadView {
 
   absl::StatusOr<std::optional<std::string_view>> Get(Bucket bucket, std::string_view key) override;
   absl::StatusOr<std::optional<Located>> Locate(Bucket bucket, std::string_view key) override;
+  absl::Status LocateScattered(std::span<const std::string_view> keys,
+                               std::span<std::optional<Located>> records) override;
   absl::Status Check(Bucket bucket, std::string_view key, std::string_view value) override;
   absl::StatusOr<std::string_view> Decompress(Bucket bucket, std::string_view key, std::string_view value,
                                               std::string& buffer) override;
@@ -64,6 +66,8 @@ class LmdbView final : public ReadView {
 
   /// Reports damage to the owner.
   absl::Status Noted(absl::Status status);
+  /// Whether a buffer may have a change of the key.
+  bool MayBeBuffered(std::string_view key) const;
   absl::StatusOr<std::optional<Located>> LocateStored(Bucket bucket, std::string_view key);
   absl::Status ScanAs(Values values, Bucket bucket, std::string_view from, std::string_view to, Visit visit);
   absl::Status ScanStoredSummaries(std::string_view from, Visit visit);

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "base/status.h"
-#include "store/mvcc/record_format.h"
+#include "store/mvcc/record_lookup.h"
 #include "store/mvcc/store_impl.h"
 
 namespace kvorum::mvcc {
@@ -71,12 +71,12 @@ absl::StatusOr<bool> StoreImpl::MeasureSizesStep() {
   uint64_t generation = 0;
   const std::unique_ptr<backend::ReadView> view = NewView(&generation);
   if (generation != listed_generation) return true;
-  for (SizedKey& key : keys) {
-    KVORUM_ASSIGN_OR_RETURN(const std::optional<backend::Located> record,
-                            view->Locate(backend::Bucket::kKey, RevisionKey(key.revision).view()));
-    // A record that was compacted meanwhile has a successor, which the writer has given a size.
-    if (record) key.size = record->checked ? record->value.size() : view->PlainSize(record->value);
-  }
+  KVORUM_RETURN_IF_ERROR(LocateRecords(
+      *view, keys.size(), [&keys](size_t at) { return PutAt(keys[at].revision); },
+      [&](size_t at, const std::optional<backend::Located>& record) {
+        // A record that was compacted meanwhile has a successor, which the writer has given a size.
+        if (record) keys[at].size = PlainSizeOf(*view, *record);
+      }));
   const absl::MutexLock lock(&mutex_);
   // Another thread has done this step, or the index has lost its sizes again.
   if (sizing_ != begun) return true;

@@ -1,12 +1,12 @@
 #include "store/mvcc/store.h"
 
 #include <algorithm>
-#include <numeric>
 
 #include "base/planted_bug.h"
 #include "base/status.h"
 #include "store/backend/compressed_record.h"
 #include "store/mvcc/record_format.h"
+#include "store/mvcc/record_lookup.h"
 #include "store/mvcc/store_impl.h"
 
 namespace kvorum::mvcc {
@@ -277,27 +277,21 @@ Bytes StoreImpl::RescuedRecord(const HeldRange* held, Revision revision) const {
 
 absl::StatusOr<bool> StoreImpl::FetchUnchecked(const HeldRange* held, std::vector<Revision> revisions,
                                                RangeResult* result) {
-  // In the order in which the database has them, so that it goes from one to the next.
-  std::vector<uint32_t> order;
-  if (!std::is_sorted(revisions.begin(), revisions.end())) {
-    order.resize(revisions.size());
-    std::iota(order.begin(), order.end(), 0);
-    std::sort(order.begin(), order.end(),
-              [&revisions](uint32_t a, uint32_t b) { return revisions[a] < revisions[b]; });
-  }
   result->records.resize(revisions.size());
-  for (size_t i = 0; i < revisions.size(); ++i) {
-    const size_t at = order.empty() ? i : order[i];
-    KVORUM_ASSIGN_OR_RETURN(std::optional<backend::Located> record,
-                            result->pin->Locate(backend::Bucket::kKey, RevisionKey(revisions[at]).view()));
-    if (!record.has_value()) {
+  bool is_complete = true;
+  const auto take = [&](size_t at, const std::optional<backend::Located>& record) {
+    if (record) {
+      result->records[at] = record->value;
+    } else {
       const Bytes rescued = RescuedRecord(held, revisions[at]);
-      if (rescued.is_null()) return false;
-      record = backend::Located{.value = result->pin->Keep(std::string(rescued.view()))};
+      is_complete = is_complete && !rescued.is_null();
+      if (is_complete) result->records[at] = result->pin->Keep(std::string(rescued.view()));
     }
-    result->records[at] = record->value;
-    if (record->checked) revisions[at] = {};
-  }
+    if (!record || record->checked) revisions[at] = {};
+  };
+  KVORUM_RETURN_IF_ERROR(LocateRecords(
+      *result->pin, revisions.size(), [&](size_t at) { return PutAt(revisions[at]); }, take));
+  if (!is_complete) return false;
   result->unchecked = std::move(revisions);
   return true;
 }

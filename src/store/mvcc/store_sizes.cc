@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "base/status.h"
-#include "store/mvcc/record_format.h"
+#include "store/mvcc/record_lookup.h"
 #include "store/mvcc/store_impl.h"
 
 namespace kvorum::mvcc {
@@ -42,21 +42,13 @@ class SizeBatch {
 
   /// A record that a compaction has removed in the meantime keeps the size 0.
   absl::Status LookUp(backend::ReadView& view) {
-    // The database is sorted by revision, and finds a neighbour of the previous record fastest.
-    std::vector<std::pair<Revision, Entry*>> by_revision;
-    by_revision.reserve(records_.size());
-    for (Entry& record : records_) by_revision.emplace_back(record.item.revision(), &record);
-    std::ranges::sort(by_revision, [](const auto& a, const auto& b) { return a.first < b.first; });
-    for (const auto& [revision, record] : by_revision) {
-      const RevisionKey key(revision, record->item.tombstone != 0);
-      KVORUM_ASSIGN_OR_RETURN(const std::optional<backend::Located> found,
-                              view.Locate(backend::Bucket::kKey, key.view()));
-      if (!found) continue;
-      record->stored_bytes = std::ssize(found->value);
-      record->plain_bytes =
-          found->checked ? record->stored_bytes : static_cast<int64_t>(view.PlainSize(found->value));
-    }
-    return absl::OkStatus();
+    return LocateRecords(
+        view, records_.size(), [this](size_t at) { return records_[at].item; },
+        [&](size_t at, const std::optional<backend::Located>& found) {
+          if (!found) return;
+          records_[at].stored_bytes = std::ssize(found->value);
+          records_[at].plain_bytes = static_cast<int64_t>(PlainSizeOf(view, *found));
+        });
   }
 
   void Visit(absl::FunctionRef<void(const RevisionSize& record)> visit) const {
@@ -109,8 +101,7 @@ absl::StatusOr<std::optional<SizeCursor>> StoreImpl::VisitSizes(
                                });
       } else {
         index_.ForEach(range, current_revision(), [&batch](const IndexedKey& key, Revision revision) {
-          return batch.Add(
-              key, {.main = revision.main, .sub = static_cast<uint32_t>(revision.sub), .tombstone = 0}, true);
+          return batch.Add(key, PutAt(revision), true);
         });
       }
     }
