@@ -15,7 +15,7 @@ from http2_client import DEFAULT_WINDOW, Client
 
 NO_VALUES = ("compare a revision", "compare a prefix", "list, keys only")
 ONE_VALUE = ("get", "get, JSON gateway", "oldest key")
-ALL_VALUES = ("list", "list, 64 KiB window", "list, streamed", "list in a transaction", "watch from the start")
+ALL_VALUES = ("list", "list, 64 KiB window", "list, streamed", "list in a transaction", "watch from the start", "snapshot save")
 
 
 class Work(unittest.TestCase):

@@ -32,23 +32,37 @@ constexpr size_t kChunksInTurn = 8;
 /// A view that can be told to fail: a walk over everything may take minutes, and nobody may want it any more.
 class AbortableView final : public backend::ReadView {
  public:
+  using Visit = absl::FunctionRef<bool(std::string_view, std::string_view)>;
+
   AbortableView(std::unique_ptr<ReadView> view, std::shared_ptr<std::atomic<bool>> aborted)
       : view_(std::move(view)), aborted_(std::move(aborted)) {}
 
   absl::StatusOr<std::optional<std::string_view>> Get(backend::Bucket bucket, std::string_view key) override {
     return view_->Get(bucket, key);
   }
+  absl::StatusOr<std::string_view> Decompress(backend::Bucket bucket, std::string_view key,
+                                              std::string_view value, std::string& buffer) override {
+    return view_->Decompress(bucket, key, value, buffer);
+  }
+  size_t PlainSize(std::string_view value) const override { return view_->PlainSize(value); }
   absl::Status Scan(backend::Bucket bucket, std::string_view from, std::string_view to,
-                    absl::FunctionRef<bool(std::string_view, std::string_view)> visit) override {
+                    Visit visit) override {
+    return UntilAborted([&](Visit checked) { return view_->Scan(bucket, from, to, checked); }, visit);
+  }
+  absl::Status ScanStored(backend::Bucket bucket, std::string_view from, Visit visit) override {
+    return UntilAborted([&](Visit checked) { return view_->ScanStored(bucket, from, checked); }, visit);
+  }
+
+ private:
+  absl::Status UntilAborted(absl::FunctionRef<absl::Status(Visit)> scan, Visit visit) const {
     bool aborted = false;
-    KVORUM_RETURN_IF_ERROR(view_->Scan(bucket, from, to, [&](std::string_view key, std::string_view value) {
+    KVORUM_RETURN_IF_ERROR(scan([&](std::string_view key, std::string_view value) {
       aborted = aborted_->load(std::memory_order_relaxed);
       return !aborted && visit(key, value);
     }));
     return aborted ? absl::CancelledError("the snapshot request was canceled") : absl::OkStatus();
   }
 
- private:
   const std::unique_ptr<ReadView> view_;
   const std::shared_ptr<std::atomic<bool>> aborted_;  // shared with the stream
 };

@@ -82,7 +82,9 @@ class MemoryView final : public ReadView {
     return compression_->dictionaries.Decompress(value, buffer);
   }
 
-  size_t PlainSize(std::string_view value) const override { return CompressedRecord::PlainSize(value); }
+  size_t PlainSize(std::string_view value) const override {
+    return IsCompressed(Bucket::kKey, value) ? CompressedRecord::PlainSize(value) : value.size();
+  }
 
   absl::Status Scan(Bucket bucket, std::string_view from, std::string_view to,
                     absl::FunctionRef<bool(std::string_view, std::string_view)> visit) override {

@@ -57,7 +57,9 @@ class PageMaker {
     if (!tree_) tree_.emplace(&sink_, 0);
     bool complete = true;
     const std::string from = next_key_;
-    KVORUM_RETURN_IF_ERROR(view_->Scan(bucket, from, {}, [&](std::string_view key, std::string_view value) {
+    // Counting pages needs only the sizes of the values, which are known without decompression.
+    const bool needs_only_sizes = bucket == Bucket::kKey && sink_.bytes == nullptr;
+    const auto add = [&](std::string_view key, std::string_view value) {
       if (enough()) {
         next_key_.assign(key);
         return complete = false;
@@ -66,9 +68,11 @@ class PageMaker {
         AddPositionBefore(key);
         if (key == backend::kConsistentIndexKey || key == backend::kTermKey) return true;
       }
-      tree_->Add(key, value);
+      needs_only_sizes ? tree_->AddSize(key, view_->PlainSize(value)) : tree_->Add(key, value);
       return true;
-    }));
+    };
+    KVORUM_RETURN_IF_ERROR(needs_only_sizes ? view_->ScanStored(bucket, from, add)
+                                            : view_->Scan(bucket, from, {}, add));
     if (!complete) return absl::OkStatus();
     if (bucket == Bucket::kMeta) AddPositionBefore({});
     headers_[bucket_] = tree_->FinishBucket();
@@ -124,7 +128,8 @@ class FileStreamImpl final : public FileStream {
       buffer_.erase(0, std::exchange(given_, 0));
       const size_t wanted = std::max(max_bytes, kPieceBytes);
       KVORUM_RETURN_IF_ERROR(maker_.Run([&] { return buffer_.size() >= wanted; }));
-      if (maker_.root() && (*maker_.root() != root_ || maker_.end() != end_)) {
+      // The root is the last page.
+      if (maker_.root() ? *maker_.root() != root_ || maker_.end() != end_ : maker_.end() >= end_) {
         return absl::InternalError(
             fmt::format("a view changed: {} pages, and {} in the first walk", maker_.end(), end_));
       }

@@ -156,6 +156,8 @@ TEST(BboltFileStream, BothMetasAreWhole) {
 /// Gives the first record of each bucket only, from the second walk on.
 class ChangingView final : public backend::ReadView {
  public:
+  explicit ChangingView(size_t value_bytes) : value_(value_bytes, 'v') {}
+
   absl::StatusOr<std::optional<std::string_view>> Get(Bucket, std::string_view) override {
     return std::nullopt;
   }
@@ -167,13 +169,16 @@ class ChangingView final : public backend::ReadView {
 
  private:
   bool first_ = true;
-  const std::string value_ = std::string(9000, 'v');
+  const std::string value_;
 };
 
 TEST(BboltFileStream, FailsWhereTheViewChanges) {
-  auto stream = FileStream::Create(std::make_unique<ChangingView>(), {});
-  ASSERT_TRUE(stream.ok());
-  EXPECT_EQ((*stream)->Next(1 << 20).status().code(), absl::StatusCode::kInternal);
+  // With the larger value, the file is full before the second walk ends.
+  for (const size_t value_bytes : {9000, 2 << 20}) {
+    auto stream = FileStream::Create(std::make_unique<ChangingView>(value_bytes), {});
+    ASSERT_TRUE(stream.ok());
+    EXPECT_EQ((*stream)->Next(1 << 20).status().code(), absl::StatusCode::kInternal);
+  }
 }
 
 }  // namespace

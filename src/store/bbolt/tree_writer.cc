@@ -19,12 +19,17 @@ constexpr size_t kMinChildren = 2;
 
 void TreeWriter::Add(std::string_view key, std::string_view value) {
   KVORUM_CHECK(!key.empty(), "an empty key");
-  AddTo(0, {.key = key, .value = value});
+  AddTo(0, {.key = key, .value = value}, value.size());
 }
 
-void TreeWriter::AddTo(size_t level, Item item) {
+void TreeWriter::AddSize(std::string_view key, size_t value_bytes) {
+  KVORUM_CHECK(!key.empty() && sink_->bytes == nullptr);
+  AddTo(0, {.key = key, .value = {}}, value_bytes);
+}
+
+void TreeWriter::AddTo(size_t level, Item item, size_t value_bytes) {
   if (level == levels_.size()) levels_.emplace_back();
-  const size_t bytes = kElementBytes + item.key.size() + item.value.size();
+  const size_t bytes = kElementBytes + item.key.size() + value_bytes;
   const Level& page = levels_[level];
   const size_t least = level == 0 ? 1 : kMinChildren;
   if (page.items.size() >= least && kPageHeaderBytes + page.bytes + bytes > kFillBytes) {
@@ -93,6 +98,7 @@ std::string TreeWriter::FinishBucket() {
   const bool one_page = levels_.size() == 1;
   if (one_page && kPageHeaderBytes + levels_[0].bytes <= kInlineBytes) {
     AppendPage(levels_[0], 0, true, 0, &value);
+    value.resize(kBucketHeaderBytes + kPageHeaderBytes + levels_[0].bytes);  // AddSize keeps no values
   } else {
     Store(Finish(), value.data());
   }

@@ -22,6 +22,8 @@ class TreeWriter {
 
   /// `key` is borrowed until Finish. REQUIRES: `key` is above all before it, and not empty
   void Add(std::string_view key, std::string_view value);
+  /// As Add, for a sink that only counts pages, and so needs no value.
+  void AddSize(std::string_view key, size_t value_bytes);
 
   /// The value of the bucket's element: its header, and where the tree is small its only page. The tree is
   /// complete then.
@@ -40,7 +42,7 @@ class TreeWriter {
     size_t bytes = 0;  ///< of the page when it is written
   };
 
-  void AddTo(size_t level, Item item);
+  void AddTo(size_t level, Item item, size_t value_bytes = 0);
   /// Writes the open page of the level; its id.
   uint64_t Flush(size_t level);
   void AppendPage(const Level& level, uint64_t id, bool leaf, uint32_t overflow, std::string* out) const;
