@@ -110,6 +110,16 @@ void DeleteRange(Call call) {
   ProposeMeasured(std::move(call), apply::RequestKind::kDeleteRange, std::move(request));
 }
 
+void ReplyWithTxn(Call call, reads::TxnAnswer answer) {
+  const uint64_t term = call.member().status().term;
+  if (answer.body.has_ranges())
+    return ReplyFromDatabase(call, answer.revision, term, std::move(answer.body), /*count=*/0);
+  std::string body(answer.body.size(), '\0');
+  if (const absl::Status read = answer.body.Read(body.data(), body.size()); !read.ok())
+    return call.Fail(read);
+  call.ReplyWithBody(answer.revision, term, std::move(body));
+}
+
 void AnswerLongReadTxn(Call call, auth::Identity caller, SharedTxn txn, const apply::ReadCost& reads) {
   if (!TryReserve(call, reads.memory_bytes)) {
     return AwaitMemory(std::move(call), reads.memory_bytes, [caller, txn, reads](Call admitted) {
@@ -120,11 +130,9 @@ void AnswerLongReadTxn(Call call, auth::Identity caller, SharedTxn txn, const ap
   ReadOffLoop(
       std::move(call), CostOf(reads),
       [&member, caller = std::move(caller), txn = std::move(txn)](const std::atomic<bool>& cancelled) {
-        return member.reads().Open(caller).Txn(txn->view, &cancelled);
+        return member.reads().Open(caller).LongTxn(txn->view, cancelled);
       },
-      [](Call read, apply::KvReply reply) {
-        read.ReplyWithBody(reply.revision, read.member().status().term, std::move(reply.body));
-      });
+      &ReplyWithTxn);
 }
 
 void ServeReadTxn(Call call, std::unique_ptr<ParsedTxn> txn) {

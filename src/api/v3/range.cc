@@ -6,47 +6,25 @@
 #include "api/v3/errors.h"
 #include "api/v3/requests.h"
 #include "api/v3/turns.h"
-#include "base/wire.h"
-#include "store/reads/range_body.h"
 
 namespace kvorum::api_v3 {
 namespace {
 
-constexpr uint32_t kMore = 3;
-constexpr uint32_t kCount = 4;
-
 /// gRPC's limit of a message that is sent (docs/internals/etcd/v3-api.md, "Limits and keep-alive").
 constexpr size_t kMaxSendBytes = INT32_MAX;
 
-/// A response that is copied out of the database while it is sent. A damaged record breaks it off.
-class RangeSource final : public grpc::MessageSource {
+class BodySource final : public grpc::MessageSource {
  public:
-  RangeSource(std::string head, reads::RangeAnswer& answer, std::string tail)
-      : head_(std::move(head)),
-        records_(std::move(answer.records), std::move(answer.origin)),
-        tail_(std::move(tail)) {}
+  explicit BodySource(reads::ResponseBody body) : body_(std::move(body)) {}
 
-  size_t size() const override { return head_.size() + records_.size() + tail_.size(); }
-  absl::Status Fill(char* out, size_t room) override {
-    const size_t head = head_.copy(out, room, head_sent_);
-    const size_t records = std::min(room - head, records_.size() - records_sent_);
-    if (absl::Status status = records_.Read(out + head, records); !status.ok()) return ToClientError(status);
-    head_sent_ += head;
-    records_sent_ += records;
-    tail_sent_ += tail_.copy(out + head + records, room - head - records, tail_sent_);
-    return absl::OkStatus();
-  }
+  size_t size() const override { return body_.size(); }
+  absl::Status Fill(char* out, size_t room) override { return ToClientError(body_.Read(out, room)); }
   bool is_repeatable() const override { return true; }
-  size_t held_bytes() const override { return records_.held_bytes(); }
-  absl::Status Pause() override { return ToClientError(records_.Pause()); }
+  size_t held_bytes() const override { return body_.held_bytes(); }
+  absl::Status Pause() override { return ToClientError(body_.Pause()); }
 
  private:
-  const std::string head_;
-  reads::RangeBody records_;
-  const std::string tail_;
-  size_t head_sent_ = 0;
-  size_t records_sent_ = 0;
-  size_t tail_sent_ = 0;
+  reads::ResponseBody body_;
 };
 
 /// While memory is tight, only a small response is copied before the client can take it.
@@ -63,7 +41,7 @@ void ReplyWithRange(Call& call, uint64_t term, absl::StatusOr<reads::RangeAnswer
     return call.Fail(answer.status());
   }
   const ResponseHeader header = call.core().header();
-  std::string tail = EncodeRangeTail(*answer);
+  const std::string tail = reads::EncodeRangeTail(*answer);
   const size_t size = header.Size(answer->revision, term) + answer->records_bytes() + tail.size();
   if (answer->records.checked() && MayCopyNow(call, size)) {
     const MonotonicTime end = call.ReplyInPlace(size, answer->count, [&](char* out) {
@@ -76,9 +54,10 @@ void ReplyWithRange(Call& call, uint64_t term, absl::StatusOr<reads::RangeAnswer
     return call.FailWith(absl::ResourceExhaustedError(
         fmt::format("grpc: trying to send message larger than max ({} vs. {})", size, kMaxSendBytes)));
   }
-  std::string head;
-  header.Append(head, answer->revision, term);
-  call.Reply(std::make_unique<RangeSource>(std::move(head), *answer, std::move(tail)), answer->count);
+  reads::ResponseBody body;
+  if (const absl::Status added = body.AppendRecords(*answer); !added.ok()) return call.Fail(added);
+  body.Append(tail);
+  ReplyFromDatabase(call, answer->revision, term, std::move(body), answer->count);
 }
 
 void FinishRange(Call call, uint64_t term, reads::RangeRead read, Ticket ticket) {
@@ -134,11 +113,11 @@ void ServeRange(Call call, uint64_t term, const apply::RangeRequestView& request
 
 }  // namespace
 
-std::string EncodeRangeTail(const reads::RangeAnswer& answer) {
-  std::string tail;
-  if (answer.more) wire::AppendUint(tail, kMore, 1);
-  if (answer.count != 0) wire::AppendUint(tail, kCount, static_cast<uint64_t>(answer.count));
-  return tail;
+void ReplyFromDatabase(Call& call, int64_t revision, uint64_t term, reads::ResponseBody body, int64_t count) {
+  std::string header;
+  call.core().header().Append(header, revision, term);
+  body.Prepend(header);
+  call.Reply(std::make_unique<BodySource>(std::move(body)), count);
 }
 
 void Range(Call call) {

@@ -1,9 +1,9 @@
 #pragma once
 
-#include <string>
+#include <cstdint>
 
 #include "api/v3/call.h"
-#include "store/reads/records.h"
+#include "store/reads/response_body.h"
 
 namespace kvorum::api_v3 {
 
@@ -13,7 +13,8 @@ void Range(Call call);
 /// KV.RangeStream (docs/internals/etcd/v3-api.md, "RangeStream").
 void RegisterRangeStream(Core* core, grpc::Server* server);
 
-/// The fields of a RangeResponse that follow its records.
-std::string EncodeRangeTail(const reads::RangeAnswer& answer);
+/// Sends `body`, a response without its header, while it is copied out of the database. A corrupt record
+/// breaks the response off. `count`: as for Call::Reply.
+void ReplyFromDatabase(Call& call, int64_t revision, uint64_t term, reads::ResponseBody body, int64_t count);
 
 }  // namespace kvorum::api_v3

@@ -133,7 +133,7 @@ class RangeStreamHandler final : public grpc::StreamHandler {
   absl::Status Send(reads::RangeAnswer& chunk) {
     std::string header;
     if (chunk.last) core_->header().Append(header, chunk.revision, core_->member().status().term);
-    const std::string tail = chunk.last ? EncodeRangeTail(chunk) : "";
+    const std::string tail = chunk.last ? reads::EncodeRangeTail(chunk) : "";
     grpc::Payload payload;
     std::string& message = payload.head;
     wire::AppendVarint(message, wire::Tag(kRangeResponse, wire::Type::kLength));

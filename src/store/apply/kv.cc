@@ -58,6 +58,13 @@ void AppendHead(std::string& out, uint32_t field, std::string_view header, size_
   wire::AppendBytes(out, kHeader, header);
 }
 
+/// The header of a nested response contains only the revision.
+std::string NestedHeader(int64_t revision) {
+  std::string header;
+  wire::AppendUint(header, kHeaderRevision, static_cast<uint64_t>(revision));
+  return header;
+}
+
 /// Maps every read error to DataLoss. Other members do not share a failure of the local database, so the
 /// error must not become the result of the request.
 absl::StatusOr<mvcc::RangeResult> ErrorAsDataLoss(absl::StatusOr<mvcc::RangeResult> found) {
@@ -305,6 +312,9 @@ class TxnRun {
     return CheckNext(store, leases, request);
   }
 
+  /// Whether the comparisons of the outermost transaction hold. REQUIRES: Choose has succeeded
+  bool succeeded() const { return path_.front(); }
+
   /// Executes the chosen operations, and appends `succeeded` and `responses` to `body`.
   absl::Status Run(const TxnRequestView& request, Body& body) {
     next_ = 0;
@@ -383,13 +393,7 @@ class TxnRun {
     return body.AppendRange(request, found, RevisionHeader());
   }
 
-  /// The header of a nested response contains only the revision.
-  std::string RevisionHeader() const {
-    std::string header;
-    wire::AppendUint(header, kHeaderRevision,
-                     static_cast<uint64_t>(txn_ == nullptr ? revision_ : txn_->revision()));
-    return header;
-  }
+  std::string RevisionHeader() const { return NestedHeader(txn_ == nullptr ? revision_ : txn_->revision()); }
 
   Read read_;
   mvcc::WriteTxn* const txn_;
@@ -398,20 +402,27 @@ class TxnRun {
   size_t next_ = 0;
 };
 
-absl::StatusOr<KvReply> ReadTxnAt(mvcc::Store& store, const TxnRequestView& request, int64_t revision,
-                                  const std::atomic<bool>* cancelled) {
-  auto read = [&](mvcc::RangeOptions options) -> absl::StatusOr<mvcc::RangeResult> {
-    if (cancelled != nullptr && cancelled->load()) return absl::CancelledError("context canceled");
-    if (options.revision <= 0) options.revision = revision;
-    return store.Range(options);
-  };
-  TxnRun run(read, nullptr, revision);
-  KVORUM_RETURN_IF_ERROR(run.Choose(request));
-  KVORUM_RETURN_IF_ERROR(run.Check(store, nullptr, request));
-  Body body(Want::kReply);
-  KVORUM_RETURN_IF_ERROR(run.Run(request, body));
-  if (body.is_too_large()) return ReadsTooMuchError();
-  return KvReply{.body = body.Take(), .revision = revision};
+/// Chooses and checks the branch of a read-only transaction at the newest revision, and then calls
+/// `finish`. If a compaction removes that revision, retries at a newer one.
+absl::Status ReadAtNewest(mvcc::Store& store, const TxnRequestView& request,
+                          const std::atomic<bool>* cancelled,
+                          absl::FunctionRef<absl::Status(TxnRun&, int64_t revision)> finish) {
+  KVORUM_CHECK(IsReadOnly(request));
+  constexpr int kAttempts = 5;
+  for (int attempt = 1;; ++attempt) {
+    const int64_t revision = store.current_revision();
+    auto read = [&](mvcc::RangeOptions options) -> absl::StatusOr<mvcc::RangeResult> {
+      if (cancelled != nullptr && cancelled->load()) return absl::CancelledError("context canceled");
+      if (options.revision <= 0) options.revision = revision;
+      return store.Range(options);
+    };
+    TxnRun run(read, nullptr, revision);
+    absl::Status status = run.Choose(request);
+    if (status.ok()) status = run.Check(store, nullptr, request);
+    if (status.ok()) status = finish(run, revision);
+    const bool overtaken = mvcc::IsCompacted(status) && store.compact_revision() > revision;
+    if (!overtaken || attempt == kAttempts) return status;
+  }
 }
 
 }  // namespace
@@ -443,17 +454,33 @@ absl::StatusOr<KvReply> ApplyTxn(mvcc::Store& store, const mvcc::LeaseBinder& le
   return Finish(*txn, run.Run(request, body), body);
 }
 
-absl::StatusOr<KvReply> ReadTxn(mvcc::Store& store, const TxnRequestView& request,
-                                const std::atomic<bool>* cancelled) {
-  KVORUM_CHECK(IsReadOnly(request));
-  // If a compaction removes the revision being read, retries at a newer revision.
-  constexpr int kAttempts = 5;
-  for (int attempt = 1;; ++attempt) {
-    const int64_t revision = store.current_revision();
-    absl::StatusOr<KvReply> reply = ReadTxnAt(store, request, revision, cancelled);
-    const bool overtaken = mvcc::IsCompacted(reply.status()) && store.compact_revision() > revision;
-    if (!overtaken || attempt == kAttempts) return reply;
-  }
+absl::StatusOr<KvReply> ReadTxn(mvcc::Store& store, const TxnRequestView& request) {
+  KvReply reply;
+  KVORUM_RETURN_IF_ERROR(ReadAtNewest(store, request, nullptr, [&](TxnRun& run, int64_t revision) {
+    Body body(Want::kReply);
+    KVORUM_RETURN_IF_ERROR(run.Run(request, body));
+    if (body.is_too_large()) return ReadsTooMuchError();
+    reply = {.body = body.Take(), .revision = revision};
+    return absl::OkStatus();
+  }));
+  return reply;
+}
+
+absl::Status ChooseBranch(mvcc::Store& store, const TxnRequestView& request,
+                          const std::atomic<bool>& cancelled,
+                          absl::FunctionRef<absl::Status(const ChosenBranch&)> read) {
+  return ReadAtNewest(store, request, &cancelled, [&](const TxnRun& run, int64_t revision) {
+    ChosenBranch branch{
+        .revision = revision, .head = {}, .ops = run.succeeded() ? request.success : request.failure};
+    if (run.succeeded()) wire::AppendUint(branch.head, kSucceeded, 1);
+    return read(branch);
+  });
+}
+
+std::string EncodeRangeHead(int64_t revision, size_t fields_bytes) {
+  std::string head;
+  AppendHead(head, kResponseRange, NestedHeader(revision), fields_bytes);
+  return head;
 }
 
 absl::StatusOr<std::vector<const PutRequestView*>> ChosenPuts(mvcc::Store& store,

@@ -2,10 +2,12 @@
 
 #include <atomic>
 #include <cstdint>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "store/apply/request_view.h"
@@ -43,9 +45,20 @@ absl::StatusOr<KvReply> ApplyTxn(mvcc::Store& store, const mvcc::LeaseBinder& le
 
 /// Answers a transaction that changes nothing (IsReadOnly) without the log: all of it at one revision, the
 /// newest. Thread-safe. The caller confirms the read first, where the transaction is to be linearizable.
-/// Ends with Cancelled soon after `cancelled` is set.
-absl::StatusOr<KvReply> ReadTxn(mvcc::Store& store, const TxnRequestView& request,
-                                const std::atomic<bool>* cancelled = nullptr);
+absl::StatusOr<KvReply> ReadTxn(mvcc::Store& store, const TxnRequestView& request);
+
+struct ChosenBranch {
+  int64_t revision = 0;  ///< at which the comparisons were made
+  std::string head;      ///< the fields of the reply before the responses
+  std::span<const RequestOpView> ops;
+};
+/// As ReadTxn, but `read` answers the ranges. `read` is called again with a newer revision if it fails
+/// because a compaction has removed the first. Ends with Cancelled soon after `cancelled` is set.
+absl::Status ChooseBranch(mvcc::Store& store, const TxnRequestView& request,
+                          const std::atomic<bool>& cancelled,
+                          absl::FunctionRef<absl::Status(const ChosenBranch&)> read);
+/// What precedes the `fields_bytes` of kvs, more and count in the response to a range of such a transaction.
+std::string EncodeRangeHead(int64_t revision, size_t fields_bytes);
 
 /// The puts that `request` would execute on the store as it is now. Reads only what the comparisons need.
 /// Thread-safe. The results point into `request`.

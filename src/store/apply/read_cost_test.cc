@@ -98,7 +98,8 @@ TEST_F(ReadCostTest, CountsDeletedKeysThatAnOldRevisionWalksOver) {
 
 TEST_F(ReadCostTest, AReadEndsWhenItIsCancelled) {
   const std::atomic<bool> cancelled = true;
-  EXPECT_TRUE(absl::IsCancelled(ReadTxn(*store_, View("compare { key: 'k1' }"), &cancelled).status()));
+  EXPECT_TRUE(absl::IsCancelled(ChooseBranch(*store_, View("compare { key: 'k1' }"), cancelled,
+                                             [](const ChosenBranch&) { return absl::OkStatus(); })));
 }
 
 TEST_F(ReadCostTest, ATransactionIsAppliedEvenIfItsReplyIsTooLarge) {

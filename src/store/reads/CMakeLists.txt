@@ -8,6 +8,7 @@ kvorum_library(reads
     range_reader.cc
     read_view.cc
     records.cc
+    response_body.cc
     usage.cc
     watch_stream.cc
   USES base backend mvcc auth apply

@@ -42,10 +42,11 @@ class RangeRead {
   /// Reads the rest without blocking `threads.home`, where `done` runs. Ends with Cancelled soon after
   /// `cancelled` is set. REQUIRES: TryNow returned nothing
   void Finish(const Threads& threads, std::shared_ptr<const std::atomic<bool>> cancelled, Done done) &&;
+  /// As Finish, on this thread, which may wait for the disk. Needs no TryNow. Starts over if a compaction
+  /// removes the newest revision.
+  absl::StatusOr<RangeAnswer> ReadLong(const std::atomic<bool>& cancelled);
 
  private:
-  /// Reads the remaining pieces, and starts over if a compaction removes the revision.
-  absl::StatusOr<RangeAnswer> ReadLong(const std::atomic<bool>& cancelled);
   absl::StatusOr<RangeAnswer> ReadRest(const std::atomic<bool>& cancelled);
   absl::StatusOr<RangeAnswer> AnswerWith(RecordPiece piece);
   absl::Status Conclude(RangeAnswer& answer) const;

@@ -32,8 +32,7 @@ absl::StatusOr<KeyTree> ReadView::Tree() const {
   return KeyTree(store_, std::move(reach));
 }
 
-absl::StatusOr<apply::KvReply> ReadView::Txn(const apply::TxnRequestView& txn,
-                                             const std::atomic<bool>* cancelled) const {
+absl::StatusOr<std::optional<auth::ReadPermit>> ReadView::PermitTxn(const apply::TxnRequestView& txn) const {
   std::optional<auth::ReadPermit> permit;  // all permits have the same revision, so one check suffices
   for (const apply::CompareView& compare : txn.compare) {
     KVORUM_ASSIGN_OR_RETURN(permit, users_.PermitRead(caller_, compare.key, compare.range_end));
@@ -43,9 +42,50 @@ absl::StatusOr<apply::KvReply> ReadView::Txn(const apply::TxnRequestView& txn,
       KVORUM_ASSIGN_OR_RETURN(permit, users_.PermitRead(caller_, op.range.key, op.range.range_end));
     }
   }
-  KVORUM_ASSIGN_OR_RETURN(apply::KvReply reply, apply::ReadTxn(*store_, txn, cancelled));
+  return permit;
+}
+
+absl::StatusOr<apply::KvReply> ReadView::Txn(const apply::TxnRequestView& txn) const {
+  KVORUM_ASSIGN_OR_RETURN(const std::optional<auth::ReadPermit> permit, PermitTxn(txn));
+  KVORUM_ASSIGN_OR_RETURN(apply::KvReply reply, apply::ReadTxn(*store_, txn));
   if (permit) KVORUM_RETURN_IF_ERROR(permit->Check());
   return reply;
+}
+
+absl::StatusOr<TxnAnswer> ReadView::LongTxn(const apply::TxnRequestView& txn,
+                                            const std::atomic<bool>& cancelled) const {
+  KVORUM_ASSIGN_OR_RETURN(const std::optional<auth::ReadPermit> permit, PermitTxn(txn));
+  TxnAnswer answer;
+  const auto read_branch = [&](const apply::ChosenBranch& branch) {
+    answer = {.body = {}, .revision = branch.revision};
+    answer.body.Append(branch.head);
+    for (const apply::RequestOpView& op : branch.ops) {
+      KVORUM_RETURN_IF_ERROR(AppendResponse(op.range, branch.revision, cancelled, answer.body));
+      if (answer.body.size() > apply::kMaxReplyBytes) return apply::ReadsTooMuchError();
+    }
+    return absl::OkStatus();
+  };
+  KVORUM_RETURN_IF_ERROR(apply::ChooseBranch(*store_, txn, cancelled, read_branch));
+  if (permit) KVORUM_RETURN_IF_ERROR(permit->Check());
+  return answer;
+}
+
+absl::Status ReadView::AppendResponse(apply::RangeRequestView request, int64_t revision,
+                                      const std::atomic<bool>& cancelled, ResponseBody& body) const {
+  if (request.revision <= 0) request.revision = revision;
+  KVORUM_ASSIGN_OR_RETURN(RangeRead read, Range(request));
+  KVORUM_ASSIGN_OR_RETURN(RangeAnswer answer, read.ReadLong(cancelled));
+  const std::string tail = EncodeRangeTail(answer);
+  body.Append(apply::EncodeRangeHead(revision, answer.records_bytes() + tail.size()));
+  if (answer.records_bytes() <= limits_.checked_bytes && answer.origin.rest_bytes == 0) {
+    std::string records(answer.records.size(), '\0');
+    answer.records.CopyTo(records.data());
+    body.Append(records);
+  } else {
+    KVORUM_RETURN_IF_ERROR(body.AppendRecords(answer));
+  }
+  body.Append(tail);
+  return absl::OkStatus();
 }
 
 absl::StatusOr<bool> ReadView::ReadsAtMost(const apply::TxnRequestView& txn, apply::ReadCost limit,

@@ -2,6 +2,7 @@
 
 #include <atomic>
 #include <memory>
+#include <optional>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -13,6 +14,7 @@
 #include "store/reads/limits.h"
 #include "store/reads/range_chunks.h"
 #include "store/reads/range_read.h"
+#include "store/reads/response_body.h"
 
 namespace kvorum::reads {
 
@@ -39,8 +41,10 @@ class ReadView {
   /// The keys that the caller may read. Errors: those of auth::Store::ReachOf.
   absl::StatusOr<KeyTree> Tree() const;
   /// As apply::ReadTxn. REQUIRES: IsReadOnly(txn)
-  absl::StatusOr<apply::KvReply> Txn(const apply::TxnRequestView& txn,
-                                     const std::atomic<bool>* cancelled = nullptr) const;
+  absl::StatusOr<apply::KvReply> Txn(const apply::TxnRequestView& txn) const;
+  /// The same for a thread for long reads. Large ranges are left in the database until the body is read.
+  absl::StatusOr<TxnAnswer> LongTxn(const apply::TxnRequestView& txn,
+                                    const std::atomic<bool>& cancelled) const;
   /// As apply::ReadsAtMost, but skips forbidden ranges, so that the result reveals nothing about them.
   /// Returns Cancelled soon after `cancelled` is set.
   absl::StatusOr<bool> ReadsAtMost(const apply::TxnRequestView& txn, apply::ReadCost limit,
@@ -56,6 +60,12 @@ class ReadView {
   int64_t RecordBytes(std::string_view key) const { return apply::RecordBytes(*store_, key); }
 
  private:
+  /// Checks the ranges of both branches. Returns nothing if the transaction names no keys.
+  absl::StatusOr<std::optional<auth::ReadPermit>> PermitTxn(const apply::TxnRequestView& txn) const;
+  /// Appends the response to a range of a transaction that reads at `revision`.
+  absl::Status AppendResponse(apply::RangeRequestView request, int64_t revision,
+                              const std::atomic<bool>& cancelled, ResponseBody& body) const;
+
   mvcc::Store* const store_;
   const auth::Store& users_;
   const Limits& limits_;
