@@ -13,6 +13,7 @@
 #include "fmt/format.h"
 #include "operations/bootstrap/identify.h"
 #include "operations/bootstrap/identity_file.h"
+#include "operations/restore/without_history.h"
 #include "store/apply/revision_times.h"
 #include "store/cluster/stored_settings.h"
 #include "store/cluster/v2_store_json.h"
@@ -35,6 +36,12 @@ bootstrap::Raise RaiseOf(const RestoreOptions& options, const std::optional<Rebu
   const bool has_lost_keys = rebuilt && rebuilt->losses.affects_current_keys;
   return has_lost_keys && !options.raise ? bootstrap::Raise{.amount = bootstrap::Raise::kDefaultAmount}
                                          : options.raise;
+}
+
+/// Rewrites the database with only its live records.
+absl::Status DropHistory(backend::Backend& database) {
+  KVORUM_ASSIGN_OR_RETURN(auto live, WithoutHistory(database.NewReadView()));
+  return AwaitStatus([&](auto done) { database.Replace(std::move(live), database.applied(), done); });
 }
 
 }  // namespace
@@ -96,7 +103,8 @@ absl::Status NewCluster::Compress(backend::Backend& database) const {
     database.compression().SetEnabled(true);
     database.SetQuota(choice.quota);
     // Without room for the copy, the database is merely larger than necessary.
-    const absl::Status copied = AwaitStatus([&database](auto done) { database.Defragment(done); });
+    const absl::Status copied =
+        raise_ ? DropHistory(database) : AwaitStatus([&database](auto done) { database.Defragment(done); });
     if (!absl::IsResourceExhausted(copied)) KVORUM_RETURN_IF_ERROR(copied);
   }
   if (const StoredBytes bytes(database.sizes().in_use_bytes);

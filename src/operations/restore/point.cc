@@ -12,6 +12,7 @@
 #include "fmt/format.h"
 #include "operations/archive/moments.h"
 #include "operations/restore/snapshot_file.h"
+#include "operations/restore/without_history.h"
 #include "store/apply/revision_times.h"
 #include "store/backend/compression_choice.h"
 #include "store/backend/database_file.h"
@@ -237,6 +238,9 @@ class Rebuilder {
     }
     if (!goal_.index && goal_.revision && *goal_.revision < revision) {
       KVORUM_ASSIGN_OR_RETURN(start.view, archive::RewindToRevision(std::move(start.view), *goal_.revision));
+    }
+    if (options_.may_drop_history && !salvage_) {
+      KVORUM_ASSIGN_OR_RETURN(start.view, WithoutHistory(std::move(start.view)));
     }
     KVORUM_ASSIGN_OR_RETURN(
         database_, ports_.databases.OfView(OrderFor(start.position, start.file_bytes, was_compressed),

@@ -26,6 +26,8 @@ struct RebuildOptions {
   bool needs_clear_intent = false;
   /// If set, a corrupt database is salvaged, and `goal` must be empty.
   std::optional<Uncertain> salvage{};
+  /// Whether the caller will compact the database at a later revision, so that old values may be missing.
+  bool may_drop_history = false;
 };
 
 struct RebuiltPoint : archive::Rebuilt {

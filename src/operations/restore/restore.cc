@@ -13,6 +13,7 @@
 #include "operations/bootstrap/config_check.h"
 #include "operations/bootstrap/set_aside.h"
 #include "operations/restore/new_cluster.h"
+#include "operations/restore/without_history.h"
 #include "store/backend/backend_format.h"
 #include "store/backend/database_file.h"
 #include "store/cluster/stored_settings.h"
@@ -249,6 +250,9 @@ class Restorer {
     choice.requested = options_.compression;
     if (!choice.was_compressed) choice.source_bytes = PlainBytes(static_cast<int64_t>(file.file_bytes));
     const bool compression = backend::ShouldCompress(choice);
+    if (options_.raise) {
+      KVORUM_ASSIGN_OR_RETURN(file.view, WithoutHistory(std::move(file.view)));
+    }
     NewCluster& cluster =
         cluster_.emplace(&options_, &ports_, std::nullopt, std::move(file.v2_tree), file.position.term);
     KVORUM_ASSIGN_OR_RETURN(const auto database, ports_.databases.OfView({.directory = layout_.backend_dir,
@@ -267,7 +271,8 @@ class Restorer {
         {.goal = goal,
          .compression = options_.compression,
          .needs_clear_intent = true,
-         .salvage = options_.salvage},
+         .salvage = options_.salvage,
+         .may_drop_history = static_cast<bool>(options_.raise)},
         layout_.backend_dir, ports_, [this](backend::Backend& database, const RebuiltPoint& reached) {
           if (options_.keeps_ids && reached.member == MemberId(0))
             return absl::InvalidArgumentError("--keep-ids needs a data directory as the source");

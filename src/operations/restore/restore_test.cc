@@ -37,8 +37,10 @@ class KvorumutlRestore : public ::testing::Test {
   /// A snapshot of another cluster with one key, and the sum behind it.
   void WriteSnapshot() {
     const auto source = backend::MemoryBackend::Create();
+    source->Put(Bucket::kKey, Revision(6),
+                mvcc::EncodeRecord({.key = "k", .create_revision = 6, .mod_revision = 6, .version = 1}));
     source->Put(Bucket::kKey, Revision(7),
-                mvcc::EncodeRecord({.key = "k", .create_revision = 7, .mod_revision = 7, .version = 1}));
+                mvcc::EncodeRecord({.key = "k", .create_revision = 6, .mod_revision = 7, .version = 2}));
     source->Put(Bucket::kMembersRemoved, "77", Bytes::Copy("removed"));
     cluster::Cluster(MemberId(1), ClusterId(1), source.get())
         .AddMember({.id = MemberId(99), .peer_urls = {"http://old"}}, cluster::Cluster::Persist::kYes);
@@ -91,6 +93,26 @@ TEST_F(KvorumutlRestore, MakesADirectoryThatAMemberStartsFrom) {
   EXPECT_EQ(mvcc::ParseRecord(**view->Get(Bucket::kKey, Revision(7)))->key, "k");
   EXPECT_EQ(*view->Get(Bucket::kKey, Revision(107)), "");
   EXPECT_EQ(*view->Get(Bucket::kMeta, mvcc::kScheduledCompactKey), Revision(107));
+}
+
+TEST_F(KvorumutlRestore, CopiesTheHistoryOnlyIfTheRevisionIsKept) {
+  ASSERT_NO_FATAL_FAILURE(WriteSnapshot());
+  for (const uint64_t amount : {0, 100}) {
+    for (const bool has_goal : {false, true}) {
+      for (const bool compression : {false, true}) {
+        std::filesystem::remove_all(options_.data_dir);
+        options_.raise.amount = amount;
+        options_.goal = has_goal ? std::optional(archive::Goal()) : std::nullopt;
+        options_.compression = compression;
+        ASSERT_EQ(Run(), absl::OkStatus());
+        const auto database =
+            backend::OpenLmdbBackend({.directory = bootstrap::LayoutOf(options_.data_dir, "").backend_dir});
+        const auto view = database.value()->NewReadView();
+        EXPECT_EQ(view->Get(Bucket::kKey, Revision(6))->has_value(), amount == 0);
+        EXPECT_TRUE(view->Get(Bucket::kKey, Revision(7))->has_value());
+      }
+    }
+  }
 }
 
 TEST_F(KvorumutlRestore, RefusesAFileThatIsNotAsItWasSent) {

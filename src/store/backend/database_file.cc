@@ -13,6 +13,8 @@ namespace {
 
 class FileView final : public ReadView {
  public:
+  using Visit = absl::FunctionRef<bool(std::string_view, std::string_view)>;
+
   FileView(std::string path, std::shared_ptr<LmdbEnv> env, MDB_txn* txn)
       : path_(std::move(path)), env_(std::move(env)), txn_(txn) {}
   ~FileView() override { env_->EndRead(txn_); }
@@ -28,9 +30,27 @@ class FileView final : public ReadView {
     return DecompressRecord(env_->TableOf(txn_, bucket), key, value, buffer);
   }
 
-  absl::Status Scan(Bucket bucket, std::string_view from, std::string_view to,
-                    absl::FunctionRef<bool(std::string_view, std::string_view)> visit) override {
-    RecordCursor cursor(env_->TableOf(txn_, bucket));
+  size_t PlainSize(std::string_view value) const override {
+    return is_compressed_file() ? CompressedRecord::PlainSize(value) : value.size();
+  }
+  compression::SharedDictionary dictionary(size_t number) const override {
+    return env_->compression().dictionaries().at(number);
+  }
+
+  absl::Status Scan(Bucket bucket, std::string_view from, std::string_view to, Visit visit) override {
+    return ScanAs(RecordCursor::Values::kWhole, bucket, from, to, visit);
+  }
+  absl::Status ScanStored(Bucket bucket, std::string_view from, Visit visit) override {
+    return ScanAs(RecordCursor::Values::kStored, bucket, from, "", visit);
+  }
+
+  std::string_view file() const override { return path_; }
+  bool is_compressed_file() const override { return env_->compression().is_used(); }
+
+ private:
+  absl::Status ScanAs(RecordCursor::Values values, Bucket bucket, std::string_view from, std::string_view to,
+                      Visit visit) {
+    RecordCursor cursor(env_->TableOf(txn_, bucket), values);
     KVORUM_RETURN_IF_ERROR(cursor.Seek(from));
     while (cursor.valid() && (to.empty() || cursor.key() < to)) {
       if (!visit(cursor.key(), cursor.value())) break;
@@ -39,10 +59,6 @@ class FileView final : public ReadView {
     return absl::OkStatus();
   }
 
-  std::string_view file() const override { return path_; }
-  bool is_compressed_file() const override { return env_->compression().is_used(); }
-
- private:
   const std::string path_;
   const std::shared_ptr<LmdbEnv> env_;
   MDB_txn* const txn_;
