@@ -26,6 +26,7 @@ kvorum_library(cmd_kvorumctl UNSANITIZED COLD
     importer.cc
     key_commands.cc
     key_counts.cc
+    key_mover.cc
     key_output.cc
     key_requests.cc
     key_selection.cc

@@ -142,12 +142,18 @@ absl::Status Batch::Flush() {
   return absl::OkStatus();
 }
 
-etcdserverpb::Compare UnchangedAfter(const std::string& key, int64_t revision) {
+etcdserverpb::Compare HasModRevision(const std::string& key, int64_t revision) {
   etcdserverpb::Compare compare;
   compare.set_key(key);
   compare.set_target(etcdserverpb::Compare::MOD);
+  compare.set_result(etcdserverpb::Compare::EQUAL);
+  compare.set_mod_revision(revision);
+  return compare;
+}
+
+etcdserverpb::Compare UnchangedAfter(const std::string& key, int64_t revision) {
+  etcdserverpb::Compare compare = HasModRevision(key, revision + 1);
   compare.set_result(etcdserverpb::Compare::LESS);
-  compare.set_mod_revision(revision + 1);
   return compare;
 }
 

@@ -64,6 +64,9 @@ class Batch {
   uint64_t written_ = 0;
 };
 
+/// The condition that a key was last written at `revision`, or is missing if that is 0.
+etcdserverpb::Compare HasModRevision(const std::string& key, int64_t revision);
+
 /// The condition that a key is missing, or was last written at `revision` or earlier.
 etcdserverpb::Compare UnchangedAfter(const std::string& key, int64_t revision);
 

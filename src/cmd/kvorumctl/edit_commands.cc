@@ -10,21 +10,13 @@
 #include "cmd/cli/scratch_directory.h"
 #include "cmd/kvorumctl/batch.h"
 #include "cmd/kvorumctl/command.h"
+#include "cmd/kvorumctl/key_mover.h"
 #include "cmd/kvorumctl/process.h"
 #include "fmt/format.h"
 #include "fmt/ostream.h"
 
 namespace kvorum::ctl {
 namespace {
-
-/// Adds the condition that the key's mod revision is still `revision`, which is 0 for a missing key.
-void ExpectUnchanged(const std::string& key, int64_t revision, etcdserverpb::TxnRequest* txn) {
-  etcdserverpb::Compare* compare = txn->add_compare();
-  compare->set_target(etcdserverpb::Compare::MOD);
-  compare->set_result(etcdserverpb::Compare::EQUAL);
-  compare->set_key(key);
-  compare->set_mod_revision(revision);
-}
 
 absl::Status WriteText(const std::string& path, const std::string& text) {
   KVORUM_ASSIGN_OR_RETURN(const auto file, PosixEnv().OpenForWriting(path, Env::Create::kIfMissing));
@@ -74,7 +66,7 @@ absl::Status Edit(Session& session) {
   }
 
   etcdserverpb::TxnRequest txn;
-  ExpectUnchanged(key, found.kvs().empty() ? 0 : found.kvs(0).mod_revision(), &txn);
+  *txn.add_compare() = HasModRevision(key, found.kvs().empty() ? 0 : found.kvs(0).mod_revision());
   etcdserverpb::PutRequest* put = txn.add_success()->mutable_request_put();
   put->set_key(key);
   put->set_value(text);
@@ -185,34 +177,18 @@ absl::Status Move(Session& session) {
     return BadArguments("the source and destination prefixes overlap: one begins with the other");
   }
   if (names.from == names.to) return BadArguments("both names are the same");
-  uint64_t moved = 0;
   KVORUM_ASSIGN_OR_RETURN(cli::Connection * connection, session.Connect());
   KVORUM_ASSIGN_OR_RETURN(const int64_t checked,
                           CheckDestination(session, *connection, names, Leases::kKept));
   CatchInterrupts();
-  const absl::Status status =
+  KeyMover mover(connection, checked);
+  absl::Status status =
       ReadSources(session, *connection, names, checked).ForEach([&](mvccpb::KeyValue& pair) -> absl::Status {
         KVORUM_RETURN_IF_ERROR(CheckInterrupt());
-        etcdserverpb::TxnRequest txn;
-        ExpectUnchanged(pair.key(), pair.mod_revision(), &txn);
-        etcdserverpb::PutRequest* put = txn.add_success()->mutable_request_put();
-        put->set_key(names.to + pair.key().substr(names.from.size()));
-        if (checked != 0) *txn.add_compare() = UnchangedAfter(put->key(), checked);
-        put->set_value(pair.value());
-        put->set_lease(pair.lease());
-        txn.add_success()->mutable_request_delete_range()->set_key(pair.key());
-        KVORUM_ASSIGN_OR_RETURN(const auto response,
-                                connection->Write<etcdserverpb::TxnResponse>("/etcdserverpb.KV/Txn", txn));
-        if (!response.succeeded()) {
-          return cli::ExitWith(
-              cli::kExitError,
-              fmt::format("{} or its destination was changed in the meantime, so the key was not moved",
-                          Quoted(pair.key())));
-        }
-        ++moved;
-        return absl::OkStatus();
+        return mover.Add(pair, names.to + pair.key().substr(names.from.size()));
       });
-  return PrintCount(session, names, status, moved, "moved");
+  if (status.ok()) status = mover.Flush();
+  return PrintCount(session, names, status, mover.moved(), "moved");
 }
 
 }  // namespace

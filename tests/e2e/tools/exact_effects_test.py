@@ -97,14 +97,26 @@ def test_a_key_is_replaced_only_on_request(command):
 
 @pytest.mark.parametrize("command", ["cp --max-txn-ops=1", "mv"], ids=["cp_spares_a_new_key", "mv_spares_a_new_key"])
 def test_a_key_that_is_created_meanwhile_is_not_replaced(command):
-    with alone() as tool:
+    with alone("kvorum", "--max-txn-ops=2") as tool:  # so that mv has to move one key at a time
         client = tool.members[0].client()
-        tool.run("import", "-", text=json.dumps([{"key": f"old/{i:04}", "value": ""} for i in range(3000)]))
+        tool.run("import", "--max-txn-ops=2", "-", text=json.dumps([{"key": f"old/{i:04}", "value": ""} for i in range(3000)]))
         with tool.running(*command.split(), "--prefix", "old/", "new/") as process:
             cluster.wait_until(lambda: client.get("new/0000") is not None, "the command has begun")
             client.put("new/2999", "newer")
             assert process.wait() == 1 and "in the meantime" in process.output()
         assert client.get("new/2999") == "newer" and client.get("old/2999") == ""
+
+
+def test_mv_takes_few_transactions_and_stops_at_the_first_refused_key():
+    with alone() as tool:
+        client = tool.members[0].client()
+        tool.run("import", "-", text=json.dumps([{"key": f"old/{i:04}", "value": str(i)} for i in range(640)]))
+        before = client.revision()
+        assert tool.run("mv", "--prefix", "old/", "new/") == "moved 640 keys\n" and client.revision() == before + 10
+        assert client.prefix("new/") == {f"new/{i:04}": str(i) for i in range(640)} and not client.prefix("old/")
+        tool.run("quota", "set", "small/", "--keys=100")
+        assert "100 keys were moved" in tool.run("mv", "--prefix", "new/", "small/", status=1)
+        assert list(client.prefix("small/")) == [f"small/{i:04}" for i in range(100)] and len(client.prefix("new/")) == 540
 
 
 def test_a_program_of_watch_gets_the_revision_of_its_event():
