@@ -1,8 +1,10 @@
 """What the measurements stand on: servers and the load generator."""
 
+import ctypes
 import json
 import os
 import re
+import resource
 import signal
 import socket
 import subprocess
@@ -39,6 +41,12 @@ def slow_disk(milliseconds):
     return ["strace", "-D", "-f", "--seccomp-bpf", "-o", "/dev/null", "-e", "trace=fdatasync,fsync", "-e", inject]
 
 
+def children_cpu_seconds():
+    """The CPU time of the child processes that have exited."""
+    usage = resource.getrusage(resource.RUSAGE_CHILDREN)
+    return usage.ru_utime + usage.ru_stime
+
+
 class Running:
     """A process that is measured."""
 
@@ -58,9 +66,10 @@ class Running:
             return int(re.search(r"RssAnon:\s+(\d+) kB", status.read()).group(1)) * 1024
 
     def cpu_seconds(self):
-        with open(f"/proc/{self.process.pid}/stat", encoding="ascii") as stat:
-            fields = stat.read().rsplit(")", 1)[1].split()
-        return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
+        clock = ctypes.c_int()
+        if ctypes.CDLL(None).clock_getcpuclockid(self.process.pid, ctypes.byref(clock)) != 0:
+            fail("a measured process has exited")
+        return time.clock_gettime(clock.value)
 
 
 class Server(Running):

@@ -4,12 +4,10 @@ from __future__ import annotations
 
 import base64
 import contextlib
-import ctypes
 import functools
 import itertools
 import json
 import random
-import resource
 import subprocess
 import time
 import urllib.request
@@ -17,7 +15,7 @@ from collections.abc import Callable
 
 import backups
 import heat_map
-from harness import Server
+from harness import Server, children_cpu_seconds
 from http2_client import DEFAULT_WINDOW, Client, message
 
 DATA_BYTES = 24_000_000
@@ -86,25 +84,22 @@ def reads(server: Server, client: Client, narrow: Client, keys: list[bytes]) -> 
 
 def cost(server: Server, operation: Callable[[], object], writes: bool = False) -> float:
     """CPU seconds per call. A write runs once, and includes the database commit."""
-    clock = ctypes.c_int()
-    ctypes.CDLL(None).clock_getcpuclockid(server.process.pid, ctypes.byref(clock))
-    before, end, count = time.clock_gettime(clock.value), time.monotonic() + SECONDS, 0
+    before, end, count = server.cpu_seconds(), time.monotonic() + SECONDS, 0
     while time.monotonic() < end:
         operation()
         count += 1
         if writes:
             time.sleep(COMMIT_SECONDS)
-    return (time.clock_gettime(clock.value) - before) / count
+    return float(server.cpu_seconds() - before) / count
 
 
 def restore_cost(server: Server) -> float:
     snapshot = f"{server.directory}/snapshot"
     backups.save(server, snapshot)
     command = [backups.tool(server, "utl"), "snapshot", "restore", snapshot, "--bump-revision=0", f"--data-dir={server.directory}/restored"]
-    before = resource.getrusage(resource.RUSAGE_CHILDREN)
+    before = children_cpu_seconds()
     subprocess.run(command, check=True, capture_output=True)
-    after = resource.getrusage(resource.RUSAGE_CHILDREN)
-    return after.ru_utime + after.ru_stime - before.ru_utime - before.ru_stime
+    return float(children_cpu_seconds() - before)
 
 
 def measure(content: str, size: int, server: Server, _: float) -> dict[str, float]:
