@@ -14,6 +14,7 @@ namespace {
 
 /// Whether a transaction with this error has certainly changed nothing.
 bool IsRefusal(const absl::Status& status) {
+  if (client::MayHaveHappened(status)) return false;
   return absl::IsInvalidArgument(status) || absl::IsResourceExhausted(status) ||
          absl::IsPermissionDenied(status) || absl::IsNotFound(status);
 }
@@ -46,15 +47,18 @@ etcdserverpb::TxnRequest KeyMover::RequestFor(std::span<const Move> moves) const
 absl::Status KeyMover::Flush() {
   const std::vector<Move> moves = std::exchange(pending_, {});
   pending_bytes_ = 0;
+  size_t limit = max_keys_;
   for (std::span<const Move> left = moves; !left.empty();) {
-    const size_t count = std::min(left.size(), max_keys_);
+    const size_t count = std::min(left.size(), limit);
     const auto response = connection_.CallRaw<etcdserverpb::TxnResponse>(
         "/etcdserverpb.KV/Txn", RequestFor(left.first(count)), client::Retry::kNo);
     if (response.ok() && response->succeeded()) {
       moved_ += count;
       left = left.subspan(count);
     } else if (count > 1 && (response.ok() || IsRefusal(response.status()))) {
-      max_keys_ = count / 2;
+      limit = count / 2;
+      // Only the server's limits also apply to later transactions.
+      if (absl::IsInvalidArgument(response.status())) max_keys_ = limit;
     } else if (!response.ok()) {
       return connection_.Explain(response.status());
     } else {

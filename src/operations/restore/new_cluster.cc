@@ -1,6 +1,7 @@
 #include "operations/restore/new_cluster.h"
 
 #include <algorithm>
+#include <filesystem>
 #include <utility>
 
 #include "base/await_status.h"
@@ -38,8 +39,13 @@ bootstrap::Raise RaiseOf(const RestoreOptions& options, const std::optional<Rebu
                                          : options.raise;
 }
 
-/// Rewrites the database with only its live records.
-absl::Status DropHistory(backend::Backend& database) {
+/// Rewrites the database with only its live records. Errors: ResourceExhausted if the copy might fill the
+/// disk, which a running member may share.
+absl::Status DropHistory(backend::Backend& database, const std::string& directory) {
+  std::error_code error;
+  const std::filesystem::space_info space = std::filesystem::space(directory, error);
+  if (!error && std::cmp_less(space.available, database.sizes().packed_bytes()))
+    return absl::ResourceExhaustedError("the disk has no room for a copy of the database");
   KVORUM_ASSIGN_OR_RETURN(auto live, WithoutHistory(database.NewReadView()));
   return AwaitStatus([&](auto done) { database.Replace(std::move(live), database.applied(), done); });
 }
@@ -91,7 +97,7 @@ NewCluster::NewCluster(const RestoreOptions* options, const Ports* ports, std::o
   }
 }
 
-absl::Status NewCluster::Compress(backend::Backend& database) const {
+absl::Status NewCluster::Compress(backend::Backend& database, const std::string& directory) const {
   KVORUM_RETURN_IF_ERROR(AwaitStatus([&database](auto done) { database.Commit(done); }));
   KVORUM_ASSIGN_OR_RETURN(backend::CompressionChoice choice,
                           cluster::ReadCompressionChoice(*database.NewReadView()));
@@ -103,8 +109,8 @@ absl::Status NewCluster::Compress(backend::Backend& database) const {
     database.compression().SetEnabled(true);
     database.SetQuota(choice.quota);
     // Without room for the copy, the database is merely larger than necessary.
-    const absl::Status copied =
-        raise_ ? DropHistory(database) : AwaitStatus([&database](auto done) { database.Defragment(done); });
+    const absl::Status copied = raise_ ? DropHistory(database, directory)
+                                       : AwaitStatus([&database](auto done) { database.Defragment(done); });
     if (!absl::IsResourceExhausted(copied)) KVORUM_RETURN_IF_ERROR(copied);
   }
   if (const StoredBytes bytes(database.sizes().in_use_bytes);
@@ -118,7 +124,7 @@ absl::Status NewCluster::Compress(backend::Backend& database) const {
   return absl::OkStatus();
 }
 
-absl::Status NewCluster::Adapt(backend::Backend& database) {
+absl::Status NewCluster::Adapt(backend::Backend& database, const std::string& directory) {
   std::unique_ptr<backend::ReadView> view = database.NewReadView();
   KVORUM_ASSIGN_OR_RETURN(int64_t revision, mvcc::StoredRevision(*view));
   if (rebuilt_)
@@ -129,7 +135,7 @@ absl::Status NewCluster::Adapt(backend::Backend& database) {
   if (reset.ok()) reset = MoveRevision(database, revision);
   database.EndEntry(position_);
   view.reset();
-  return reset.ok() ? Compress(database) : reset;
+  return reset.ok() ? Compress(database, directory) : reset;
 }
 
 /// Members form a cluster only if their origins are equal.

@@ -22,13 +22,13 @@ class NewCluster {
              std::string v2_tree = "", uint64_t term = 0);
 
   backend::AppliedPosition position() const { return position_; }
-  /// Turns `database` into the database of the new cluster.
-  absl::Status Adapt(backend::Backend& database);
+  /// Turns `database`, which is in `directory`, into the database of the new cluster.
+  absl::Status Adapt(backend::Backend& database, const std::string& directory);
   /// Writes all files except the database; the WAL comes last. REQUIRES: Adapt was called
   absl::Status WriteFiles(const std::string& name, const bootstrap::Layout& layout) const;
 
  private:
-  absl::Status Compress(backend::Backend& database) const;
+  absl::Status Compress(backend::Backend& database, const std::string& directory) const;
   absl::Status ComputeOrigin(backend::ReadView& view, int64_t revision);
   absl::Status Reset(backend::Backend& database, backend::ReadView& view, int64_t revision) const;
   absl::Status MoveRevision(backend::Backend& database, int64_t revision) const;

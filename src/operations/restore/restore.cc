@@ -261,7 +261,7 @@ class Restorer {
                                                                           .compression = compression,
                                                                           .logger = &ports_.logger},
                                                                          std::move(file.view)));
-    KVORUM_RETURN_IF_ERROR(cluster.Adapt(*database));
+    KVORUM_RETURN_IF_ERROR(cluster.Adapt(*database, layout_.backend_dir));
     return database->Close();
   }
 
@@ -277,7 +277,7 @@ class Restorer {
           if (options_.keeps_ids && reached.member == MemberId(0))
             return absl::InvalidArgumentError("--keep-ids needs a data directory as the source");
           if (options_.on_salvaged) options_.on_salvaged(reached.losses);
-          return cluster_.emplace(&options_, &ports_, reached).Adapt(database);
+          return cluster_.emplace(&options_, &ports_, reached).Adapt(database, layout_.backend_dir);
         });
   }
 
