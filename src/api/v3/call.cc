@@ -1,6 +1,5 @@
 #include "api/v3/call.h"
 
-#include "absl/strings/match.h"
 #include "api/v3/errors.h"
 #include "api/v3/first_key.h"
 #include "api/v3/request_stats.h"
@@ -8,6 +7,7 @@
 #include "base/status.h"
 #include "base/wire.h"
 #include "store/apply/errors.h"
+#include "store/quotas/enforcer.h"
 
 namespace kvorum::api_v3 {
 namespace {
@@ -19,12 +19,6 @@ bool IsSet(std::string_view request, uint32_t flag) {
     if (field.number == flag && field.type == wire::Type::kVarint) set = field.varint != 0;
   }
   return set;
-}
-
-/// Whether the database's quota or a prefix quota has refused a write.
-bool IsOverQuota(const absl::Status& status) {
-  return absl::IsResourceExhausted(status) && (absl::StrContains(status.message(), "prefix quota exceeded") ||
-                                               status == ToClientError(apply::NoSpaceError()));
 }
 
 }  // namespace
@@ -69,6 +63,7 @@ void Call::Reply(std::unique_ptr<grpc::MessageSource> response, int64_t count) {
 }
 
 void Call::Fail(const absl::Status& internal) {
+  is_over_quota_ = internal == apply::NoSpaceError() || quotas::IsQuotaExceeded(internal);
   if (client_ != nullptr && internal == apply::NoSpaceError()) client_->admission().OnQuotaExceeded();
   FailWith(ToClientError(internal));
 }
@@ -93,7 +88,7 @@ MonotonicTime Call::Measure(const absl::Status& status, std::string_view body, s
                     .cost = admission::kRequestCost + cost_ + admission::TransferCost(request.size() + size),
                     .written_bytes = status.ok() ? static_cast<int64_t>(written_bytes_) : 0,
                     .sent_bytes = static_cast<int64_t>(size),
-                    .refused = IsOverQuota(status) ? 1 : 0},
+                    .refused = is_over_quota_ ? 1 : 0},
                    now, [&] { return FirstKeyOf(*stats_->method, request); });
   }
   if (trace_ != nullptr)

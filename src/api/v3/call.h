@@ -114,7 +114,8 @@ class Call {
   MonotonicTime start_;
   MonotonicTime ready_ = start_;
   std::chrono::nanoseconds confirmation_{0};
-  uint64_t index_ = 0;                     // of a write's entry
+  uint64_t index_ = 0;  // of a write's entry
+  bool is_over_quota_ = false;
   std::unique_ptr<tracing::Trace> trace_;  // null unless it is sampled
 };
 

@@ -22,6 +22,8 @@ namespace {
 
 using Puts = std::span<const apply::PutRequestView* const>;
 
+constexpr const char* kQuotaExceeded = "kvorum/prefix-quota-exceeded";
+
 constexpr size_t kMaxCachedPrefixes = 3'500;  // fills a table of 4,096 slots
 /// A longer prefix is not cached, and is shortened in messages.
 constexpr size_t kMaxPrefixBytes = 256;
@@ -51,10 +53,12 @@ absl::Status QuotaExceededError(const Demand& demand, const mvcc::Usage& total) 
   const std::string limit = creates && ExceedsKeys(rule, total)
                                 ? fmt::format("--keys {}", rule.keys)
                                 : fmt::format("--bytes {}", settings::kSizeSyntax.format(rule.bytes));
-  return absl::ResourceExhaustedError(fmt::format(
+  absl::Status error = absl::ResourceExhaustedError(fmt::format(
       "kvorum: prefix quota exceeded: {} has no room for {} (quota {} {}); delete keys "
       "there, or raise the quota",
       Quoted(demand.match.prefix), creates ? "new keys" : "larger values", Quoted(rule.pattern), limit));
+  error.SetPayload(kQuotaExceeded, {});
+  return error;
 }
 
 /// Whether a prefix may reach `total` through `demand`.
@@ -265,6 +269,8 @@ void Enforcer::SetNearlyFull(std::vector<PrefixUsage> prefixes) {
   const absl::MutexLock lock(&mutex_);
   nearly_full_ = std::move(prefixes);
 }
+
+bool IsQuotaExceeded(const absl::Status& status) { return status.GetPayload(kQuotaExceeded).has_value(); }
 
 std::string Quoted(std::string_view prefix) {
   const std::string shown = ToUtf8(prefix.substr(0, kMaxPrefixBytes));

@@ -62,6 +62,9 @@ class Enforcer {
   std::vector<PrefixUsage> nearly_full_ ABSL_GUARDED_BY(mutex_);
 };
 
+/// Whether Enforcer::Check has refused a write with this error.
+bool IsQuotaExceeded(const absl::Status& status);
+
 /// A prefix or a pattern for a message: in quotes, escaped, and shortened if it is very long.
 std::string Quoted(std::string_view prefix);
 
