@@ -38,6 +38,7 @@ FULL_SPEED, HISTORY = "Kubernetes at full speed", "Kubernetes' history"
 EQUAL_LOAD, PLAIN_HISTORY = "Kubernetes at equal load", "uncompressed: history"
 OWN_CORES = "Kubernetes' lists, a core each"
 API_SERVER = "one member under a real kube-apiserver"
+RECOVERY = "recovery of Kubernetes' data"
 HEADLINES = (
     Headline("three members: get, linearizable, on any, 16 × 8", "per second", 1, "256-byte values: linearizable reads per second"),
     Headline("three members: put, 16 × 8", "per second", 1, "256-byte values: writes per second", "256 字节的值：每秒写入次数"),
@@ -72,6 +73,12 @@ HEADLINES = (
     Headline(HISTORY, "database MiB", 1, "Kubernetes: database size with full history (MiB)"),
     Headline(HISTORY, "MiB in use after a compaction", 1, "Kubernetes: database size in use after compaction (MiB)"),
     Headline(HISTORY, "peer bytes per write", 1024, "Kubernetes: peer traffic per write (KiB)"),
+    Headline(RECOVERY, "seconds", 1, "Kubernetes, one member: snapshot to first read (s)", "Kubernetes，单个成员：从快照恢复到首次读取（秒）"),
+    Headline(RECOVERY, "CPU seconds", 1, "Kubernetes, one member: snapshot to first read, CPU time (s)"),
+    Headline(RECOVERY, "seconds, with history", 1, "Kubernetes, one member: snapshot to first read, keeping the history (s)"),
+    Headline(RECOVERY, "CPU seconds, with history", 1, "Kubernetes, one member: snapshot to first read, keeping the history, CPU time (s)",
+             "Kubernetes，单个成员：从快照恢复到首次读取并保留历史，CPU 时间（秒）"),
+    Headline("recovery of 1 M keys", "CPU seconds", 1, "A million 256-byte values, one member: snapshot to first read, CPU time (s)"),
     Headline(API_SERVER, CPU, 1, "One member under a real kube-apiserver: CPU time per request (µs)"),
     Headline(API_SERVER, "database MiB", 1, "One member under a real kube-apiserver: database size (MiB)"),
     Headline("uncompressed: at full speed", "per second", 1, "`--compression=false`, maximum load: writes per second"),
