@@ -1,12 +1,13 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 file(STRINGS src/base/version.h version REGEX "kKvorumVersion")
 string(REGEX MATCH "[0-9][^\"]*" KVORUM_FULL_VERSION "${version}")
 string(REGEX MATCH "^[0-9.]+" version "${KVORUM_FULL_VERSION}")  # without a suffix such as -dev
 project(kvorum VERSION ${version} LANGUAGES CXX)
 
-set(CMAKE_CXX_STANDARD 20)
+set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin)
 

@@ -1,7 +1,5 @@
 """Counts the bytes that servers compress, decompress, copy and checksum."""
 
-from __future__ import annotations
-
 import struct
 from pathlib import Path
 

@@ -27,7 +27,7 @@ def grpc_client(folder: str) -> str | None:
     if found.returncode != 0:
         return None
     program = os.path.join(folder, "client_gets_grpc")
-    subprocess.run(["g++", "-std=c++20", "-O2", os.path.join(ROOT, "bench", "client_gets_grpc.cc"), "-o", program,
+    subprocess.run(["g++", "-std=c++23", "-O2", os.path.join(ROOT, "bench", "client_gets_grpc.cc"), "-o", program,
                     *found.stdout.split()], check=True)
     return program
 

@@ -1,7 +1,5 @@
 """Measures repeated requests with h2load, and TLS connections. nghttpd, serving a static file, is the baseline."""
 
-from __future__ import annotations
-
 import functools
 import os
 import re

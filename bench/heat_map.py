@@ -1,7 +1,5 @@
 """Draws the results of matrix.py as an SVG image."""
 
-from __future__ import annotations
-
 import itertools
 import math
 

@@ -1,7 +1,5 @@
 """A blocking gRPC client whose flow-control window can be chosen. The client counts the bytes of responses, and does not decode them."""
 
-from __future__ import annotations
-
 import socket
 import struct
 

@@ -4,8 +4,6 @@ The file has a record for each put, in the order of revisions: the key's size, t
 Sizes are 4 bytes, little-endian.
 """
 
-from __future__ import annotations
-
 import base64
 import contextlib
 import hashlib

@@ -1,7 +1,5 @@
 """Three members with TLS under the load of Kubernetes' API servers: docs/internals/benchmarks.md, "The Kubernetes load"."""
 
-from __future__ import annotations
-
 import concurrent.futures
 import contextlib
 import functools

@@ -1,7 +1,5 @@
 """The objects of a made-up Kubernetes cluster, and the requests that write them."""
 
-from __future__ import annotations
-
 import base64
 import json
 import random

@@ -4,8 +4,6 @@
 The directory needs space for 3.5 times the history. The memory limit, page cache included, needs root.
 """
 
-from __future__ import annotations
-
 import argparse
 import shutil
 import subprocess

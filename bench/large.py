@@ -8,8 +8,6 @@ the data. The memory limit, page cache included, needs root. Prints a table of r
 operations on the large member.
 """
 
-from __future__ import annotations
-
 import argparse
 import contextlib
 import mmap

@@ -1,7 +1,5 @@
 """Draws write latency against the offered rate of the Kubernetes load, as SVG."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Mapping
 

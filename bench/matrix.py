@@ -1,7 +1,5 @@
 """The server's CPU time for each kind of request, at three value sizes and with three kinds of content."""
 
-from __future__ import annotations
-
 import base64
 import contextlib
 import functools

@@ -5,8 +5,6 @@ Prints a Markdown table. Progress and the first error messages of each storm go 
 and CPU time need root and control groups. docs/internals/benchmarks.md, "Overload" describes the method.
 """
 
-from __future__ import annotations
-
 import argparse
 import os
 import signal

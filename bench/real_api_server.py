@@ -1,7 +1,5 @@
 """One member under a real kube-apiserver, which gets the first requests of the Kubernetes load one at a time."""
 
-from __future__ import annotations
-
 import itertools
 import time
 from pathlib import Path

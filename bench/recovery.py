@@ -1,7 +1,5 @@
 """The time from a snapshot file to the first linearizable read: the restore, and the start of one member."""
 
-from __future__ import annotations
-
 import base64
 import contextlib
 import subprocess

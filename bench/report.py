@@ -1,7 +1,5 @@
 """Stores all benchmark results in docs/internals/benchmarks.csv, and generates the tables in docs/internals/benchmarks.md and the READMEs from it."""
 
-from __future__ import annotations
-
 import csv
 import pathlib
 import statistics

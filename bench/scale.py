@@ -5,8 +5,6 @@ Prints CPU seconds: the member's, and that of the tool or the proxy. The last co
 the growth of the input, so a figure well above 1 shows work that grows faster than its input.
 """
 
-from __future__ import annotations
-
 import argparse
 import base64
 import contextlib

@@ -3,8 +3,6 @@
 Code that runs rarely here is compiled for size. So each kind of request comes both alone and in batches.
 """
 
-from __future__ import annotations
-
 import argparse
 import contextlib
 import os

@@ -8,7 +8,8 @@ find_package(OpenSSL REQUIRED)
 find_package(Boost 1.81 CONFIG REQUIRED COMPONENTS json)
 find_package(ZLIB REQUIRED)
 
-find_program(KVORUM_PYTHON python3 REQUIRED)
+find_package(Python3 3.15 REQUIRED)
+set(KVORUM_PYTHON ${Python3_EXECUTABLE})
 
 find_package(PkgConfig REQUIRED)
 pkg_check_modules(NGHTTP2 REQUIRED IMPORTED_TARGET libnghttp2)

@@ -1,7 +1,11 @@
 # Registers each test that pytest collects as a ctest test. The build and the quick tier do not need pytest.
 
-# apt installs pytest and Selenium for the system's Python, which need not be the first in PATH.
-find_program(KVORUM_PYTEST_PYTHON python3 HINTS /usr/bin)
+# scripts/install creates this virtual environment from tests/requirements.txt.
+set(cache "$ENV{XDG_CACHE_HOME}")
+if(NOT cache)
+  set(cache $ENV{HOME}/.cache)
+endif()
+set(KVORUM_PYTEST_PYTHON ${cache}/kvorum/python/bin/python CACHE FILEPATH "A Python that has the packages of tests/requirements.txt")
 
 # Each test starts pytest, so the command keeps the bytecode and leaves out unused plugins.
 set(KVORUM_PYTEST env PYTEST_DISABLE_PLUGIN_AUTOLOAD=1 PYTEST_ADDOPTS= PYTHONDONTWRITEBYTECODE=

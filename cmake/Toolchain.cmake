@@ -1,5 +1,10 @@
 # Compiler, linker and cache settings for every target.
 
+if((CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 16)
+   OR (CMAKE_CXX_COMPILER_ID STREQUAL "Clang" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 22))
+  message(FATAL_ERROR "Kvorum needs GCC 16 or Clang 22, but ${CMAKE_CXX_COMPILER} has version ${CMAKE_CXX_COMPILER_VERSION}")
+endif()
+
 # NDEBUG turns off the assertions of libraries, which the builds with sanitizers keep. KVORUM_CHECK is always on.
 set(CMAKE_CXX_FLAGS_RELWITHDEBINFO "-O2 -g1 -DNDEBUG")
 if(PROJECT_IS_TOP_LEVEL)
@@ -10,6 +15,7 @@ endif()
 # Warnings are errors only in CI (.ci/run), because other compilers warn of other things. Designated initialisers leave out
 # what is to be default. Newer Abseil and c-ares deprecate calls whose replacements Debian 12's versions lack.
 add_compile_options(-Wall -Wextra -Wno-missing-field-initializers -Wno-deprecated-declarations -fno-omit-frame-pointer)
+add_compile_options(-Wno-cpp)  # Debian's Abseil includes <ciso646>, which has a #warning
 if(CMAKE_SYSTEM_PROCESSOR STREQUAL "aarch64")
   # Characters and arithmetic as on x86-64, so that both compute the same.
   add_compile_options(-march=armv8-a+crc -fsigned-char -ffp-contract=off -Wno-psabi)
@@ -19,7 +25,7 @@ endif()
 if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
   add_compile_options(-Werror=thread-safety)
 else()
-  # False positives of GCC 12 inside the standard library at -O2.
+  # False positives of GCC inside the standard library at -O2.
   add_compile_options(-Wno-restrict -Wno-stringop-overflow -Wno-array-bounds
                       -Wno-stringop-overread -Wno-maybe-uninitialized
                       -Wno-interference-size)
@@ -32,10 +38,9 @@ endif()
 add_compile_definitions(BOOST_ASIO_NO_DEPRECATED BOOST_ASIO_SEPARATE_COMPILATION
                         BOOST_BEAST_SEPARATE_COMPILATION)
 
-# For COLD libraries. Since GCC 13, -O2 sets two target options on x86-64, and GCC ignores a precompiled header that differs in them.
+# For COLD libraries. -O2 sets two target options on x86-64, and GCC ignores a precompiled header that differs in them.
 set(KVORUM_COLD_OPTIONS -O1)
-if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 13
-   AND NOT CMAKE_SYSTEM_PROCESSOR STREQUAL "aarch64" AND NOT KVORUM_SANITIZE)
+if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND NOT CMAKE_SYSTEM_PROCESSOR STREQUAL "aarch64" AND NOT KVORUM_SANITIZE)
   list(APPEND KVORUM_COLD_OPTIONS -munroll-only-small-loops -mvzeroupper)
 endif()
 
@@ -51,7 +56,7 @@ if(KVORUM_SANITIZE)
   add_link_options(-fsanitize=${KVORUM_SANITIZE})
 endif()
 
-# Otherwise, with CMake 3.27 or later, ninja notices that scripts/pgo has replaced the server, and links an ordinary one.
+# Otherwise ninja notices that scripts/pgo has replaced the server, and links an ordinary one.
 set(CMAKE_LINK_DEPENDS_USE_LINKER OFF)
 if(KVORUM_PGO AND NOT CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   message(FATAL_ERROR "A profile-guided build needs GCC, not ${CMAKE_CXX_COMPILER_ID}")

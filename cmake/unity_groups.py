@@ -7,8 +7,6 @@ usage: unity_groups.py MAX_FILES FILE... [-- FILE...]...
 Prints a group's number for each file, separated by semicolons. The files of each list are grouped separately.
 """
 
-from __future__ import annotations
-
 import pathlib
 import re
 import sys

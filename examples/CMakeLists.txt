@@ -1,5 +1,5 @@
 # Programs on the installed client library: cmake -S examples -B build -DCMAKE_PREFIX_PATH=PREFIX
-cmake_minimum_required(VERSION 3.22)
+cmake_minimum_required(VERSION 4.4)
 project(kvorum_examples LANGUAGES CXX)
 find_package(Kvorum REQUIRED)
 

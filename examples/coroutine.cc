@@ -21,10 +21,8 @@ struct Detached {
 Detached Rename(kvorum::Client& client, std::string from, std::string to, absl::Notification& ended) {
   const auto old = co_await client.Get(from);
   if (old.ok() && old->first() != nullptr) {
-    kvorum::TxnSpec rename;  // its lists are made before: GCC 12 cannot keep them in a coroutine
-    rename.then.push_back(kvorum::Op::Put(to, old->first()->value));
-    rename.then.push_back(kvorum::Op::Delete(from));
-    const auto renamed = co_await client.Txn(rename);
+    const auto renamed =
+        co_await client.Txn({.then = {kvorum::Op::Put(to, old->first()->value), kvorum::Op::Delete(from)}});
     std::cout << (renamed.ok() ? "renamed" : "not renamed") << '\n';
   }
   ended.Notify();

@@ -3,8 +3,6 @@
 usage: manual.py FOLDER
 """
 
-from __future__ import annotations
-
 import os
 import re
 import shutil

@@ -3,14 +3,12 @@
 Blocks of output get a label, and no copy button.
 """
 
-from __future__ import annotations
-
 import os
 import pathlib
 import re
 
-from mkdocs.config.defaults import MkDocsConfig  # type: ignore[import]
-from mkdocs.structure.files import File, Files  # type: ignore[import]
+from mkdocs.config.defaults import MkDocsConfig  # type: ignore[import-not-found]
+from mkdocs.structure.files import File, Files  # type: ignore[import-not-found]
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 DOCS = ROOT / "docs"

@@ -23,8 +23,7 @@ bool IsClientThread();
 ///     absl::StatusOr<PutResult> result = co_await client.Put("key", "value");    // a coroutine
 ///
 /// Callbacks and coroutines run on the client's own thread, one at a time, and must not block it. A call that
-/// is never made does nothing. Do not write `co_await` inside a condition: GCC 12 miscompiles that for any
-/// awaitable. Store the result in a variable first.
+/// is never made does nothing.
 template <typename T>
 class [[nodiscard]] Call {
  public:

@@ -17,7 +17,7 @@ SOURCES = Path(__file__).with_name("jetcd")
 def class_path(folder):
     output = Path(folder, "class-path")
     subprocess.run(["mvn", "--batch-mode", "--quiet", "--file", SOURCES / "pom.xml",
-                    "org.apache.maven.plugins:maven-dependency-plugin:3.6.1:build-classpath", f"-Dmdep.outputFile={output}"], check=True)
+                    "org.apache.maven.plugins:maven-dependency-plugin:3.11.0:build-classpath", f"-Dmdep.outputFile={output}"], check=True)
     return output.read_text()
 
 

@@ -22,7 +22,7 @@ from cluster import wait_until
 
 pytestmark = [pytest.mark.part("applications"), pytest.mark.time_limit(600)]
 
-PATRONI = "patroni[etcd3,psycopg2-binary]==4.1.5"
+PATRONI = "patroni[etcd3,psycopg2-binary]==4.1.6"
 DEBIAN_PYTHON = ["env", f"PYTHONPATH={daemons.FOLDER}/patroni/usr/lib/python3/dist-packages", "/usr/bin/python3", "-B"]
 IS_LEADER = "the leader with the lock"
 TTL_SECONDS = 20  # Patroni's minimum

@@ -21,8 +21,6 @@ With KVORUM_PACKAGED=1, the members have a configuration file, TLS and a passwor
 usage: documentation_test.py FILE [TIMEOUT_SECONDS]
 """
 
-from __future__ import annotations
-
 import contextlib
 import os
 import pathlib

@@ -1,7 +1,5 @@
 """The files that belong to the project."""
 
-from __future__ import annotations
-
 import fnmatch
 import os
 import pathlib

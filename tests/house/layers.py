@@ -1,7 +1,5 @@
 """The dependencies in src/: groups follow the table of src/README.md, and folders have no cycles."""
 
-from __future__ import annotations
-
 import graphlib
 import pathlib
 import re

@@ -10,7 +10,7 @@ import unittest
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 BAD = "struct lower_case {};\n"
-BUILD = """cmake_minimum_required(VERSION 3.25)
+BUILD = """cmake_minimum_required(VERSION 4.4)
 project(small LANGUAGES CXX)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 add_custom_target(kvorum_generated_headers ${CMAKE_COMMAND} -E copy ${PROJECT_SOURCE_DIR}/definition generated.h)
@@ -46,7 +46,7 @@ class Lint(unittest.TestCase):
         if adds_files:
             subprocess.run(["git", "add", "."], cwd=self.root, check=True)
         done = subprocess.run([self.root / "scripts/lint"], capture_output=True, text=True, check=False,
-                              env=os.environ | {"XDG_CACHE_HOME": str(self.cache), "PIP_NO_INDEX": "1", "PIP_FIND_LINKS": ""})
+                              env=os.environ | {"XDG_CACHE_HOME": str(self.cache)})
         self.assertIn(done.returncode, (0, 1), done)
         return done.stdout + done.stderr if done.returncode else ""
 
@@ -85,7 +85,7 @@ class Lint(unittest.TestCase):
 
     def test_it_fails_without_ruff(self):
         self.write("new.py", "")
-        self.assertIn("pip has failed", self.findings())
+        self.assertIn("python/bin/ruff", self.findings())
 
 
 if __name__ == "__main__":

@@ -4,8 +4,6 @@ A comment cites a page as `docs/internals/etcd/raft.md, "Elections"`; the citati
 page are joined by `, `, ` and ` or ` to `. A section sign is for papers and RFCs alone.
 """
 
-from __future__ import annotations
-
 import functools
 import os
 import pathlib

@@ -9,7 +9,18 @@ from pathlib import Path
 
 import pytest
 from calls import call, login, metric, request
-from contested import CONTESTED, DENIED, EMPTY_GRANT, ORDINARY, Check, MixedCluster, check_of, data_of, nested_put, send
+from contested import (
+    CONTESTED,
+    DENIED,
+    EMPTY_GRANT,
+    ORDINARY,
+    Check,
+    MixedCluster,
+    check_of,
+    data_of,
+    nested_put,
+    send,
+)
 from migration import DEBIAN_RELEASE
 from tool import KVORUMCTL
 

@@ -13,7 +13,7 @@ pytestmark = [pytest.mark.part("clients"), pytest.mark.etcd("3.7")]
 
 FOLDER = os.path.dirname(os.path.abspath(__file__))
 CLIENTS = os.path.join(FOLDER, "..", "e2e", "clients")
-PATRONI = "patroni[etcd3,psycopg2-binary]==4.1.5"
+PATRONI = "patroni[etcd3,psycopg2-binary]==4.1.6"
 
 USERS = """
 user add root:rootpw

@@ -5,8 +5,6 @@ A test that takes a seed is searched over a range of seeds, because almost any c
 usage: hunt.py FOLDER_OF_PROGRAMS BUG
 """
 
-from __future__ import annotations
-
 import os
 import pathlib
 import re

@@ -1,7 +1,5 @@
 """Lists a build's tests with ctest, runs a selection, and reads the results."""
 
-from __future__ import annotations
-
 import collections
 import dataclasses
 import json

@@ -1,7 +1,5 @@
 """Files that name tests, each with a reason: a line has a name, in which * stands for anything, and then the reason."""
 
-from __future__ import annotations
-
 import fnmatch
 import pathlib
 

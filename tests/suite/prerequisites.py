@@ -1,7 +1,5 @@
 """Requirements on the machine that scripts/install cannot provide. scripts/test checks these first."""
 
-from __future__ import annotations
-
 import os
 import pathlib
 import platform
@@ -34,7 +32,7 @@ def is_debian_12() -> bool:
 
 
 APT = Prerequisite("a system with apt", lambda: shutil.which("apt-get"))
-DEBIAN_12 = Prerequisite("Debian 12, for its etcd 3.4 and LLVM 14; the container image debian:12 will do", is_debian_12)
+DEBIAN_12 = Prerequisite("Debian 12, for its etcd 3.4 and clang-format 14; the container image debian:12 will do", is_debian_12)
 AMD64 = Prerequisite("an x86-64 processor, because the virtual machines run this machine's build", lambda: platform.machine() == "x86_64")
 ROOT_USER = Prerequisite("root, to mount small disks and create networks", lambda: os.geteuid() == 0)
 NAMESPACES = Prerequisite("the right to create mount and network namespaces; start a container with --privileged",
@@ -42,8 +40,8 @@ NAMESPACES = Prerequisite("the right to create mount and network namespaces; sta
 TAP_DEVICES = Prerequisite("/dev/net/tun, for the network of the virtual machines", pathlib.Path("/dev/net/tun").exists)
 CONTROL_GROUPS = Prerequisite("writable control groups of version 1 or 2, for the Kubernetes nodes and for memory limits",
                               lambda: os.geteuid() != 0 or cgroups.are_available())
-GO = Prerequisite("a current Go (https://go.dev/dl), to build releases of etcd", lambda: shutil.which("go") or shutil.which("/usr/local/go/bin/go"))
-NPM = Prerequisite("Node.js with npm, for ESLint and etcd's Node client", lambda: shutil.which("node") and shutil.which("npm"))
+GO = Prerequisite("Go 1.27 (https://go.dev/dl), to build releases of etcd", lambda: shutil.which("go") or shutil.which("/usr/local/go/bin/go"))
+NPM = Prerequisite("Node.js 26 with npm, for ESLint and etcd's Node client", lambda: shutil.which("node") and shutil.which("npm"))
 MICROMAMBA = Prerequisite("micromamba, to install programs from conda-forge", lambda: shutil.which("micromamba"))
 HISTORY = Prerequisite("a git checkout of this user with the whole history (git fetch --unshallow), for the lint and to build earlier releases",
                        lambda: succeeds("git", "cat-file", "-e", "23b5a82^{commit}"))

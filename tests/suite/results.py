@@ -1,7 +1,5 @@
 """The results of a test run, and whether the run has passed."""
 
-from __future__ import annotations
-
 import collections
 import dataclasses
 import pathlib

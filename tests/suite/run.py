@@ -10,8 +10,6 @@
     scripts/test --release-only   the tests of CI and of the parts `features` and `clients`, all with the release build
 """
 
-from __future__ import annotations
-
 import argparse
 import os
 import pathlib

@@ -128,7 +128,7 @@ class Pytest(unittest.TestCase):
         for name in ("pytest.ini", "tests/conftest.py"):
             shutil.copy(ROOT / name, root / name)
         (root / "tests/a_test.py").write_text("import cluster, pytest\n" + textwrap.dedent(source), encoding="utf-8")
-        (root / "CMakeLists.txt").write_text("cmake_minimum_required(VERSION 3.25)\nproject(small NONE)\nenable_testing()\ninclude(Tests)\n"
+        (root / "CMakeLists.txt").write_text("cmake_minimum_required(VERSION 4.4)\nproject(small NONE)\nenable_testing()\ninclude(Tests)\n"
                                              "include(Pytest)\nkvorum_collect_pytest()\nkvorum_pytest_tests()\n", encoding="utf-8")
         subprocess.run(["cmake", "-GNinja", "-S", root, "-B", root / "build", f"-DCMAKE_MODULE_PATH={ROOT}/cmake", "-DKVORUM_ALL_TESTS=ON"],
                        check=True)
@@ -181,7 +181,7 @@ class Folders(unittest.TestCase):
             self.write(name, (ROOT / name).read_text(encoding="utf-8"))
         self.write("scripts/install", "#!/bin/sh\n")
         self.write("scripts/build", '#!/bin/sh\ncd "${0%/*}/.." && cmake -GNinja -S . -B "build/$1" && ninja -C "build/$1" "$2"\n')
-        self.write("CMakeLists.txt", "cmake_minimum_required(VERSION 3.25)\nproject(small NONE)\nenable_testing()\n"
+        self.write("CMakeLists.txt", "cmake_minimum_required(VERSION 4.4)\nproject(small NONE)\nenable_testing()\n"
                    + "".join(f"add_subdirectory(src/{name})\n" for name in ("one", "two", "none")))
         self.write("src/none/CMakeLists.txt", "")
         for name in ("one", "two"):

@@ -1,7 +1,5 @@
 """The quick tier, the stages of CI and the parts of --all: what each builds, needs and runs."""
 
-from __future__ import annotations
-
 import dataclasses
 import zlib
 

@@ -3,19 +3,15 @@
 import contextlib
 import os
 import shutil
-import sys
 import tempfile
 from collections.abc import Callable, Iterator
 from typing import Any
 
-import cluster
+from selenium import webdriver
+from selenium.webdriver.common.keys import Keys
+from selenium.webdriver.support import expected_conditions
 
-try:
-    from selenium import webdriver
-    from selenium.webdriver.common.keys import Keys
-    from selenium.webdriver.support import expected_conditions
-except ImportError:  # pytest also collects the console's tests on machines that do not run them
-    webdriver = Keys = expected_conditions = None
+import cluster
 
 __all__ = ["TIMEOUT_SECONDS", "Browser", "Keys", "browser"]
 
@@ -156,7 +152,6 @@ class Browser:
 
 @contextlib.contextmanager
 def browser(member: cluster.Member, *extra_flags: str) -> Iterator[Browser]:
-    assert webdriver, f"{sys.executable} has no Selenium: run scripts/install --clients, and use /usr/bin/python3"
     folder = tempfile.mkdtemp(prefix="kvorum-browser-")
     options = webdriver.ChromeOptions()
     options.binary_location = shutil.which("chromium")
@@ -168,7 +163,7 @@ def browser(member: cluster.Member, *extra_flags: str) -> Iterator[Browser]:
         flags.append("--no-sandbox")
     for flag in flags:
         options.add_argument(flag)
-    driver = webdriver.Chrome(service=webdriver.chrome.service.Service(shutil.which("chromedriver")), options=options)
+    driver = webdriver.Chrome(service=webdriver.ChromeService(shutil.which("chromedriver")), options=options)
     try:
         yield Browser(driver, member)
     finally:

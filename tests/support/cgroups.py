@@ -4,8 +4,6 @@ With version 1, new groups are below those of this process. With version 2, a gr
 on to children, so new groups are at the top of the mounted hierarchy.
 """
 
-from __future__ import annotations
-
 import contextlib
 import os
 import pathlib

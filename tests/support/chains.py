@@ -3,8 +3,6 @@
 The expected results come from etcd 3.7, and tests/e2e/security/tls_chains_test.py checks them again.
 """
 
-from __future__ import annotations
-
 import dataclasses
 import itertools
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """Requests that etcd's releases apply differently, and a cluster in which to send them."""
 
-from __future__ import annotations
-
 import contextlib
 import enum
 import random

@@ -5,8 +5,6 @@ durations, sizes and Kvorum's version may have any value, and so may the spacing
 further text that differs between runs. In the page, `…` stands for any text within a line.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from typing import NamedTuple

@@ -6,8 +6,6 @@
     path = forge.pem("client", client, root)
 """
 
-from __future__ import annotations
-
 import base64
 import ctypes
 import dataclasses

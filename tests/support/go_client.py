@@ -3,8 +3,6 @@
 Each is built once and kept under $XDG_CACHE_HOME/kvorum (or ~/.cache/kvorum); that needs Go and the module proxy.
 """
 
-from __future__ import annotations
-
 import fcntl
 import hashlib
 import os

@@ -1,7 +1,5 @@
 """Builds the Go modules of this repository. go.mod and go.sum pin their dependencies, and Go's own cache makes a repeated build quick."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 from pathlib import Path

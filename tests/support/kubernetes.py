@@ -1,7 +1,5 @@
 """Kubernetes' own programs, from conda-forge, and a cluster of them. As a script, installs the programs."""
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

@@ -1,7 +1,5 @@
 """A cluster of etcd with authentication and TLS, whose members are replaced with Kvorum and back as docs/guide/migration.md describes."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 import re

@@ -3,8 +3,6 @@
 Each node has its own processes, mounts and control groups. The kernel's settings are read-only for the node.
 """
 
-from __future__ import annotations
-
 import hashlib
 import io
 import json

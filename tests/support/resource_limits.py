@@ -1,7 +1,5 @@
 """Limits on the memory, CPU time and file descriptors of a process, which the kernel enforces."""
 
-from __future__ import annotations
-
 import contextlib
 import dataclasses
 import resource

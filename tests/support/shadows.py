@@ -1,7 +1,5 @@
 """An etcd cluster with a shadow beside it, and a client of etcd that repeats no request."""
 
-from __future__ import annotations
-
 import itertools
 import json
 import re

@@ -3,8 +3,6 @@
 docs/internals/benchmarks.md, "Overload" describes the method. The clients are in storm_clients.go.
 """
 
-from __future__ import annotations
-
 import contextlib
 import dataclasses
 import json

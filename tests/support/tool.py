@@ -76,7 +76,7 @@ class Tool:
         return done.stdout + done.stderr
 
     @contextlib.contextmanager
-    def running(self, *arguments: str) -> Iterator["Process"]:
+    def running(self, *arguments: str) -> Iterator[Process]:
         with Process([KVORUMCTL, "--endpoints", self.endpoints, *arguments], self.folder) as process:
             yield process
 

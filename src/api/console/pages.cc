@@ -17,13 +17,6 @@ constexpr std::string_view kExposed =
     "off.\nTo turn it on, do one of the following: serve TLS (--cert-file), enable authentication, listen "
     "only on\n127.0.0.1, or start the server with --console.";
 
-class Ignored final : public http::RequestSink {
- public:
-  void OnData(std::string_view) override {}
-  void OnEnd() override {}
-  void OnAbort() override {}
-};
-
 std::string_view TypeOf(std::string_view name) {
   if (name.ends_with(".js")) return "text/javascript; charset=utf-8";
   if (name.ends_with(".css")) return "text/css; charset=utf-8";
@@ -53,7 +46,7 @@ class Pages final : public http::Handler {
   std::unique_ptr<http::RequestSink> Start(const http::Request& request,
                                            http::ResponseWriter& writer) override {
     Answer(request, writer);
-    return std::make_unique<Ignored>();
+    return http::IgnoreBody();
   }
 
  private:

@@ -99,13 +99,6 @@ struct CallRequest final : http::Request {
   const std::shared_ptr<const http::Request> outer;
 };
 
-class NullSink final : public http::RequestSink {
- public:
-  void OnData(std::string_view) override {}
-  void OnEnd() override {}
-  void OnAbort() override {}
-};
-
 /// One call: takes JSON from the HTTP request, hands messages to the gRPC server, and gets its response, for
 /// which it is the writer.
 class CallSink final : public http::RequestSink, private http::ResponseWriter {
@@ -249,7 +242,7 @@ class Gateway final : public http::Handler {
  private:
   std::unique_ptr<http::RequestSink> Refuse(http::ResponseWriter& writer, const absl::Status& status) const {
     ReplyFailure(writer, status, options_.error_fields);
-    return std::make_unique<NullSink>();
+    return http::IgnoreBody();
   }
 
   const GatewayOptions options_;

@@ -214,13 +214,6 @@ class WebSocket final : public http::RequestSink, private http::ResponseWriter {
   std::unique_ptr<http::RequestSink> sink_;  // last: uses this as its writer
 };
 
-class NullSink final : public http::RequestSink {
- public:
-  void OnData(std::string_view) override {}
-  void OnEnd() override {}
-  void OnAbort() override {}
-};
-
 }  // namespace
 
 bool IsWebSocket(const http::Request& request) {
@@ -235,7 +228,7 @@ std::unique_ptr<http::RequestSink> StartWebSocket(http::Handler& handler, const 
   const std::string_view* const version = request.Find("sec-websocket-version");
   if (key == nullptr || key->empty() || version == nullptr || *version != "13") {
     writer.ReplyError(400, "a WebSocket request needs a Sec-WebSocket-Key and Sec-WebSocket-Version 13");
-    return std::make_unique<NullSink>();
+    return http::IgnoreBody();
   }
   http::Headers head = {{"upgrade", "websocket"}, {"sec-websocket-accept", AcceptFor(*key)}};
   if (const std::string_view* subprotocols = request.Find("sec-websocket-protocol");

@@ -39,7 +39,7 @@ std::optional<std::string> KubernetesKeys::Seek(std::string_view name, const std
   const std::string_view resource = ResourceOf(key);
   if (resource.empty()) return key + '\0';
   const std::string all = root_ + std::string(resource);
-  const std::string wanted = all + std::string(name) + (resource == "namespaces/" ? "" : "/");
+  std::string wanted = all + std::string(name) + (resource == "namespaces/" ? "" : "/");
   if (key < wanted) return wanted;
   return key.starts_with(wanted) && wanted.ends_with('/') ? key + '\0' : PrefixEnd(all);
 }

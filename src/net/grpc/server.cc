@@ -19,14 +19,6 @@ const std::string_view* CallInfo::Find(std::string_view name) const {
 
 namespace {
 
-/// For a request that is answered before its body.
-class IgnoreBody final : public http::RequestSink {
- public:
-  void OnData(std::string_view) override {}
-  void OnEnd() override {}
-  void OnAbort() override {}
-};
-
 /// Of the names of metadata whose values are bytes, in base64.
 constexpr std::string_view kBinarySuffix = "-bin";
 
@@ -117,7 +109,7 @@ class Server::Impl {
     http::Headers head{{"content-type", "application/grpc"}};
     for (auto& trailer : StatusTrailers(status)) head.push_back(std::move(trailer));
     writer.SendOnlyHead(http_status, head);
-    return std::make_unique<IgnoreBody>();
+    return http::IgnoreBody();
   }
 
   static Refusal ReadHeaders(const http::Request& request, MonotonicTime now, CallInfo* info,

@@ -5,13 +5,6 @@
 namespace kvorum::http {
 namespace {
 
-class IgnoredBody final : public RequestSink {
- public:
-  void OnData(std::string_view /*data*/) override {}
-  void OnEnd() override {}
-  void OnAbort() override {}
-};
-
 class BrowserFilter final : public Handler {
  public:
   explicit BrowserFilter(Handler* inner) : inner_(*inner) {}
@@ -19,7 +12,7 @@ class BrowserFilter final : public Handler {
   std::unique_ptr<RequestSink> Start(const Request& request, ResponseWriter& writer) override {
     if (!IsFromBrowser(request)) return inner_.Start(request, writer);
     writer.ReplyError(403, "This port does not serve web browsers.");
-    return std::make_unique<IgnoredBody>();
+    return IgnoreBody();
   }
 
  private:

@@ -80,13 +80,8 @@ class BodyCollector final : public RequestSink {
 class NotFound final : public Handler {
  public:
   std::unique_ptr<RequestSink> Start(const Request&, ResponseWriter& writer) override {
-    struct Ignore final : RequestSink {
-      void OnData(std::string_view) override {}
-      void OnEnd() override {}
-      void OnAbort() override {}
-    };
     writer.ReplyError(404, "404 page not found");
-    return std::make_unique<Ignore>();
+    return IgnoreBody();
   }
 };
 
@@ -95,6 +90,15 @@ class NotFound final : public Handler {
 Handler& NotFoundHandler() {
   static NotFound handler;
   return handler;
+}
+
+std::unique_ptr<RequestSink> IgnoreBody() {
+  struct Ignore final : RequestSink {
+    void OnData(std::string_view) override {}
+    void OnEnd() override {}
+    void OnAbort() override {}
+  };
+  return std::make_unique<Ignore>();
 }
 
 std::unique_ptr<RequestSink> CollectBody(ResponseWriter& writer, size_t limit,

@@ -151,6 +151,9 @@ class Handler {
   virtual std::vector<std::string> Routes() const { return {}; }
 };
 
+/// A sink for handlers that have already replied.
+std::unique_ptr<RequestSink> IgnoreBody();
+
 /// A sink for handlers that want the whole body: collects up to `limit` bytes (413 `request body too large`
 /// beyond) and then calls `done(body)` once.
 std::unique_ptr<RequestSink> CollectBody(ResponseWriter& writer, size_t limit,

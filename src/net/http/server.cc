@@ -57,7 +57,7 @@ class PlainRefusal final : public Handler {
  public:
   std::unique_ptr<RequestSink> Start(const Request&, ResponseWriter& writer) override {
     writer.ReplyError(401, "this port accepts only TLS with a shared secret");
-    return CollectBody(writer, 0, [](const std::string&) {});
+    return IgnoreBody();
   }
 };
 

@@ -12,20 +12,12 @@ constexpr size_t kMaxMessageBytes = 64 << 20;
 /// A whole request, with its body.
 constexpr auto kRequestTimeout = std::chrono::minutes(5);
 
-/// Of a request that is answered already.
-class IgnoringSink final : public http::RequestSink {
- public:
-  void OnData(std::string_view) override {}
-  void OnEnd() override {}
-  void OnAbort() override {}
-};
-
 std::unique_ptr<http::RequestSink> Refused(http::ResponseWriter& writer, int status, http::Headers headers,
                                            std::string_view text) {
   headers.emplace_back("content-type", "text/plain; charset=utf-8");
   headers.emplace_back("x-content-type-options", "nosniff");
   writer.Reply(status, std::move(headers), std::string(text) + "\n");
-  return std::make_unique<IgnoringSink>();
+  return http::IgnoreBody();
 }
 
 /// A message that is posted: collects it, and hands it on.
@@ -121,7 +113,7 @@ std::unique_ptr<http::RequestSink> TransportHandler::StartProbe(const http::Requ
                                                                 http::ResponseWriter& writer) {
   writer.Reply(200, {{"content-type", "text/plain; charset=utf-8"}},
                ProbeBody(core_->loop().clock().WallNow()));
-  return std::make_unique<IgnoringSink>();
+  return http::IgnoreBody();
 }
 
 bool TransportHandler::Refuse(const http::Request& request, http::ResponseWriter& writer,
@@ -158,13 +150,13 @@ bool TransportHandler::Refuse(const http::Request& request, http::ResponseWriter
 
 std::unique_ptr<http::RequestSink> TransportHandler::StartMessage(const http::Request& request,
                                                                   http::ResponseWriter& writer) {
-  if (Refuse(request, writer, "POST")) return std::make_unique<IgnoringSink>();
+  if (Refuse(request, writer, "POST")) return http::IgnoreBody();
   return std::make_unique<MessageSink>(core_, SenderOf(request), writer);
 }
 
 std::unique_ptr<http::RequestSink> TransportHandler::StartSnapshot(const http::Request& request,
                                                                    http::ResponseWriter& writer) {
-  if (Refuse(request, writer, "POST")) return std::make_unique<IgnoringSink>();
+  if (Refuse(request, writer, "POST")) return http::IgnoreBody();
   const std::string_view* const type = request.Find("content-type");
   DatabaseForm form = DatabaseForm::kFile;
   if (type != nullptr && *type == kRecordsType) form = DatabaseForm::kRecords;
@@ -174,7 +166,7 @@ std::unique_ptr<http::RequestSink> TransportHandler::StartSnapshot(const http::R
 
 std::unique_ptr<http::RequestSink> TransportHandler::StartStream(const http::Request& request,
                                                                  http::ResponseWriter& writer) {
-  if (Refuse(request, writer, "GET")) return std::make_unique<IgnoringSink>();
+  if (Refuse(request, writer, "GET")) return http::IgnoreBody();
   const http::Headers headers = core_->identity().stream_headers();
   std::string_view path = request.path;
   http::ConsumePrefix(&path, "/raft/stream/");

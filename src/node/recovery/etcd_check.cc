@@ -11,7 +11,6 @@ namespace {
 
 using health::EtcdCheck;
 using health::MemberHealth;
-using health::Position;
 using Kind = EtcdEvidence::Kind;
 using Offset = EtcdEvidence::Offset;
 
@@ -28,15 +27,15 @@ std::string Describe(std::string_view counter, const Offset& offset) {
 /// etcd read the counters of `scrape` after it had applied the index of `previous`, and before it could apply
 /// an entry that the following linearizable read lacks. Both counters only grow.
 EtcdEvidence Bracket(const Scrape& previous, const Scrape& scrape) {
-  const auto offset = [&](int64_t Position::*counter) {
+  const auto offset = [&](int64_t health::Position::*counter) {
     Offset bounds{.min = scrape.etcd.*counter - scrape.own_afterwards.*counter};
     // A restart of etcd between the scrapes can lower the index.
     if (previous.own && previous.etcd.index <= scrape.etcd.index)
       bounds.max = scrape.etcd.*counter - (*previous.own).*counter;
     return bounds;
   };
-  EtcdEvidence evidence{.revision = offset(&Position::revision),
-                        .auth_revision = offset(&Position::auth_revision)};
+  EtcdEvidence evidence{.revision = offset(&health::Position::revision),
+                        .auth_revision = offset(&health::Position::auth_revision)};
   if (evidence.revision.may_be_zero() && evidence.auth_revision.may_be_zero()) return evidence;
   evidence.kind = Kind::kDifferent;
   evidence.detail = evidence.auth_revision.may_be_zero() ? Describe("revision", evidence.revision)

@@ -33,7 +33,7 @@ class Contested : public ::testing::Test {
          FromText<pb::AuthUserAddRequest>("name: '" + name + "' options { no_password: true }"));
       Do(kAuthRoleAdd, FromText<pb::AuthRoleAddRequest>("name: '" + name + "'"));
       Do(kAuthUserGrantRole,
-         FromText<pb::AuthUserGrantRoleRequest>("user: '" + name + "' role: '" + name + "'"));
+         FromText<pb::AuthUserGrantRoleRequest>(fmt::format("user: '{0}' role: '{0}'", name)));
     }
     for (const std::string permission : {"permType: READWRITE key: 'a'", "permType: WRITE key: 'w'"})
       Do(kAuthRoleGrantPermission,

@@ -104,7 +104,7 @@ TEST(BackendSizes, ADefragmentationReclaimsWhatTheSizesPromise) {
     EXPECT_EQ(packed.reclaimable_bytes(), 0);
     // How mixed sizes will pack is not known before the copy.
     EXPECT_NEAR(sparse.packed_bytes(), packed.file_bytes,
-                packed.file_bytes / (value_bytes.size() == 1 ? 10 : 3));
+                packed.file_bytes / (value_bytes.size() == 1 ? 10.0 : 3.0));
   }
 }
 

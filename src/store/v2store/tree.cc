@@ -27,23 +27,43 @@ uint64_t BytesOfSubtree(size_t parent_bytes, const Node& top) {
   return bytes;
 }
 
+constexpr uint8_t kUnicodeEscapeBytes = 6;
+
+/// The escaped size of an ASCII character. Has no branches, so that the compiler can vectorise a loop.
+constexpr uint8_t EscapedAsciiSize(uint8_t byte) {
+  const int quoted = (byte == '"') + (byte == '\\');
+  const int named = (byte == '\n') + (byte == '\r') + (byte == '\t');
+  const int numbered = (byte < 0x20) - named + (byte == '<') + (byte == '>') + (byte == '&');
+  return 1 + quoted + named + numbered * (kUnicodeEscapeBytes - 1);
+}
+
 }  // namespace
 
 size_t EscapedSize(std::string_view text) {
-  constexpr size_t kUnicodeEscapeBytes = 6;
+  constexpr size_t kBlockBytes = 32;
   size_t size = 0;
   while (!text.empty()) {
-    const auto byte = static_cast<uint8_t>(text.front());
+    if (text.size() >= kBlockBytes) {
+      uint8_t block_size = 0;
+      uint8_t all_bits = 0;
+      for (size_t at = 0; at < kBlockBytes; ++at) {
+        block_size += EscapedAsciiSize(text[at]);
+        all_bits |= text[at];
+      }
+      if (all_bits < 0x80) {
+        size += block_size;
+        text.remove_prefix(kBlockBytes);
+        continue;
+      }
+    }
     size_t length = 1;
-    if (byte >= 0x80) {
+    if (static_cast<uint8_t>(text.front()) < 0x80) {
+      size += EscapedAsciiSize(text.front());
+    } else {
       length = std::max<size_t>(Utf8SequenceLength(text), 1);
       const bool is_escaped =
           length == 1 || text.starts_with("\xe2\x80\xa8") || text.starts_with("\xe2\x80\xa9");
       size += is_escaped ? kUnicodeEscapeBytes : length;
-    } else if (byte == '"' || byte == '\\' || byte == '\n' || byte == '\r' || byte == '\t') {
-      size += 2;
-    } else {
-      size += byte < 0x20 || byte == '<' || byte == '>' || byte == '&' ? kUnicodeEscapeBytes : 1;
     }
     text.remove_prefix(length);
   }
@@ -94,10 +114,11 @@ void Tree::Put(std::string_view path, Node::Fields fields) {
   Node* parent = EditParent(path, fields.modified_index);
   fields.name = LastName(path);
   const std::optional<WallTime> expires = fields.expires;
-  bytes_ += BytesOf(EscapedSize(path), EscapedSize(fields.value.view()));
+  const size_t path_bytes = EscapedSize(path);
+  bytes_ += BytesOf(path_bytes, EscapedSize(fields.value.view()));
   const NodeRef old = parent->Put(Node::New(std::move(fields)));
   if (old) {
-    bytes_ -= BytesOf(EscapedSize(path), EscapedSize(old->value().view()));
+    bytes_ -= BytesOf(path_bytes, EscapedSize(old->value().view()));
     KVORUM_CHECK(!old->dir());
     if (old->expires()) expiring_.erase({*old->expires(), std::string(path)});
   }

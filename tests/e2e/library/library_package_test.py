@@ -35,7 +35,7 @@ def precompile_headers(folder: str, prefix: str) -> str:
         file.write('#include "kvorum/lock.h"\n')
     run("c++", "-std=gnu++20", f"-I{prefix}/include", "-x", "c++-header", header, "-o", header + ".gch")
     with open(options, "w", encoding="utf-8") as file:
-        file.write(f"add_compile_options(-include {header} -Winvalid-pch -Werror)\nadd_link_options(-fuse-ld=lld)\n")
+        file.write(f"add_compile_options(-include {header} -Winvalid-pch -Werror -Wno-cpp)\nadd_link_options(-fuse-ld=lld)\n")
     return options
 
 
@@ -112,7 +112,7 @@ def test_other_programs_link_it() -> None:
 
 
 FETCHING = """
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(app LANGUAGES CXX)
 include(FetchContent)
 FetchContent_Declare(kvorum GIT_REPOSITORY "file://{repository}" GIT_TAG {commit})

@@ -1,7 +1,5 @@
 """The dashboard and the alerts of monitoring/, with a real Prometheus that watches a real cluster."""
 
-from __future__ import annotations
-
 import contextlib
 import json
 import math

@@ -4,8 +4,6 @@ Kvorum is checked against tables of etcd's behaviour. Except in builds with the 
 tables themselves are checked against etcd 3.7.
 """
 
-from __future__ import annotations
-
 import base64
 import dataclasses
 import os

@@ -1,6 +1,6 @@
 """Takes the pictures of docs/guide/console.md: three members serve a small shop for a while, so that there is something to see.
 
-usage: /usr/bin/python3 console_pictures.py FOLDER [MINUTES]
+usage: ~/.cache/kvorum/python/bin/python console_pictures.py FOLDER [MINUTES]
 """
 
 import json

@@ -1,7 +1,5 @@
 """Virtual machines under QEMU's software emulation, in a network namespace that has no connection to the outside."""
 
-from __future__ import annotations
-
 import contextlib
 import ctypes
 import http.client

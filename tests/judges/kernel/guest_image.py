@@ -3,8 +3,6 @@
 The package is the one that scripts/package makes on Debian 12, so the system also gets a few of Debian 12's libraries.
 """
 
-from __future__ import annotations
-
 import contextlib
 import fcntl
 import hashlib

@@ -3,8 +3,6 @@
 With an image file, every write that has left the guest would survive in the host's page cache, even without a flush.
 """
 
-from __future__ import annotations
-
 import contextlib
 import os
 import random

@@ -1,7 +1,7 @@
 // This module takes the name of etcd's server, so that Kubernetes' tests import the package embed from here and start Kvorum.
 module go.etcd.io/etcd/server/v3
 
-go 1.26.0
+go 1.27.0
 
 require (
 	go.etcd.io/etcd/api/v3 v3.7.3

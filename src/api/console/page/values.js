@@ -167,7 +167,7 @@ function fields(bytes) {
     const tag = varint();
     if (tag === null || tag >> 3n === 0n || tag >> 3n > 20000n) return null;
     const type = Number(tag & 7n);
-    let value = null;
+    let value;
     if (type === 0) {
       value = varint();
       if (value === null) return null;
