@@ -46,7 +46,7 @@ void Apis::Start() {
   reporter_->Start();
   if (!member_.profile().affects_cluster()) return;
   const bool began_on_etcd = SettleOrigin(member_, config_);
-  serves_v2_.store(config_.v2_requested || !began_on_etcd);
+  serves_v2_.store(ServesV2(config_, began_on_etcd));
   if (!config_.enable_v2 || serves_v2_.load()) return;
   if (member_.v2_store().HasUserKeys()) {
     KVORUM_LOG(*parts_.logger, kWarn,

@@ -1,6 +1,7 @@
 #include "server/cluster_origin.h"
 
 #include <algorithm>
+#include <optional>
 #include <string>
 
 #include "base/env.h"
@@ -12,34 +13,47 @@
 namespace kvorum::server {
 namespace {
 
-bool HasSignsOfEtcd(member::Member& member, const config::Config& config) {
+bool HasSignsOfEtcd(const OriginEvidence& evidence, const config::Config& config) {
   const auto runs_etcd = [](const cluster::Member& peer) {
     return !peer.is_kvorum && !peer.client_urls.empty();
   };
-  if (std::ranges::any_of(member.cluster().members(), runs_etcd)) return true;
-  const bool has_v2_keys = member.v2_store().HasUserKeys();
+  if (std::ranges::any_of(evidence.cluster.members(), runs_etcd)) return true;
   // `etcdctl backup` copies only the v2 keys of any cluster, and adds an empty database in etcd's format.
-  // The record by which a forced start raises the revision counts as one key.
-  if (config.force_new_cluster && has_v2_keys && member.condition().key_count <= 1) return false;
+  if (config.force_new_cluster && evidence.has_v2_keys && !evidence.has_v3_keys) return false;
   const std::string imported =
       fmt::format("{}/{}", bootstrap::LayoutOf(config.data_dir, "").snap_dir, snap::kImportedDatabaseName);
   // A snapshot by etcd has no lineage ID, no settings of Kvorum, and no v2 keys.
-  const identity::HistoryId history = member.history_id();
-  const bool is_from_snapshot_by_etcd = !history.source.empty() && history.parent == 0 && !has_v2_keys &&
-                                        member.cluster().settings().Find(settings::kCompression) == nullptr;
+  const identity::HistoryId& history = evidence.history;
+  const bool is_from_snapshot_by_etcd = !history.source.empty() && history.parent == 0 &&
+                                        !evidence.has_v2_keys &&
+                                        evidence.cluster.settings().Find(settings::kCompression) == nullptr;
   return is_from_snapshot_by_etcd || PosixEnv().Exists(imported).value_or(false);
 }
 
-}  // namespace
-
-bool SettleOrigin(member::Member& member, const config::Config& config) {
-  const settings::Settings stored = member.cluster().settings();
+std::optional<bool> KnownOrigin(const settings::Settings& stored) {
   if (const settings::Value* const recorded = stored.Find(settings::kBeganOnEtcd))
     return recorded->number != 0;
   // Only a bootstrap by Kvorum sets this value without a command.
   const settings::Value* const compression = stored.Find(settings::kCompression);
   if (compression != nullptr && !compression->is_by_command) return false;
-  const bool began_on_etcd = HasSignsOfEtcd(member, config);
+  return std::nullopt;
+}
+
+}  // namespace
+
+bool BeganOnEtcd(const OriginEvidence& evidence, const config::Config& config) {
+  const std::optional<bool> known = KnownOrigin(evidence.cluster.settings());
+  return known ? *known : HasSignsOfEtcd(evidence, config);
+}
+
+bool SettleOrigin(member::Member& member, const config::Config& config) {
+  if (const std::optional<bool> known = KnownOrigin(member.cluster().settings())) return *known;
+  // The record by which a forced start raises the revision counts as one key.
+  const bool began_on_etcd = HasSignsOfEtcd({.cluster = member.cluster(),
+                                             .history = member.history_id(),
+                                             .has_v2_keys = member.v2_store().HasUserKeys(),
+                                             .has_v3_keys = member.condition().key_count > 1},
+                                            config);
   // If the proposal fails, the next start of any member repeats it.
   member.writes().ProposeControl(
       settings::ChangeOf(settings::kBeganOnEtcd, {.number = began_on_etcd ? 1 : 0}), member::Leader::kAny,

@@ -199,6 +199,9 @@ std::string UsageText() {
   kvorum --check-config [--config-file FILE | flags]
     Check the settings and the files that they name, and exit. Changes nothing.
 
+  kvorum check-service NAME
+    Run that check with the settings and as the user of a systemd service.
+
   kvorum adopt [--yes | --back]
     Replace an installed etcd with Kvorum, or go back to etcd.
 

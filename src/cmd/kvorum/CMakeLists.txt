@@ -18,6 +18,7 @@ kvorum_library(cmd_kvorum COLD
     bus_errors.cc
     check_certificates.cc
     check_config.cc
+    check_service.cc
     command_errors.cc
     complete_command.cc
     gardener_volume.cc
@@ -25,6 +26,7 @@ kvorum_library(cmd_kvorum COLD
     grpc_proxy_command.cc
     grpc_proxy_tls.cc
     leave_for_etcd.cc
+    load_config.cc
     name_service.cc
     process.cc
     proxy_mode.cc
@@ -33,9 +35,10 @@ kvorum_library(cmd_kvorum COLD
     startup_log.cc
     systemd_files.cc
     systemd_syntax.cc
+    upgrade_steps.cc
     watchdog.cc
   USES base config wal snap backend bbolt cluster health http grpc apply bootstrap dns discovery proxy_tcp proxy_grpc proxy_http peer server
-       archive restore cmd_completion
+       archive restore auth member api_v2 cmd_completion
   TESTS
     adopt_service_test.cc
     process_test.cc

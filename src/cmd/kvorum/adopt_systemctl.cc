@@ -98,6 +98,11 @@ bool RestartService(const std::string& service) {
   return true;
 }
 
+ServiceGroups GroupsOf(const std::string& service) {
+  Variables unit = Show(service, "Group,SupplementaryGroups");
+  return {.primary = unit["Group"], .supplementary = unit["SupplementaryGroups"]};
+}
+
 std::optional<RunningProcess> InspectService(const std::string& service) {
   const std::string folder = "/proc/" + Show(service, "MainPID")["MainPID"];
   RunningProcess process{ReadStrings(folder + "/cmdline"), ReadStrings(folder + "/environ")};

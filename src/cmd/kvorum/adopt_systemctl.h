@@ -25,6 +25,13 @@ inline bool IsActive(const std::string& state) {
 /// readiness.
 bool RestartService(const std::string& service);
 
+/// The values of Group= and SupplementaryGroups=.
+struct ServiceGroups {
+  std::string primary;
+  std::string supplementary;  ///< separated by spaces
+};
+ServiceGroups GroupsOf(const std::string& service);
+
 /// How the main process of a service was started.
 struct RunningProcess {
   std::vector<std::string> arguments;

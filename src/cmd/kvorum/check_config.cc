@@ -27,6 +27,7 @@
 #include "cmd/kvorum/process.h"
 #include "cmd/kvorum/proxy_mode.h"
 #include "cmd/kvorum/startup_log.h"
+#include "cmd/kvorum/upgrade_steps.h"
 #include "consensus/wal/wal.h"
 #include "node/health/problems.h"
 #include "operations/archive/format/encryption.h"
@@ -71,10 +72,15 @@ std::string WithoutControls(std::string_view text) {
 /// Prints each finding once. The warnings that a start would log are findings too.
 class Findings final : public Logger {
  public:
-  explicit Findings(bool has_file) : has_file_(has_file) {}
+  Findings(bool has_file, FailsOn fails_on) : has_file_(has_file), fails_on_(fails_on) {}
 
   void Error(const std::string& text) { errors_ += Print("error", InOwnTerms(text)) ? 1 : 0; }
   void Warn(const std::string& text) { Print("warning", InOwnTerms(text)); }
+  /// For a mistake with which the member still serves.
+  void Mistake(const std::string& text) { fails_on_ == FailsOn::kAnyMistake ? Error(text) : Warn(text); }
+  void Steps(const std::vector<std::string>& steps) {
+    for (const std::string& step : steps) Print("upgrade from 1.1.0", step);
+  }
   void Check(const absl::Status& status) {
     if (!status.ok()) Error(std::string(status.message()));
   }
@@ -90,14 +96,15 @@ class Findings final : public Logger {
  private:
   std::string InOwnTerms(const std::string& text) const { return has_file_ ? WithKeys(text) : text; }
   bool Print(std::string_view kind, const std::string& text) {
-    if (!printed_.insert(text).second) return false;
+    if (!printed_.emplace(kind, text).second) return false;
     PrintError(fmt::format("{}: {}\n", kind, WithoutControls(text)));
     return true;
   }
 
   const bool has_file_;
+  const FailsOn fails_on_;
   size_t errors_ = 0;
-  std::set<std::string> printed_;
+  std::set<std::pair<std::string, std::string>> printed_;
 };
 
 absl::Status PathError(std::string_view flag, const std::string& path, int error) {
@@ -166,6 +173,7 @@ class FileChecks {
     if (const absl::Status names = UseNameServer(config_.dns_server).status(); !names.ok())
       findings_.Error(fmt::format("--dns-server: {}", std::string(names.message())));
     if (config_.force_new_cluster) findings_.Warn("--force-new-cluster is set: remove it after the recovery");
+    UpgradeSteps(is_proxy);
     if (!is_valid) return;
     Ports();
     // A member with a WAL ignores the settings for its first start.
@@ -173,6 +181,14 @@ class FileChecks {
   }
 
  private:
+  void UpgradeSteps(bool is_proxy) {
+    const absl::StatusOr<std::vector<std::string>> steps =
+        is_proxy ? FindProxySteps(config_) : FindMemberSteps(config_);
+    if (steps.ok()) return findings_.Steps(*steps);
+    findings_.Warn(
+        fmt::format("the data was not checked for upgrade steps: {}", std::string(steps.status().message())));
+  }
+
   void Folders() {
     findings_.Check(CheckWritableFolder("data-dir", config_.data_dir, IfMissing::kCreate));
     findings_.Check(CheckIsNoGardenerVolume(config_, PosixEnv()));
@@ -231,8 +247,10 @@ class FileChecks {
           "the archive's bucket was not contacted; `kvorumctl doctor` checks it once the member runs");
       return absl::OkStatus();
     }
-    KVORUM_RETURN_IF_ERROR(CheckWritableFolder("archive", location.path, IfMissing::kCreate));
-    if (!PosixEnv().Exists(location.path).value_or(true))
+    const absl::Status writable = CheckWritableFolder("archive", location.path, IfMissing::kCreate);
+    if (!writable.ok())
+      findings_.Mistake(std::string(writable.message()));
+    else if (!PosixEnv().Exists(location.path).value_or(true))
       findings_.Warn(
           fmt::format("--archive: {} does not exist yet; check that its volume is mounted", location.path));
     return absl::OkStatus();
@@ -304,18 +322,21 @@ class FileChecks {
 
 }  // namespace
 
-int CheckConfig(const config::Loaded& loaded) {
+int CheckConfig(const config::Loaded& loaded, FailsOn fails_on,
+                const std::vector<std::string>& adoption_steps) {
   const std::string& file = loaded.config.config_file;
-  Findings findings(!file.empty());
+  Findings findings(!file.empty(), fails_on);
   for (const config::Note& note : loaded.notes)
-    note.mistake.empty() ? WriteNote(note, findings) : findings.Error(note.mistake);
+    note.mistake.empty() ? WriteNote(note, findings) : findings.Mistake(note.mistake);
   for (const absl::Status& error : loaded.errors) {
     // A fatal note or a mistake has said the same.
     const auto says_the_same = [text = std::string(error.message())](const config::Note& note) {
       return note.message == text || (!note.mistake.empty() && text.ends_with(note.mistake));
     };
-    if (std::ranges::none_of(loaded.notes, says_the_same)) findings.Check(error);
+    if (fails_on == FailsOn::kOutage || std::ranges::none_of(loaded.notes, says_the_same))
+      findings.Check(error);
   }
+  findings.Steps(adoption_steps);
   if (loaded.is_read) FileChecks(loaded.config, &findings).Run(loaded.errors.empty());
   const std::string subject = file.empty() ? "the flags and the environment" : WithoutControls(file);
   if (findings.errors() == 0) {

@@ -1,11 +1,22 @@
 #pragma once
 
+#include <cstdint>
+#include <string>
+#include <vector>
+
 #include "base/config/config.h"
 
 namespace kvorum::cmd {
 
-/// `kvorum --check-config`: prints what is wrong with the settings and the files that they name. Writes no
-/// file, listens on no port and contacts no member or bucket. Returns the exit status.
-int CheckConfig(const config::Loaded& loaded);
+enum class FailsOn : uint8_t {
+  kAnyMistake,
+  kOutage,  ///< what keeps the member from starting or serving; other mistakes are warnings
+};
+
+/// `kvorum --check-config`: prints what is wrong with the settings and the files that they name, and the
+/// steps of an upgrade, after `adoption_steps`. Writes no file, takes no lock and binds no port, so the
+/// member may be running. Returns the exit status.
+int CheckConfig(const config::Loaded& loaded, FailsOn fails_on,
+                const std::vector<std::string>& adoption_steps);
 
 }  // namespace kvorum::cmd

@@ -30,9 +30,10 @@ std::vector<std::string> CompleteFlag(const std::string& previous, const std::st
 }
 
 std::vector<std::string> CompleteWord(const std::vector<std::string>& before, const std::string& typed) {
-  if (before.empty() && !typed.starts_with('-')) return {"adopt", "gateway", "grpc-proxy"};
+  if (before.empty() && !typed.starts_with('-')) return {"adopt", "check-service", "gateway", "grpc-proxy"};
   if (before.empty()) return CompleteFlag("", typed);
   if (before[0] == "adopt") return {"--yes", "--back", "--force"};
+  if (before[0] == "check-service") return {};
   if (before[0] != "gateway" && before[0] != "grpc-proxy") return CompleteFlag(before.back(), typed);
   if (before.size() == 1) return {"start"};
   return {};

@@ -4,21 +4,21 @@
 #include "base/config/config.h"
 #include "base/env.h"
 #include "base/json_logger.h"
-#include "base/piped_input.h"
 #include "base/standard_streams.h"
 #include "base/status.h"
 #include "cmd/kvorum/adopt_command.h"
 #include "cmd/kvorum/check_config.h"
+#include "cmd/kvorum/check_service.h"
 #include "cmd/kvorum/command_errors.h"
 #include "cmd/kvorum/complete_command.h"
 #include "cmd/kvorum/gateway_command.h"
 #include "cmd/kvorum/grpc_proxy_command.h"
+#include "cmd/kvorum/load_config.h"
 #include "cmd/kvorum/name_service.h"
 #include "cmd/kvorum/process.h"
 #include "cmd/kvorum/proxy_mode.h"
 #include "cmd/kvorum/run_member.h"
 #include "cmd/kvorum/startup_log.h"
-#include "server/routes.h"
 
 namespace kvorum::cmd {
 namespace {
@@ -38,14 +38,6 @@ absl::StatusOr<std::unique_ptr<JsonLogger>> OpenLogger(const config::Config& con
   return std::make_unique<JsonLogger>(
       JsonLoggerOptions{.level = config::LogLevelOf(config), .format = config::LogFormatOf(config)},
       std::move(sinks));
-}
-
-absl::StatusOr<std::string> ReadConfigFile(const std::string& path) {
-  absl::StatusOr<std::string> content = PosixEnv().ReadFile(Rereadable(path));
-  if (absl::IsNotFound(content.status())) {
-    return absl::NotFoundError(fmt::format("open {}: no such file or directory", path));
-  }
-  return content;
 }
 
 int RunMemberOrProxy(const config::Config& config, JsonLogger& logger, std::vector<std::string> arguments,
@@ -69,12 +61,9 @@ int RunMemberOrProxy(const config::Config& config, JsonLogger& logger, std::vect
   return *is_proxy ? RunProxy(config, logger) : RunMember(config, logger, std::move(arguments), restart);
 }
 
-bool IsCalledEtcd(const std::vector<std::string>& arguments) {
-  return !arguments.empty() && (arguments[0] == "etcd" || arguments[0].ends_with("/etcd"));
-}
-
 int Run(const std::vector<std::string>& arguments) {
   if (arguments.size() > 1 && arguments[1] == "adopt") return RunAdoptCommand(arguments);
+  if (arguments.size() > 1 && arguments[1] == "check-service") return RunCheckServiceCommand(arguments);
   if (arguments.size() > 1 && arguments[1] == "gateway") return RunGatewayCommand(arguments);
   if (arguments.size() > 1 && arguments[1] == "grpc-proxy") return RunGrpcProxyCommand(arguments);
   if (arguments.size() > 1 && arguments[1] == "__complete") return RunCompleteCommand(arguments);
@@ -95,13 +84,8 @@ int Run(const std::vector<std::string>& arguments) {
     return 0;
   }
 
-  const config::Loaded loaded = config::Load(*command_line, {.environment = Environment(),
-                                                             .read_file = ReadConfigFile,
-                                                             .default_host = server::DefaultHost,
-                                                             .is_local = server::IsLocalHost,
-                                                             .sources_towards = server::SourcesTowards,
-                                                             .is_called_etcd = IsCalledEtcd(arguments)});
-  if (command_line->check_config) return CheckConfig(loaded);
+  const config::Loaded loaded = LoadConfig(*command_line, arguments.empty() ? "" : arguments[0]);
+  if (command_line->check_config) return CheckConfig(loaded, FailsOn::kAnyMistake, FindAdoptionSteps());
   absl::StatusOr<std::unique_ptr<JsonLogger>> logger =
       OpenLogger(loaded.status.ok() ? loaded.config : config::Defaults());
   if (!logger.ok()) {

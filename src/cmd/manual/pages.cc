@@ -87,6 +87,7 @@ std::string KvorumPage() {
           "kvorum [flags]\n"
           "kvorum --config-file FILE\n"
           "kvorum --check-config [--config-file FILE | flags]\n"
+          "kvorum check-service NAME\n"
           "kvorum adopt [--yes | --back]\n"
           "kvorum gateway start [flags]\n"
           "kvorum grpc-proxy start [flags]");

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <utility>
 
 #include "fmt/format.h"
 
@@ -15,15 +16,19 @@ constexpr uint64_t kMaxBytes = uint64_t{512} << 20;
 
 }  // namespace
 
+uint64_t V2LimitBytes(int64_t quota_bytes, const MemoryBudget& budget) {
+  const uint64_t by_quota = quota_bytes < 0 ? UINT64_MAX : static_cast<uint64_t>(quota_bytes);
+  return std::min({by_quota, budget.bytes() / kBudgetDivisor, kMaxBytes});
+}
+
 absl::Status CheckV2Space(apply::State& state, const MemoryBudget& budget, std::string_view entry) {
   const int64_t quota = state.quota().limit_bytes();
-  const uint64_t by_quota = quota < 0 ? UINT64_MAX : static_cast<uint64_t>(quota);
-  const uint64_t limit = std::min({by_quota, budget.bytes() / kBudgetDivisor, kMaxBytes});
+  const uint64_t limit = V2LimitBytes(quota, budget);
   const std::optional<v2store::RequestView> request = v2store::ParseRequest(entry);
   if (!request || state.v2().store().Fits(*request, limit)) return absl::OkStatus();
-  const std::string_view remedy = limit == kMaxBytes  ? ""
-                                  : limit == by_quota ? ", or raise quota-backend-bytes"
-                                                      : ", or raise memory-budget-bytes";
+  const std::string_view remedy = limit == kMaxBytes             ? ""
+                                  : std::cmp_equal(limit, quota) ? ", or raise quota-backend-bytes"
+                                                                 : ", or raise memory-budget-bytes";
   return absl::FailedPreconditionError(
       fmt::format("etcdserver: no space: the v2 keys may take {} bytes. Delete some{}", limit, remedy));
 }

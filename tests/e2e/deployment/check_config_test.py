@@ -8,6 +8,7 @@ import time
 from pathlib import Path
 
 import pytest
+import stored_files
 from certificates import Authority
 from tool import Tool
 
@@ -188,6 +189,16 @@ def test_a_running_member_passes_and_names_what_it_ignores(new_cluster, tmp_path
     assert 'm1 ignores unknown variable "ETCD_SNAPSHOT_COUNTS": did you mean ETCD_SNAPSHOT_COUNT?' in said and "ignores 5 more settings" in said
     assert "ETCD_SERVICE_HOST" not in said and SECRET not in said
     wait_until(member.serves, "the member still serves")
+
+
+def test_the_steps_of_an_upgrade_are_named(tmp_path):
+    """tests/interop/upgrade_steps_test.py has each step, beside the running release."""
+    with stored_files.unpacked("release-1.1.0") as folder:
+        errors, said = check(folder, "--data-dir=m1")
+        assert not errors and "upgrade from 1.1.0: a full prefix" in said, said
+    certificate, key = Authority(str(tmp_path)).make("proxy", "IP:127.0.0.1")
+    assert "upgrade" not in check(tmp_path, "--proxy=on")[1]
+    assert "upgrade from 1.1.0: a proxy's certificate" in check(tmp_path, "--proxy=on", f"--cert-file={certificate}", f"--key-file={key}")[1]
 
 
 def test_scripts_run_names_a_port_that_is_in_use(tmp_path):

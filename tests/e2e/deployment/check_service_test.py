@@ -1,0 +1,57 @@
+"""`kvorum check-service` on the files of a service, without a running systemd."""
+
+import os
+import subprocess
+
+from adopt_test import install
+from control_group import UNSHARE, need_namespaces
+
+import cluster
+
+
+def kvorum_in(root, *words):
+    """The exit status and the output of the program, which sees the folders `etc` and `var/lib` of `root`."""
+    need_namespaces()
+    (root / "var/lib").mkdir(parents=True, exist_ok=True)
+    (root / "etc/hosts").write_text("127.0.0.1 localhost\n")
+    script = 'mount -t tmpfs none /run && mount --bind "$0/etc" /etc && mount --bind "$0/var/lib" /var/lib && exec "$@"'
+    done = subprocess.run([*UNSHARE, "sh", "-c", script, root, cluster.KVORUM, *words], capture_output=True, text=True, check=False,
+                          env={"PATH": f"{root}/bin:{os.environ['PATH']}", "ETCD_MAX_WALS": "not of the service"}, timeout=cluster.PATIENCE)
+    return done.returncode, done.stdout + done.stderr
+
+
+def test_only_what_stops_the_member_is_an_error(tmp_path):
+    def check(lines, settings=""):
+        install(tmp_path, "3.7.1", f"WorkingDirectory={tmp_path}\n{lines}")
+        (tmp_path / "kvorum.yaml").write_text(settings)
+        return kvorum_in(tmp_path, "check-service", "etcd.service")
+
+    with_file = "ExecStart=/bin/kvorum --config-file kvorum.yaml"
+    for lines, settings, status, text in [
+        ("ExecStart=/bin/kvorum", "", 0, "No errors found"),
+        (with_file, "snapshot-cuont: 5", 0, 'warning: unknown key "snapshot-cuont"'),
+        (with_file, "archive: kvorum.yaml/archive", 0, "warning: archive: cannot write"),
+        (with_file, "client-cert-auth: true", 1, "error: "),
+        ("Environment=ETCD_CLIENT_CERT_AUTH=true\nExecStart=/bin/kvorum", "", 1, "error: --client-cert-auth"),
+        ("ExecStart=/bin/kvorum --unknown", "", 1, "error: flag provided but not defined"),
+        ("ExecStart=/bin/wrapper --unknown", "", 0, "was not checked"),
+    ]:
+        result = check(lines, settings)
+        assert result[0] == status and text in result[1], (lines, settings, result)
+    assert kvorum_in(tmp_path, "check-service", "missing")[0] == 1
+
+
+def test_an_adoption_by_the_last_release_needs_two_steps(tmp_path):
+    install(tmp_path, "3.5.28", f"ExecStart={tmp_path}/bin/etcd --data-dir /var/lib/etcd/default")
+    (tmp_path / "var/lib/etcd/default/member").mkdir(parents=True)
+    drop_in = tmp_path / "etc/systemd/system/etcd.service.d/zz-kvorum.conf"
+    drop_in.parent.mkdir()
+    drop_in.write_text("# Runs Kvorum instead of etcd 3.5.28. `kvorum adopt --back` removes this file.\n[Service]\nExecStart=\n"
+                       "ExecStart=/usr/bin/kvorum --data-dir /var/lib/etcd/default\nEnvironment=KVORUM_DEFAULT_OLDER_CLIENTS=true\n")
+    for words in (["check-service", "etcd"], ["--check-config"]):
+        said = kvorum_in(tmp_path, *words)[1]
+        assert "replace OLDER_CLIENTS" in said and "run `kvorum adopt --service etcd --yes`" in said, said
+    drop_in.write_text(drop_in.read_text().replace("OLDER_CLIENTS", "JSON_ERROR_FIELD"))
+    assert kvorum_in(tmp_path, "adopt", "--yes")[0] == 0
+    status, said = kvorum_in(tmp_path, "check-service", "etcd")
+    assert status == 0 and "upgrade" not in said, said
