@@ -10,6 +10,7 @@ from typing import Any
 from selenium import webdriver
 from selenium.webdriver.common.keys import Keys
 from selenium.webdriver.support import expected_conditions
+from selenium.webdriver.support.select import Select
 
 import cluster
 
@@ -74,6 +75,12 @@ class Browser:
         script = "return performance.getEntriesByType('resource').filter(({ name }) => name.endsWith(arguments[0])).length"
         self.until(lambda: self.run(script, f"/v3/{path}") >= count, f"{count} calls of {path}")
 
+    def intercept(self, path: str, script: str) -> None:
+        """Until the next page load, `script` answers the calls of /v3/`path`. In the script, `send()` makes the real call."""
+        self.run(f"""const [path, original] = [arguments[0], fetch];
+          const answer = async (send) => {{ {script} }};
+          window.fetch = (url, options) => url.endsWith(path) ? answer(() => original(url, options)) : original(url, options);""", f"/v3/{path}")
+
     def find(self, selector: str, text: str = "", then: str = "return found") -> Any:
         """The first visible matching element with the text. `then`: a script action to apply to the element at once."""
         script = f"""const found = [...document.querySelectorAll(arguments[0])].find((element) =>
@@ -88,6 +95,9 @@ class Browser:
         element = self.find(selector)
         element.clear()
         element.send_keys(text)
+
+    def select(self, name: str, value: str) -> None:
+        Select(self.find(f"select[name={name}]")).select_by_value(value)
 
     def press(self, *keys: str) -> None:
         webdriver.ActionChains(self.driver).send_keys(*keys).perform()

@@ -170,6 +170,10 @@ def test_root_can_log_in_after_authentication_was_turned_on(member) -> None:
         page.wait("The user root may have no password.", "dialog .notice")
         page.check_widths()
         page.press(Keys.ENTER)
+        assert page.count("dialog select:invalid") == 1
+        page.select("root", "recreate")
+        page.check_widths()
+        page.submit()
         assert page.count("dialog input:invalid") == 1
         page.press("secret", Keys.ENTER)
         page.wait("Log in to Kvorum", "dialog")
@@ -179,6 +183,77 @@ def test_root_can_log_in_after_authentication_was_turned_on(member) -> None:
         page.press("new", Keys.ENTER)
         page.wait("The password was changed.", ".messages")
         assert calls.login(member, "carol", "new")
+
+
+@pytest.mark.parametrize("choice", ["change", "keep", "recreate"])
+def test_root_keeps_its_roles_when_turning_authentication_on_fails(member, choice) -> None:
+    client = member.client()
+    client.call("auth/user/add", {"name": "root", "password": "old"})
+    client.call("auth/role/add", {"name": "extra"})
+    client.call("auth/user/grant", {"user": "root", "role": "extra"})
+    password = "old" if choice == "keep" else "密" * 24
+    with browser(member) as page:
+        page.open("#/users")
+        page.intercept("auth/user/add", "if (window.hasFailed) return send(); window.hasFailed = true; throw new TypeError()")
+        page.click("main .button", "Turn authentication on")
+        page.select("root", choice)
+        assert page.count("dialog .deletion") == (choice == "recreate")
+        if choice != "keep":
+            before = client.call("auth/status", {})["authRevision"]
+            page.type("dialog input", f"{password}x{Keys.ENTER}")
+            page.wait("at most 72 bytes, and this one has 73", "dialog .problem")
+            assert client.call("auth/status", {})["authRevision"] == before
+            page.type("dialog input", password)
+        page.submit()
+        if choice == "recreate":
+            page.wait("Delete the user root, which has the roles: extra.", "dialog .problem")
+            page.wait_gone("dialog select")
+            page.submit()
+        page.wait("Log in to Kvorum", "dialog")
+        assert calls.call(member, "auth/user/get", {"name": "root"}, calls.login(member, "root", password))["roles"] == ["extra", "root"]
+
+
+def test_a_password_that_cannot_work_is_not_reported_as_changed(member) -> None:
+    member.client().call("auth/user/add", {"name": "web", "options": {"no_password": True}})
+    with browser(member) as page:
+        page.open("#/users")
+        page.click("main .button", "New user")
+        page.press("dave", Keys.TAB, "x" * 73, Keys.ENTER)
+        page.wait("at most 72 bytes", "dialog .problem")
+        page.press(Keys.ESCAPE)
+        page.choose("[aria-label='Actions for web']", "New password")
+        page.press("x" * 73, Keys.ENTER)
+        page.wait("at most 72 bytes", "dialog .problem")
+        page.press(Keys.BACKSPACE, Keys.ENTER)
+        page.wait("It has no effect if web was created without a password.", ".messages")
+
+        calls.secure(member)
+        page.log_in("root", "root")
+        page.choose("[aria-label='Actions for web']", "New password")
+        page.press("new", Keys.ENTER)
+        page.wait("web was created without a password, and can log in only with a certificate.", "dialog .problem")
+        assert "was changed" not in page.text()
+
+
+def test_giving_more_access_takes_none_away(member) -> None:
+    client = member.client()
+    client.call("auth/role/add", {"name": "app"})
+    held = {"key": cluster.text64("app/"), "range_end": cluster.text64("app0")}
+    with browser(member) as page:
+        page.open("#/users")
+        page.choose("[aria-label='Actions for app']", "Give access to more keys")
+        page.press("app/")
+        # The page learns of the other administrator's grant only after the first attempt.
+        page.intercept("auth/status", "if (window.isResumed) return send(); throw new TypeError()")
+        page.wait("The member is unreachable.", ".banner")
+        client.call("auth/role/grant", {"name": "app", "perm": {"permType": "WRITE", **held}})
+        page.submit()
+        page.wait("the role was changed in the meantime", "dialog .problem")
+        page.run("window.isResumed = true")
+        assert "already has" in page.wait("New permission: read and write for app/…", ".effects")
+        page.submit()
+        page.wait_gone("dialog")
+        assert client.call("auth/role/get", {"role": "app"})["perm"] == [{"permType": "READWRITE", **held}]
 
 
 def test_no_user_is_created_with_a_deleted_role(member) -> None:

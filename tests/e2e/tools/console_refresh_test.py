@@ -87,7 +87,7 @@ def test_polls_keep_the_focus_and_the_selection(new_cluster) -> None:
     client.put("leased", "select me", lease=client.call("lease/grant", {"TTL": 600, "ID": 0x50})["ID"])
     client.call("auth/user/add", {"name": "carol", "password": "pw"})
     views = [("#/cluster", ".members [aria-haspopup]", "console/members"), ("#/leases", "tbody .button", "lease/leases"),
-             ("#/users", ".users [aria-haspopup]", "auth/user/list"), ("#/keys/", ".changes a", "console/recent")]
+             ("#/users", ".users [aria-haspopup]", "auth/status"), ("#/keys/", ".changes a", "console/recent")]
     with browser(member) as page, writing(member):
         page.open()
         for i, (place, selector, poll) in enumerate(views):
@@ -95,7 +95,7 @@ def test_polls_keep_the_focus_and_the_selection(new_cluster) -> None:
             page.find(selector, then="found.focus(); window.chosen = found; return true")
             client.call("lease/grant", {"TTL": 600, "ID": i + 1})
             client.call("auth/role/add", {"name": f"role-{i}"})
-            page.wait_for_requests(poll, 3 if place == "#/keys/" else 1)
+            page.wait_for_requests(poll, {"#/keys/": 3, "#/users": 2}.get(place, 1))
             assert page.run("return document.activeElement === window.chosen"), place
 
         page.go("#/keys/leased")
@@ -230,3 +230,16 @@ def test_the_keyboard_alone_is_enough(new_cluster) -> None:
         page.press(Keys.ENTER, Keys.ESCAPE)
         assert page.focused() == "Actions for m1"
         page.check_quiet()
+
+
+def test_an_open_users_view_writes_no_raft_entries(new_cluster) -> None:
+    member = new_cluster(["kvorum"]).start().members[0]
+    client = member.client()
+    with browser(member) as page:
+        page.open("#/users")
+        page.wait("There are no roles", ".roles")
+        client.call("auth/role/add", {"name": "later"})
+        page.wait("later", ".roles")
+        index = client.status()["raftIndex"]
+        page.wait_for_requests("auth/status")
+        assert client.status()["raftIndex"] == index

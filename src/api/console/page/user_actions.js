@@ -1,9 +1,10 @@
 // Dialogs for users, roles and permissions. `directory()` returns the current { users, roles }.
 
-import { call, endOf, fromBase64, fromText, rangeOf, toBase64 } from './api.js';
+import { call, endOf, fromBase64, fromText, hasLogin, rangeOf, toBase64 } from './api.js';
 import { openDialog } from './dialog.js';
 import { h } from './dom.js';
 import { keyCommand, nameCommand } from './format.js';
+import { state } from './live.js';
 import { toast } from './messages.js';
 import { t } from './text.js';
 import { rangeText } from './watches.js';
@@ -12,13 +13,23 @@ import { checkbox, field, select, textInput, visibleText, warning } from './widg
 export const ROOT = 'root';
 export const ACCESS = { READ: t('read'), WRITE: t('write'), READWRITE: t('read and write') };
 
+const MAX_PASSWORD_BYTES = 72; // bcrypt's limit
+
 const passwordField = (label, values) => field(label, textInput(values, 'password', { type: 'password', autocomplete: 'new-password' }));
 const names = (values) => Object.fromEntries(Object.entries(values).map(([name, text]) => [name, visibleText(text)]));
+
+function checkPassword(password) {
+  const bytes = fromText(password).length;
+  if (bytes > MAX_PASSWORD_BYTES) throw new Error(t('A password can have at most {max} bytes, and this one has {n}.', { max: MAX_PASSWORD_BYTES, n: bytes }));
+}
 
 // Effects for openDialog.
 
 const addUser = (name, password) => ({
   text: t('Create the user {name}.', names({ name })), command: nameCommand('user add', name), run: () => call('auth/user/add', { name, password }),
+});
+const setPassword = (name, password) => ({
+  text: t('Change the password of {name}.', names({ name })), command: nameCommand('user passwd', name), run: () => call('auth/user/changepw', { name, password }),
 });
 const removeUser = (name, text) => ({
   isDeletion: true, text, command: nameCommand('user delete', name), run: () => call('auth/user/delete', { name }),
@@ -59,7 +70,10 @@ export function createUser(directory) {
       content: [field(t('Name'), textInput(values, 'name')), passwordField(t('Password'), values), rolePicker(directory, chosen)],
       effects: [addUser(name, values.password), ...[...chosen].map((role) => grantRole(name, role))],
       label: t('Create'),
-      check: () => checkRoles([...chosen]),
+      check: () => {
+        checkPassword(values.password);
+        return checkRoles([...chosen]);
+      },
     };
   });
 }
@@ -80,6 +94,15 @@ export function chooseRoles(directory, user) {
   });
 }
 
+/**
+ * Whether a new password works, or null if that is unknown. The API accepts and ignores the password of a user who was created
+ * without one. Only a login reveals that, and only while authentication is on.
+ */
+async function isPasswordUsable(name, password) {
+  if (hasLogin() && name === state.session.user) return true;
+  return call('auth/authenticate', { name, password }).then(() => true, (error) => (/no password user/.test(error.message) ? false : null));
+}
+
 export function changePassword({ name }) {
   const values = { password: '' };
   openDialog(t('New password for {name}', names({ name })), () => ({
@@ -87,9 +110,13 @@ export function changePassword({ name }) {
     effects: [{ text: t('All logins of {name} end.', names({ name })) }],
     command: nameCommand('user passwd', name),
     label: t('Save'),
+    check: () => checkPassword(values.password),
     submit: async () => {
-      await call('auth/user/changepw', { name, password: values.password });
-      toast(t('The password was changed.'));
+      const { password } = values;
+      await setPassword(name, password).run();
+      const isUsable = await isPasswordUsable(name, password);
+      if (isUsable === false) throw new Error(t('{name} was created without a password, and can log in only with a certificate. To set a password, create the user again.', names({ name })));
+      toast(isUsable ? t('The password was changed.') : t('The password could not be tested. It has no effect if {name} was created without a password.', names({ name })));
     },
   }));
 }
@@ -119,15 +146,22 @@ export function deleteRole(directory, { name }) {
   });
 }
 
+/** A grant replaces the role's permission for the same range, so the grant has to include the access that the role has there. */
+function combinedAccess(permissions, range, access) {
+  const isSame = ({ key, range_end: end = '' }) => key === range.key && end === (range.range_end ?? '');
+  return permissions.filter(isSame).every(({ permType = 'READ' }) => permType === access) ? access : 'READWRITE';
+}
+
 /** All keys have to be chosen by name, so that an empty field grants nothing. */
-export function grant(role) {
+export function grant(directory, role) {
   const values = { key: '', kind: 'prefix', access: 'READ' };
   const kinds = { prefix: t('all keys that begin with this'), key: t('only this key'), all: t('all keys in the cluster') };
   openDialog(t('Give {name} access to keys', names({ name: role.name })), () => {
-    const { kind, access } = values;
+    const { kind, access: wanted } = values;
     const key = kind === 'all' ? '' : fromText(values.key);
     const range = kind === 'key' ? { key: toBase64(key) } : rangeOf(key);
     const isComplete = kind === 'all' || key !== '';
+    const access = combinedAccess((directory().roles.find(({ name }) => name === role.name) ?? role).permissions, range, wanted);
     return {
       content: [
         kind !== 'all' && field(t('Key or prefix'), textInput(values, 'key')),
@@ -137,7 +171,11 @@ export function grant(role) {
         text: [t('New permission: {access} for', { access: ACCESS[access] }), ' ', rangeText(range)],
         command: keyCommand(`role grant-permission${kind === 'key' ? '' : ' --prefix'}`, fromText(role.name), access.toLowerCase(), key),
         run: () => call('auth/role/grant', { name: role.name, perm: { permType: access, ...range } }),
-      }],
+      }, isComplete && access !== wanted && { text: t('This includes the access that the role already has to these keys.') }],
+      check: async () => {
+        const { perm = [] } = await call('auth/role/get', { role: role.name });
+        if (combinedAccess(perm, range, wanted) !== access) throw new Error(t('Nothing was changed, because the role was changed in the meantime. Check it again.'));
+      },
       label: t('Save'),
       danger: kind === 'all',
     };
@@ -165,32 +203,47 @@ export function revoke(role, permission) {
 }
 
 /**
- * The API does not tell whether root has a password, and cannot give one to a user who was created without. So root is
- * created anew, unless the user vouches for root's login.
+ * The API does not tell whether root has a password, and cannot give one to a user who was created without. A wrong guess would
+ * lock everybody out, so the user has to choose what happens to an existing root.
  */
 export function turnAuthenticationOn(directory) {
-  const values = { password: '' };
-  let keepsLogin = false;
+  const values = { root: '', password: '' };
+  const choices = {
+    '': '',
+    change: t('has a password: change it'),
+    keep: t('has a password or certificate that I can use: keep it'),
+    recreate: t('may have no password: delete the user and create it again'),
+  };
+  let rolesToRestore = []; // of the deleted root, for another attempt after a failure
   openDialog(t('Turn authentication on?'), () => {
     const { users, roles } = directory();
+    const exists = (role) => roles.some(({ name }) => name === role);
     const root = users.find(({ name }) => name === ROOT);
-    const isKept = Boolean(root) && keepsLogin;
-    const granted = isKept ? [ROOT].filter((role) => !root.roles.includes(role)) : [...new Set([ROOT, ...(root?.roles ?? [])])];
+    const isNew = !root || values.root === 'recreate';
+    const hasPassword = isNew || values.root === 'change';
+    const wanted = [...new Set([ROOT, ...(root?.roles ?? []), ...rolesToRestore.filter(exists)])];
+    const deletion = t('Delete the user root, which has the roles: {roles}.', names({ roles: root?.roles.join(', ') || t('none') }));
     return {
       content: [
         h('p', {}, t('After that, every client has to log in. Create users for your clients first, or they will stop working.')),
-        root && warning(t('The user root may have no password. Then nobody can log in as root without a client certificate.')),
-        !isKept && passwordField(t('Password of root, who can do everything'), values),
-        root && checkbox(t('Keep root as it is: I have its password or a certificate'), keepsLogin, (isOn) => (keepsLogin = isOn)),
+        root && warning(t('The user root may have no password. Then a password change has no effect, and nobody can log in as root without a client certificate.')),
+        root && field(t('The user root'), select(values, 'root', choices, { required: true })),
+        hasPassword && passwordField(t('Password of root, who can do everything'), values),
       ],
       effects: [
-        root && !isKept && removeUser(ROOT, t('Delete the user root, with its old password.')),
-        !isKept && addUser(ROOT, values.password),
-        !roles.some(({ name }) => name === ROOT) && addRole(ROOT),
-        ...granted.map((role) => grantRole(ROOT, role)),
+        // Before a deletion, this step proves that the cluster accepts the password.
+        root && hasPassword && setPassword(ROOT, values.password),
+        root && isNew && removeUser(ROOT, deletion),
+        isNew && addUser(ROOT, values.password),
+        !exists(ROOT) && addRole(ROOT),
+        ...wanted.filter((role) => isNew || !root.roles.includes(role)).map((role) => grantRole(ROOT, role)),
         { text: t('Turn authentication on.'), command: 'kvorumctl auth enable', run: () => call('auth/enable') },
       ],
       label: t('Turn on'),
+      check: () => {
+        if (hasPassword) checkPassword(values.password);
+        if (isNew) rolesToRestore = wanted;
+      },
     };
   });
 }

@@ -22,10 +22,14 @@ async function loadEach(names, load) {
   return found.filter(Boolean);
 }
 
-async function loadDirectory(signal) {
+/** Each read of a user or role is a Raft entry, so only the auth revision is polled. */
+async function loadDirectory(signal, previous) {
   if (!state.session.administrator) return { users: [], roles: [] };
   const ask = (path, body) => call(`auth/${path}`, body, { signal });
+  const { authRevision: revision = '0' } = await ask('status');
+  if (revision === previous?.revision) return previous;
   return {
+    revision,
     users: await loadEach((await ask('user/list')).users, async (name) => ({ name, roles: (await ask('user/get', { name })).roles ?? [] })),
     roles: await loadEach((await ask('role/list')).roles, async (name) => ({ name, permissions: (await ask('role/get', { role: name })).perm ?? [] })),
   };
@@ -71,7 +75,7 @@ export class Users extends View {
       h('td', { 'data-label': t('Keys'), class: 'wraps' }, h('ul', { class: 'ranges' },
         role.name === ROOT ? h('li', {}, t('everything')) : role.permissions.length === 0 ? none('li') : role.permissions.map(permissionItem))),
       h('td', { class: 'end' }, role.name !== ROOT && menuButton(t('Actions for {name}', { name }), () => [
-        ['plus', t('Give access to more keys'), () => actions.grant(role)],
+        ['plus', t('Give access to more keys'), () => actions.grant(this.directory, role)],
         ['trash', t('Delete'), () => actions.deleteRole(this.directory, role), true],
       ])));
   }

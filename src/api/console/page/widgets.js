@@ -98,8 +98,8 @@ export const VERBATIM = { autocomplete: 'off', spellcheck: 'false', autocapitali
 export const textInput = (values, name, options = {}) => h('input', { ...VERBATIM, required: true, ...bound(values, name), ...options });
 
 /** `choices` maps values to labels. */
-export const select = (values, name, choices) =>
-  h('select', bound(values, name), Object.entries(choices).map(([value, label]) => h('option', { value }, label)));
+export const select = (values, name, choices, options = {}) =>
+  h('select', { ...bound(values, name), ...options }, Object.entries(choices).map(([value, label]) => h('option', { value }, label)));
 
 export const checkbox = (label, checked, onChange, options = {}) => h('label', { class: 'choice', ...options },
   h('input', { type: 'checkbox', checked, on: { change: ({ target }) => onChange(target.checked) } }), label);
