@@ -1,9 +1,11 @@
 """An action in the console shows all that will happen, and reports every failure."""
 
+import base64
 import datetime
 import os
 import subprocess
 import time
+import urllib.parse
 
 import calls
 import pytest
@@ -136,6 +138,62 @@ def test_a_restored_key_keeps_a_lease_that_is_alive(member) -> None:
             assert client.call("kv/range", {"key": cluster.text64(key)})["kvs"][0].get("lease") == lease
 
 
+@pytest.mark.parametrize("is_revoked", [False, True], ids=["edit-with-live-lease", "edit-with-ended-lease"])
+def test_an_edit_of_a_deleted_key_keeps_the_lease_or_warns(member, is_revoked) -> None:
+    client = member.client()
+    client.call("lease/grant", {"TTL": 600, "ID": 7})
+    client.put("leased", "value", lease=7)
+    with browser(member) as page:
+        page.open("#/keys/leased")
+        page.click("#edit-key")
+        page.press("my ")
+        if is_revoked:
+            client.call("lease/revoke", {"ID": 7})
+        else:
+            delete(client, "leased")
+        page.click(".conflict .button", "Keep editing mine")
+        page.press_with_control(Keys.ENTER)
+        if is_revoked:
+            page.wait("The lease 7 has ended. To save the key as a permanent one, save again.", ".key .problem")
+            assert client.get("leased") is None
+            page.press_with_control(Keys.ENTER)
+        page.wait("my value", "pre.value")
+        assert client.call("kv/range", {"key": cluster.text64("leased")})["kvs"][0].get("lease") == (None if is_revoked else "7")
+
+
+def test_an_edit_keeps_every_line_end(member) -> None:
+    client = member.client()
+    with browser(member) as page:
+        for i, value in enumerate(("a\rb\nc\nd", "a\r\nb\nc\r\r\nd\n", "a\r\nb\rc\r\r\n", "a\u240d\nb")):
+            client.put(f"text-{i}", value)
+            page.open(f"#/keys/text-{i}")
+            page.click("#edit-key")
+            page.press("<")
+            page.press_with_control(Keys.END)
+            page.press(">")
+            page.press_with_control(Keys.ENTER)
+            page.wait("Saved.", ".messages")
+            assert client.get(f"text-{i}") == f"<{value}>"
+
+
+def test_similar_names_look_different_and_are_copied_exactly(member) -> None:
+    client = member.client()
+    shown = {b"k": "k", b"k\n": r"k\x0a", b"k ": r"k\x20", rb"k\xff": r"k\x5cxff", b"k\\\xff": r"k\\xff", b"k\x85": r"k\x85",
+             "k\x85".encode(): r"k\u{85}", "k\xa0".encode(): r"k\u{a0}", b"k\xff": r"k\xff"}
+    for key in shown:
+        client.call("kv/put", {"key": base64.b64encode(key).decode()})
+    with browser(member) as page:
+        page.open()
+        assert page.wait("k", ".row .key-name").split("\n") == [shown[key] for key in sorted(shown)]
+        for key in shown:
+            page.open(f"#/keys/{urllib.parse.quote(key)}")
+            page.choose(".key-header [aria-haspopup]", "Rename the key")
+            page.press(Keys.END, "2", Keys.ENTER)
+            page.wait_gone("dialog")
+    stored = client.call("kv/range", {"key": cluster.text64("k"), "range_end": cluster.text64("l")})["kvs"]
+    assert {base64.b64decode(pair["key"]) for pair in stored} == {key + b"2" for key in shown}
+
+
 def test_an_empty_form_grants_nothing(member) -> None:
     client = member.client()
     client.call("auth/role/add", {"name": "app"})
@@ -185,7 +243,7 @@ def test_root_can_log_in_after_authentication_was_turned_on(member) -> None:
         assert calls.login(member, "carol", "new")
 
 
-@pytest.mark.parametrize("choice", ["change", "keep", "recreate"])
+@pytest.mark.parametrize("choice", ["change", "keep", "recreate"], ids="{}-root".format)
 def test_root_keeps_its_roles_when_turning_authentication_on_fails(member, choice) -> None:
     client = member.client()
     client.call("auth/user/add", {"name": "root", "password": "old"})

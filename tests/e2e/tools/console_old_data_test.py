@@ -155,4 +155,126 @@ def test_the_end_of_a_login_removes_all_data(new_cluster, cause) -> None:
         cluster.wait_until(lambda: not calls.call(member, "console/watchers", {}, calls.login(member, "root")).get("streams"), "the watch has ended")
 
         page.log_in("ann", "ann")
+        page.wait("ann", ".account")
+        assert page.count("nav .running") == (cause != "logout")
+        if cause == "logout":
+            assert page.driver.current_url.endswith("/console/")
+            page.go("#/keys/ann/plans")
         page.wait("hunter2", ".key-body")
+
+
+def begin_a_watch_and_an_edit(page, member) -> None:
+    page.open("#/watches")
+    page.log_in("ann", "ann")
+    page.click(".watch-form .button")
+    page.wait("Watching", ".watch-status")
+    put_as_root(member, "ann/plans", "hunter2")
+    page.click(".events a", "hunter2")
+    page.click("#edit-key")
+    page.press("draft ")
+
+
+def put_as_root(member, key: str, value: str) -> None:
+    calls.call(member, "kv/put", {"key": cluster.text64(key), "value": cluster.text64(value)}, calls.login(member, "root"))
+
+
+def expire_login(member) -> None:
+    calls.call(member, "auth/user/changepw", {"name": "ann", "password": "ann"}, calls.login(member, "root"))
+
+
+@pytest.mark.parametrize("cause", ["restart", "expired"], ids="resumed-after-{}".format)
+def test_the_same_user_gets_an_edit_and_a_watch_back(new_cluster, cause) -> None:
+    members = new_cluster(["kvorum"], flags=["--bcrypt-cost=4"]).start()
+    member = members.members[0]
+    calls.secure(member)
+    with browser(member) as page:
+        begin_a_watch_and_an_edit(page, member)
+        page.click("#new-key")
+        page.type("dialog input", "ann/new")
+        page.type("dialog textarea", "typed")
+        if cause == "restart":
+            member.kill()
+            member.start(members.initial_cluster())
+        else:
+            expire_login(member)
+        page.wait("Your session has expired.", "dialog")
+        assert page.count("textarea") == 0 and "hunter2" not in page.driver.page_source
+        put_as_root(member, "ann/meanwhile", "1")
+
+        page.log_in("ann", "ann")
+        assert page.find("dialog textarea").get_property("value") == "typed"
+        page.press(Keys.ESCAPE)
+        page.answer("Discard what you have typed?", yes=True)
+        page.click(".editor-actions .button", "Save")
+        page.wait("draft hunter2", "pre.value")
+        page.go("#/watches")
+        page.wait("3 changes", ".watch-status")
+        assert page.text(".events .key-name").split() == ["ann/plans", "ann/meanwhile", "ann/plans"]
+
+
+@pytest.mark.parametrize("cause", ["logout", "other-user"], ids="discarded-by-{}".format)
+def test_an_edit_and_a_watch_are_discarded(new_cluster, cause) -> None:
+    member = new_cluster(["kvorum"], flags=["--bcrypt-cost=4"]).start().members[0]
+    calls.secure(member)
+    with browser(member) as page:
+        begin_a_watch_and_an_edit(page, member)
+        if cause == "logout":
+            page.choose(".account", "Log out")
+        else:
+            expire_login(member)
+        user = "ann" if cause == "logout" else "root"
+        page.log_in(user, user)
+        page.wait(user, ".account")
+        assert page.driver.current_url.endswith("/console/") and page.count("nav .running") == 0
+        page.go("#/keys/ann/plans")
+        page.wait("hunter2", "pre.value")
+        assert page.count("textarea") == 0
+
+
+def test_a_logout_asks_and_cancels_a_running_action(new_cluster) -> None:
+    member = new_cluster(["kvorum"], flags=["--bcrypt-cost=4"]).start().members[0]
+    calls.secure(member)
+    with browser(member) as page:
+        page.open("#/users")
+        page.log_in("root", "root")
+        page.click("main .button", "New user")
+        page.press("dave", Keys.TAB, "pw", Keys.TAB, " ")
+        page.wait("Give dave the role ann.", ".effects")
+        page.intercept("auth/user/add", "await new Promise((resolve) => { window.release = resolve; }); return send().finally(() => { window.hasEnded = true; })")
+        page.submit()
+        page.until(lambda: page.run("return Boolean(window.release)"), "the request is held")
+        page.press(Keys.ESCAPE)
+        for yes in (False, True):
+            page.wait("New user…", ".messages")
+            page.click(".account")
+            page.find(".menu button", "Log out").click()
+            page.answer("Still running: New user.", yes=yes)
+        page.wait('"New user" was cancelled, because the login has ended.', ".messages")
+        page.log_in("root", "root")
+        page.wait("root", ".account")
+        page.run("window.release()")
+        page.until(lambda: page.run("return window.hasEnded"), "the request has ended")
+        assert calls.call(member, "auth/user/list", {}, calls.login(member, "root"))["users"] == ["ann", "root"]
+        assert page.count(".message") == 1
+
+
+def test_a_revoked_permission_hides_an_edit_a_watch_and_a_restore(new_cluster) -> None:
+    member = new_cluster(["kvorum"], flags=["--bcrypt-cost=4"]).start().members[0]
+    member.client().put("ann/plans", "hunter1")
+    calls.secure(member)
+    with browser(member) as page:
+        begin_a_watch_and_an_edit(page, member)
+        page.click(".version .button", "Restore")
+        page.wait("+hunter1", "dialog")
+        calls.call(member, "auth/user/revoke", {"name": "ann", "role": "ann"}, calls.login(member, "root"))
+        page.wait("Your roles do not allow this.", "dialog")
+        page.wait("Your roles do not allow this.", ".key")
+        assert page.count("textarea, dialog [type=submit]") == 0 and "hunter" not in page.driver.page_source
+        page.press(Keys.ESCAPE)
+        page.find("nav a", "Watches").click()
+        page.answer("Leave without saving", yes=True)
+        page.wait("1 change", ".watch-status")
+        assert "hunter" not in page.driver.page_source
+        put_as_root(member, "ann/plans", "hunter3")
+        page.wait("The watch has ended", ".watch-status")
+        assert "hunter" not in page.driver.page_source

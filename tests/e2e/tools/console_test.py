@@ -650,6 +650,7 @@ def test_a_login_takes_precedence_over_the_certificate() -> None:
             page.click(".account", "root")
             page.click(".menu button", "Log out")
             page.wait("client", ".account")
+            page.go("#/keys/secret")
             page.wait("Your roles do not allow this.", ".key")
 
             # An expired login does not silently become the certificate's user.
@@ -658,4 +659,5 @@ def test_a_login_takes_precedence_over_the_certificate() -> None:
             page.wait("Your session has expired.", "dialog")
             page.click("dialog footer .button", "Continue as client")
             page.wait("client", ".account")
+            page.go("#/keys/secret")
             page.wait("Your roles do not allow this.", ".key")

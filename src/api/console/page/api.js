@@ -13,6 +13,7 @@ export const LONG = { timeoutMs: 600000 };
 
 let token = sessionStorage.getItem(TOKEN) ?? '';
 let isLoggedOut = true;
+const running = new Set(); // functions that abort the requests of this login
 let aheadMs = 0; // how far the member's clock is ahead of the browser's
 
 /** Unix seconds by the member's clock, which all reported times use. */
@@ -51,10 +52,14 @@ export const isDenied = (error) => error.code === PERMISSION_DENIED;
 export const isLoginGone = ({ code, message }) =>
   code === UNAUTHENTICATED || /invalid auth token|user name is empty|revision of auth store is old/.test(message);
 
+function reportEndedLogin(error, sentToken) {
+  if (isLoginGone(error) && sentToken === token && !isLoggedOut) login.dispatchEvent(new Event('ended'));
+}
+
 function errorOf(answer, sentToken) {
   const { code, message = String(answer.error) } = answer.error?.message ? answer.error : answer;
   const error = new ApiError(code, message);
-  if (isLoginGone(error) && sentToken === token && !isLoggedOut) login.dispatchEvent(new Event('ended'));
+  reportEndedLogin(error, sentToken);
   return error;
 }
 
@@ -66,6 +71,7 @@ async function* post(path, body, { signal, timeoutMs = TIMEOUT_MS, beforeLogin =
   const abort = () => stop.abort();
   let timer = setTimeout(abort, timeoutMs);
   signal?.addEventListener('abort', abort);
+  if (!beforeLogin) running.add(abort);
   try {
     signal?.throwIfAborted();
     const headers = { 'Content-Type': 'application/json', ...(token && { Authorization: token }) };
@@ -85,6 +91,7 @@ async function* post(path, body, { signal, timeoutMs = TIMEOUT_MS, beforeLogin =
   } finally {
     clearTimeout(timer);
     signal?.removeEventListener('abort', abort);
+    running.delete(abort);
   }
 }
 
@@ -138,12 +145,13 @@ export async function logIn(name, password) {
   sessionStorage.setItem(TOKEN, token);
 }
 
-/** Forgets the token, removes all data from the page, and refuses requests until `allowRequests`. */
+/** Forgets the token, removes all data from the page, aborts all requests, and refuses new ones until `allowRequests`. */
 export function forgetLogin() {
   token = '';
   isLoggedOut = true;
   sessionStorage.removeItem(TOKEN);
   login.dispatchEvent(new Event('cleared'));
+  running.forEach((abort) => abort());
 }
 
 export function allowRequests() {
@@ -241,9 +249,10 @@ export class Watch {
     const url = new URL('../v3/watch', location.href);
     url.protocol = url.protocol.replace('http', 'ws');
     const socket = new WebSocket(url, token ? ['Bearer', token] : []);
+    const sentToken = token;
     this.#socket = socket;
     socket.onopen = () => socket.send(JSON.stringify({ create_request: { ...this.#range, start_revision: String(this.#nextRevision) } }));
-    socket.onmessage = ({ data }) => this.#receive(JSON.parse(data));
+    socket.onmessage = ({ data }) => this.#receive(JSON.parse(data), sentToken);
     socket.onclose = () => this.#retry();
     this.#timer = setTimeout(() => this.reconnect(), TIMEOUT_MS);
   }
@@ -259,16 +268,20 @@ export class Watch {
     this.#timer = setTimeout(() => this.reconnect(), RECONNECT_MS);
   }
 
-  #receive({ result, error }) {
+  #receive({ result, error }, sentToken) {
     if (Number(result?.compact_revision) > 0) {
       this.#nextRevision = Number(result.compact_revision);
       this.#listener.onGap(this.#nextRevision);
       this.reconnect();
     } else if (error || result.canceled) {
       const failure = new ApiError(error?.code ?? error?.grpc_code, error?.message ?? result.cancel_reason ?? '');
-      if (failure.mayPass) return this.#retry();
-      this.end();
-      this.#listener.onEnd(failure);
+      if (failure.mayPass || isLoginGone(failure)) {
+        this.#retry();
+        reportEndedLogin(failure, sentToken);
+      } else {
+        this.end();
+        this.#listener.onEnd(failure);
+      }
     } else {
       clearTimeout(this.#timer);
       this.isConnected = true;
@@ -277,6 +290,5 @@ export class Watch {
       this.#nextRevision ||= Number(header.revision) + 1;
       this.#listener.onEvents(events);
     }
-    return undefined;
   }
 }

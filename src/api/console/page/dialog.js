@@ -5,14 +5,15 @@ import { Source } from './data.js';
 import { h, mount, redraw } from './dom.js';
 import { explain, Task } from './messages.js';
 import { commandLine } from './output.js';
+import { suspend } from './suspended.js';
 import { counted, t } from './text.js';
 import { iconButton, keyName, paged } from './widgets.js';
 
 /**
  * Shows `render()` in a modal <dialog>, and returns a function that closes the dialog. Escape and a click outside call
- * `dismiss(isClick)`. `onClose` runs once, also after a logout.
+ * `dismiss(isClick)`. `onClose` runs once, also at the end of a login, after `onLoginEnd`.
  */
-export function openModal(render, { label, kind = '', dismiss, onClose = () => {} }) {
+export function openModal(render, { label, kind = '', dismiss, onClose = () => {}, onLoginEnd = () => {} }) {
   const dialog = Object.assign(document.createElement('dialog'), { className: kind, ariaLabel: label });
   const listeners = new AbortController();
   const listen = (target, type, listener) => target.addEventListener(type, listener, { signal: listeners.signal });
@@ -40,7 +41,10 @@ export function openModal(render, { label, kind = '', dismiss, onClose = () => {
     dialog.showModal();
     dismiss(false);
   });
-  listen(login, 'cleared', close);
+  listen(login, 'cleared', () => {
+    onLoginEnd();
+    close();
+  });
   document.body.append(dialog);
   dialog.showModal();
   (dialog.querySelector('input, textarea, select') ?? dialog.querySelector('[type=submit]'))?.focus();
@@ -88,26 +92,21 @@ function submitOnEnter(event) {
  * - `submit(task)`: runs after the effects' `run`. The dialog then closes, unless `staysOpen` is set.
  *
  * The description that the user saw last is the one that runs. If the dialog is closed meanwhile, the action continues, and
- * a message reports a failure. The user cannot close a `locked` dialog.
+ * a message reports a failure. The user cannot close a `locked` dialog. A dialog that `resumes` opens again after an expired login.
  */
-export function openDialog(title, describe, { wide = false, locked = false, onlyReads = false, onClose = () => {} } = {}) {
+export function openDialog(title, describe, options = {}) {
+  const { wide = false, locked = false, onlyReads = false, resumes = false, onClose = () => {} } = options;
   const pagings = [];
   let isOpen = true;
   let isEdited = false;
-  let draft = null; // a text area that the user has typed in
   let task = null;
   let failure = '';
   let shown = null;
 
   const dismiss = (isClick) => {
     if (locked || (isClick && isEdited)) return;
-    if (!task && draft?.value && !confirm(t('Discard what you have typed?'))) return;
+    if (!task && document.querySelector('dialog textarea')?.value && !confirm(t('Discard what you have typed?'))) return;
     close();
-  };
-
-  const onInput = ({ target }) => {
-    isEdited = true;
-    if (target.matches('textarea')) draft = target;
   };
 
   const onSubmit = async (event) => {
@@ -130,7 +129,7 @@ export function openDialog(title, describe, { wide = false, locked = false, only
     if (!task) shown = describe();
     const { content, effects = [], confirmation, label, danger, buttons } = shown;
     const command = shown.command ?? effects.map((effect) => effect?.command).filter(Boolean).join('\n');
-    return h('form', { on: { submit: onSubmit, input: onInput, keydown: submitOnEnter } },
+    return h('form', { on: { submit: onSubmit, input: () => (isEdited = true), keydown: submitOnEnter } },
       h('header', {}, h('h2', {}, title), !locked && iconButton('close', t('Close'), () => dismiss(false))),
       h('div', { class: 'dialog-content' }, content, renderEffects(effects, pagings), confirmation, command && commandLine(command)),
       failure && h('p', { class: 'problem', role: 'alert' }, failure),
@@ -143,6 +142,7 @@ export function openDialog(title, describe, { wide = false, locked = false, only
     label: title,
     kind: wide ? 'wide' : '',
     dismiss,
+    onLoginEnd: () => resumes && suspend(() => openDialog(title, describe, options)),
     onClose: () => {
       isOpen = false;
       onClose();

@@ -3,7 +3,7 @@
 import { address, goToOverview, leaseAddress } from './address.js';
 import { fromBase64, read, toBase64, toBytes, toText } from './api.js';
 import { focusOn, h, memo } from './dom.js';
-import { Editor } from './editor.js';
+import { draftOf, Editor } from './editor.js';
 import { hexId, number, size } from './format.js';
 import { copyKey, deleteKey, restoreVersion } from './key_actions.js';
 import { isSerializable, mayWrite, query, state } from './live.js';
@@ -13,7 +13,7 @@ import { counted, t } from './text.js';
 import { differenceView, valueView } from './value_views.js';
 import { describe, preview, toHex } from './values.js';
 import { loaded, View } from './view.js';
-import { button, definitions, flash, icon, iconButton, keyName, nothing, tag, timeAgo, verb, visible, visibleText } from './widgets.js';
+import { button, definitions, flash, icon, iconButton, keyName, nothing, tag, timeAgo, verb, visibleName, visibleText } from './widgets.js';
 
 // One page of the history. All values of a page are loaded.
 const VERSIONS = 20;
@@ -77,14 +77,22 @@ export class KeyView extends View {
     return { record, ...history, below, epoch };
   }
 
-  edit() {
-    const editor = new Editor(this.key, this.data, () => {
+  draft() {
+    return this.editor.draft;
+  }
+
+  resume(draft) {
+    const editor = new Editor(this.key, this.data, draft, () => {
       editor.isClosed = true;
       if (this.editor !== editor) return;
       this.editor = null;
       focusOn('#edit-key', { preventScroll: true });
     });
     this.editor = editor;
+  }
+
+  edit() {
+    this.resume(draftOf(this.data.value.record));
     focusOn('textarea.value');
     document.activeElement.setSelectionRange(0, 0);
   }
@@ -177,10 +185,10 @@ export class KeyView extends View {
     return h('article', { class: ['key', editor && 'editing'] },
       h('header', { class: 'key-header' },
         iconButton('back', t('Back'), goToOverview, { class: 'icon-button only-narrow' }),
-        h('h1', {}, keyName(key), iconButton('copy', t('Copy the name'), () => copy(toText(key) ?? visible(key)))),
+        h('h1', {}, keyName(key), iconButton('copy', t('Copy the name'), () => copy(toText(key) ?? visibleName(key)))),
         h('div', { class: 'actions' }, data?.record && this.actions(data.record))),
       data?.record && this.facts(data),
-      editor?.render(),
+      data && editor?.render(),
       loaded(this.data, () => [!editor && this.body(data), this.history(data)], t('This key cannot be shown')));
   }
 }

@@ -1,21 +1,24 @@
 // Dialogs for actions on keys, each with the equivalent command.
 
 import { goTo } from './address.js';
-import { call, changeIf, deleteOperation, fromBase64, fromText, putOperation, rangeOf, read, toBase64, toText } from './api.js';
+import { call, changeIf, deleteOperation, fromBase64, fromText, putOperation, rangeOf, read, toBase64 } from './api.js';
 import { openDialog, openPreviewDialog } from './dialog.js';
 import { h } from './dom.js';
 import { hexId, keyCommand, number } from './format.js';
+import { mayRead } from './live.js';
 import { Task, toast } from './messages.js';
 import { counted, t } from './text.js';
 import { undoPrefix } from './undo.js';
 import { differenceView } from './value_views.js';
-import { bound, field, nameBlock, textInput, VERBATIM } from './widgets.js';
+import { bound, field, nameBlock, parseName, textInput, VERBATIM, visibleName } from './widgets.js';
 
 const LISTED_KEYS = 1000;
 const MAX_INLINE_BYTES = 1000;
 
 const changedError = () => new Error(t('The key was changed in the meantime. Check it again.'));
 const existsError = () => new Error(t('A key with this name already exists.'));
+
+const keyField = (label, values) => field(label, textInput(values, 'key'), t('Write any byte in hexadecimal, such as \\x0a for a newline.'));
 
 /** A long or binary value comes from a file. */
 const putCommand = (key, value, flags = '') => (value.length > MAX_INLINE_BYTES || value.includes('\0')
@@ -29,11 +32,11 @@ async function change(key, modRevision, operation) {
 }
 
 export function createKey(prefix) {
-  const values = { key: toText(prefix) ?? '', value: '' };
+  const values = { key: visibleName(prefix), value: '' };
   openDialog(t('New key'), () => {
-    const [key, value] = [fromText(values.key), fromText(values.value)];
+    const [key, value] = [parseName(values.key), fromText(values.value)];
     return {
-      content: [field(t('Name'), textInput(values, 'key')), field(t('Value'), h('textarea', { rows: 6, ...VERBATIM, ...bound(values, 'value') }))],
+      content: [keyField(t('Name'), values), field(t('Value'), h('textarea', { rows: 6, ...VERBATIM, ...bound(values, 'value') }))],
       command: putCommand(key || 'NAME', value),
       label: t('Create'),
       submit: async (task) => {
@@ -41,7 +44,7 @@ export function createKey(prefix) {
         if (task.isWatched()) goTo(key);
       },
     };
-  });
+  }, { resumes: true });
 }
 
 async function copyOrMove(key, to, moves) {
@@ -59,11 +62,11 @@ async function copyOrMove(key, to, moves) {
 }
 
 export function copyKey(key, { moves = false } = {}) {
-  const values = { key: toText(key) ?? '' };
+  const values = { key: visibleName(key) };
   openDialog(moves ? t('Rename the key') : t('Copy the key'), () => {
-    const to = fromText(values.key);
+    const to = parseName(values.key);
     return {
-      content: [nameBlock(key), field(t('New name'), textInput(values, 'key'))],
+      content: [nameBlock(key), keyField(t('New name'), values)],
       effects: [
         moves && { isDeletion: true, text: t('The key with the old name is deleted.') },
         { text: t('The new key gets the same value and lease.') },
@@ -97,7 +100,7 @@ export function restoreVersion(key, version, record) {
     await change(key, revision, record ? putOperation(key, record.value, { ignore_lease: true }) : deleteOperation(key));
     toast(t('The restore was undone.'));
   });
-  openPreviewDialog(t('Restore the value of revision {n}?', { n: number(version.revision) }), isAlive, (hasLease) => ({
+  const describe = (hasLease) => ({
     content: [nameBlock(key), difference],
     effects: [lease && hasLease !== undefined && {
       text: hasLease ? t('The key keeps the lease {id}, and expires with that lease.', { id: hexId(lease) })
@@ -110,7 +113,9 @@ export function restoreVersion(key, version, record) {
       const revision = await change(key, record?.mod_revision ?? 0, putOperation(key, version.value, options));
       toast(t('The value of revision {n} was restored.', { n: number(version.revision) }), { label: t('Undo'), action: () => undo(revision) });
     },
-  }), { wide: true });
+  });
+  openPreviewDialog(t('Restore the value of revision {n}?', { n: number(version.revision) }), isAlive,
+    (hasLease) => (mayRead(key) ? describe(hasLease) : { content: h('p', { class: 'problem' }, t('Your roles do not allow this.')) }), { wide: true });
 }
 
 /** Deletes all keys that begin with a prefix, once their number was confirmed. */

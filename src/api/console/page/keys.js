@@ -29,6 +29,14 @@ export class Keys extends View {
     return this.detail.hasEdits();
   }
 
+  draft() {
+    return this.detail.draft();
+  }
+
+  resume(draft) {
+    this.detail.resume(draft);
+  }
+
   show(path) {
     if (path === this.path) return;
     this.path = path;

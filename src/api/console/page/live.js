@@ -172,6 +172,7 @@ export const otherConsoles = (hash) => (state.members ?? [])
 /** Begins to poll, until the next logout. The session is polled in a hidden tab too, which keeps the login alive. */
 export function start(session) {
   state.session = session;
+  state.epoch += 1;
   sources.session = new Source(loadSession, { everyMs: SESSION_MS, runsHidden: true });
   sources.changes = new Source(loadChanges, { everyMs: CHANGES_MS });
   sources.members = new Source(loadMembers, { everyMs: MEMBERS_MS });
@@ -179,10 +180,15 @@ export function start(session) {
 
 login.addEventListener('cleared', () => Object.assign(state, initialState()));
 
-/** Whether the session's user may write some key with this prefix. */
-export function mayWrite(key) {
-  return (state.session.writable ?? []).some((range) => {
+function covers(ranges, key) {
+  return (ranges ?? []).some((range) => {
     const end = fromBase64(range.range_end);
     return fromBase64(range.key) <= (key || '\0') && (end === '\0' || key < end);
   });
 }
+
+/** Whether the session's user may write some key with this prefix. */
+export const mayWrite = (key) => covers(state.session.writable, key);
+
+/** For values that do not come from a Source, and that must leave the screen when a permission is revoked. */
+export const mayRead = (key) => covers(state.session.readable, key);

@@ -1,6 +1,6 @@
 // The frame of the page: routing, navigation and keyboard shortcuts.
 
-import { hasLogin } from './api.js';
+import { hasLogin, login } from './api.js';
 import { Backups } from './backups.js';
 import { Clients } from './clients.js';
 import { ClusterView } from './cluster.js';
@@ -11,10 +11,11 @@ import { Keys } from './keys.js';
 import { Leases } from './leases.js';
 import { start, state } from './live.js';
 import { openMenu } from './menu.js';
-import { explain, hasTasks } from './messages.js';
+import { explain, taskTitles } from './messages.js';
 import { openPalette } from './palette.js';
 import { logOut, openSession, sessions, switchUser } from './session.js';
 import { banners, summary } from './status.js';
+import { hasSuspendedWork, resumeSuspendedWork, suspend } from './suspended.js';
 import { language, languages, setLanguage, t } from './text.js';
 import { Users } from './users.js';
 import { isWatching, Watches } from './watches.js';
@@ -63,7 +64,7 @@ addEventListener('hashchange', () => {
   if (document.activeElement === document.body) focusOn('main', { preventScroll: true });
 });
 addEventListener('beforeunload', (event) => {
-  if (view?.hasEdits() || hasTasks()) event.preventDefault();
+  if (view?.hasEdits() || taskTitles().length > 0 || hasSuspendedWork()) event.preventDefault();
 });
 
 // The frame.
@@ -172,7 +173,19 @@ async function begin(options) {
     redraw();
   }));
   show();
+  resumeSuspendedWork();
+  redrawNow();
 }
+
+login.addEventListener('cleared', () => {
+  if (!view?.hasEdits()) return;
+  const [hash, draft] = [shownHash, view.draft()];
+  suspend(() => {
+    history.replaceState(null, '', hash);
+    show();
+    view.resume(draft);
+  });
+});
 
 mount(document.getElementById('frame'), frame);
 sessions.addEventListener('restart', ({ detail }) => begin(detail));

@@ -74,6 +74,7 @@ async function promote(member, task) {
       if (!/in sync/.test(error.message) || !task.isWatched()) throw error;
       task.progress = t('The new member has not caught up yet.');
       await new Promise((resolve) => { setTimeout(resolve, RETRY_MS); });
+      task.stop.signal.throwIfAborted();
     }
   }
 }

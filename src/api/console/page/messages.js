@@ -63,7 +63,7 @@ export class Task {
       const isUncertain = !this.onlyReads && (error instanceof Unreachable || /timed out/.test(error.message));
       this.failure = [explain(error), isUncertain && t('The last request may still have taken effect.'), !this.onlyReads && this.progress]
         .filter(Boolean).join(' ');
-      if (!this.isWatched() && error.name !== 'AbortError') toast(t('"{action}" failed: {reason}', { action: this.title, reason: this.failure }), { bad: true });
+      if (!this.isWatched() && !this.stop.signal.aborted) toast(t('"{action}" failed: {reason}', { action: this.title, reason: this.failure }), { bad: true });
       return false;
     } finally {
       tasks.delete(this);
@@ -73,7 +73,8 @@ export class Task {
   }
 }
 
-export const hasTasks = () => tasks.size > 0;
+/** The titles of the running tasks. */
+export const taskTitles = () => [...tasks].map(({ title }) => title);
 
 const renderMessage = (message) => h('div', { key: message.id, class: ['message', message.bad && 'bad'] },
   h('span', {}, message.text),
@@ -91,6 +92,10 @@ mount(document.getElementById('messages'), () => [[...tasks].filter((task) => !t
 
 login.addEventListener('cleared', () => {
   messages = [];
-  tasks.forEach((task) => task.onlyReads && task.stop.abort());
+  for (const { title, onlyReads, stop } of tasks) {
+    stop.abort();
+    const text = t('"{action}" was cancelled, because the login has ended.', { action: title });
+    toast(onlyReads ? text : `${text} ${t('The action may have taken effect, fully or in part.')}`, { bad: true });
+  }
   tasks.clear();
 });

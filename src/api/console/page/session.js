@@ -4,6 +4,8 @@ import { allowRequests, forgetLogin, hasLogin, isLoginGone, logIn, login } from 
 import { openDialog } from './dialog.js';
 import { h } from './dom.js';
 import { fetchSession, state } from './live.js';
+import { taskTitles } from './messages.js';
+import { discardSuspendedWork } from './suspended.js';
 import { t } from './text.js';
 import { button, field, textInput, visibleText } from './widgets.js';
 
@@ -52,7 +54,16 @@ async function awaitSession(onError) {
   }
 }
 
-/** Returns a session in which the user may work. With a `reason`, asks even if the browser has a client certificate. */
+/** Removes what a login has left behind: suspended work, and the key's name in the address bar. */
+function forgetWork() {
+  discardSuspendedWork();
+  history.replaceState(null, '', location.pathname);
+}
+
+/**
+ * Returns a session in which the user may work. With a `reason`, asks even if the browser has a client certificate. `user` is
+ * the user whose login has expired.
+ */
 export async function openSession({ reason = '', user = '' }, onError) {
   let session = await awaitSession(onError);
   for (let mustAsk = reason !== ''; session.authentication && (mustAsk || !session.user); mustAsk = false) {
@@ -60,6 +71,7 @@ export async function openSession({ reason = '', user = '' }, onError) {
     await askForPassword({ reason, user, certificate: { user: session.user } });
     session = await awaitSession(onError);
   }
+  if (user !== '' && user !== session.user) forgetWork();
   allowRequests();
   return session;
 }
@@ -70,10 +82,15 @@ export const sessions = new EventTarget();
 function endSession(reason) {
   const detail = { reason, user: reason ? state.session.user : '' };
   forgetLogin();
+  if (!reason) forgetWork();
+  else if (!detail.user) discardSuspendedWork();
   sessions.dispatchEvent(new CustomEvent('restart', { detail }));
 }
 
-export const logOut = () => endSession('');
+export function logOut() {
+  const actions = taskTitles().join(', ');
+  if (actions === '' || confirm(t('Still running: {actions}. Cancel that, and log out?', { actions }))) endSession('');
+}
 
 /** A login takes precedence over the client certificate, until the user logs out. */
 export async function switchUser() {

@@ -122,32 +122,6 @@ export function fromHex(text) {
   return fromBytes(Uint8Array.from(digits.match(/../g) ?? [], (pair) => parseInt(pair, 16)));
 }
 
-/**
- * An edited text with the line ends of the original, which a text field makes into "\n": lines that were not touched keep
- * theirs, others get the most frequent one.
- */
-export function withLineEnds(edited, original) {
-  if (!original.includes('\r')) return edited;
-  const split = (text) => text.match(/[^\r\n]*(\r\n|\r|\n|$)/g).slice(0, -1).map((line) => {
-    const end = line.match(/[\r\n]*$/)[0];
-    return [line.slice(0, line.length - end.length), end];
-  });
-  const before = split(original);
-  const after = split(edited);
-  const ends = before.map(([, end]) => end).filter(Boolean);
-  const usual = ['\n', '\r\n', '\r'].sort((a, b) => ends.filter((e) => e === b).length - ends.filter((e) => e === a).length)[0];
-  let head = 0;
-  while (head < after.length && head < before.length && after[head][0] === before[head][0]) head += 1;
-  let tail = 0;
-  while (tail < after.length - head && tail < before.length - head &&
-         after[after.length - 1 - tail][0] === before[before.length - 1 - tail][0]) tail += 1;
-  return after.map(([line, end], i) => {
-    if (end === '') return line;
-    const same = i < head ? before[i] : i >= after.length - tail ? before[i - after.length + before.length] : null;
-    return line + (same?.[1] || usual);
-  }).join('');
-}
-
 // Kubernetes stores objects as Protocol Buffers after "k8s\0": a type and the object's bytes. Common fields are shown by
 // name, and the others by number.
 

@@ -25,7 +25,7 @@ export class View {
     return this.own(new Source(load, options));
   }
 
-  /** Whether leaving would lose typed text. */
+  /** Whether leaving would lose typed text. If so, `draft()` returns that text, for `resume(draft)` of a later view. */
   hasEdits() {
     return false;
   }

@@ -2,10 +2,11 @@
 
 import { address } from './address.js';
 import { call, endOf, fromBase64, fromText, login, rangeOf, Watch } from './api.js';
-import { h, redraw } from './dom.js';
+import { h, memo, redraw } from './dom.js';
 import { number } from './format.js';
-import { live, state } from './live.js';
+import { live, mayRead, state } from './live.js';
 import { explain, toast } from './messages.js';
+import { suspend } from './suspended.js';
 import { counted, t } from './text.js';
 import { preview } from './values.js';
 import { loaded, page, View } from './view.js';
@@ -25,13 +26,15 @@ export function rangeText(range) {
   return end === endOf(key) ? [keyName(key), '…'] : [keyName(key), ' – ', keyName(end)];
 }
 
+/** Returns { key, item }. */
 function eventLine({ type, kv }, id) {
   const key = fromBase64(kv.key);
   const deleted = type === 'DELETE';
-  return h('li', { key: id, class: 'changed' }, h('a', { href: address(key) },
+  const item = h('li', { key: id, class: 'changed' }, h('a', { href: address(key) },
     verb({ deleted, created: kv.create_revision === kv.mod_revision }), keyName(key),
     h('span', { class: 'preview' }, deleted ? '' : visibleText(preview(fromBase64(kv.value)))),
     h('span', { class: 'revision' }, number(kv.mod_revision))));
+  return { key, item };
 }
 
 /** The user's watch, which continues while other views are open. */
@@ -43,6 +46,7 @@ class LiveWatch {
   gapUntil = 0;
   ending = t('Changes appear here immediately.');
   redrawTimer = 0;
+  readable = memo((lines) => lines.filter(({ key }) => mayRead(key)).map(({ item }) => item));
 
   get isRunning() {
     return this.watches.length > 0;
@@ -54,6 +58,11 @@ class LiveWatch {
     const readable = state.session.readable ?? [];
     const ranges = this.prefix === '' && readable.length > 0 ? readable : [rangeOf(fromText(this.prefix))];
     this.watches = ranges.map((range) => new Watch(range, this));
+  }
+
+  /** Continues after the last change that was received. */
+  reconnect() {
+    this.watches.forEach((watch) => watch.reconnect());
   }
 
   stop(ending) {
@@ -92,10 +101,16 @@ let watch = new LiveWatch();
 export const isWatching = () => watch.isRunning;
 
 // The connection may have died without a notice.
-live.addEventListener('returned', () => watch.watches.forEach((each) => each.reconnect()));
+live.addEventListener('returned', () => watch.reconnect());
 login.addEventListener('cleared', () => {
-  watch.stop();
+  const interrupted = watch;
+  interrupted.watches.forEach((each) => each.end());
   watch = new LiveWatch();
+  if (!interrupted.isRunning) return;
+  suspend(() => {
+    watch = interrupted;
+    watch.reconnect();
+  });
 });
 
 const streamRow = (stream) => h('tr', {},
@@ -131,7 +146,7 @@ export class Watches extends View {
           h('button', { type: 'submit', class: ['button', !isRunning && 'primary'] }, isRunning ? t('Stop') : t('Watch'))),
         h('p', { class: 'soft watch-status', role: 'status' }, watch.status()),
         watch.gapUntil > 0 && warning(t('Changes before revision {n} may be missing, because they were compacted during an interruption.', { n: number(watch.gapUntil) })),
-        h('ol', { class: 'events' }, watch.lines)),
+        h('ol', { class: 'events' }, watch.readable(watch.lines, state.epoch))),
       state.session.administrator && h('section', {}, h('h2', {}, t('Clients that watch keys on {name}', { name: visibleText(state.session.member_name) })),
         loaded(this.watchers, watcherList)));
   }

@@ -42,18 +42,29 @@ export const iconButton = (name, label, onClick, options = {}) =>
   h('button', { type: 'button', class: 'icon-button', title: label, 'aria-label': label, on: { click: onClick }, ...options },
     icon(name));
 
+const hex = (byte) => `\\x${byte.charCodeAt(0).toString(16).padStart(2, '0')}`;
+const escaped = (character) => (character < '\x80' ? hex(character) : `\\u{${character.codePointAt(0).toString(16)}}`);
+
 /** Formats a binary string, escaping invisible and bidirectional control characters: "\x00", "\u{202e}". */
-export function visible(binary) {
+function visible(binary) {
   if (/^[\x20-\x7e]*$/.test(binary)) return binary; // the common case; the patterns below are slow to compile
   const text = toText(binary);
-  const hex = (character) => `\\x${character.charCodeAt(0).toString(16).padStart(2, '0')}`;
-  if (text === null) return binary.replace(/[^\x20-\x7e]/g, hex);
-  return text.replace(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}\p{Co}\p{Cn}]/gu, (character) =>
-    character.codePointAt(0) < 0x100 ? hex(character) : `\\u{${character.codePointAt(0).toString(16)}}`);
+  return text === null ? binary.replace(/[^\x20-\x7e]/g, hex) : text.replace(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}\p{Co}\p{Cn}]/gu, escaped);
 }
 
+/**
+ * The same for a key, so that different keys look different. Also escapes a backslash that would begin an escape, a space at
+ * either end, and unusual spaces.
+ */
+export const visibleName = (binary) => visible(binary.replace(/\\(?=x[0-9a-fA-F]{2}|u\{)|^ | $/g, hex))
+  .replace(/[\xa0\u1680\u2000-\u200a\u202f\u205f\u3000]/g, escaped);
+
+/** The inverse of `visibleName`, for a field. */
+export const parseName = (text) => fromText(text).replace(/\\x([0-9a-fA-F]{2})|\\u\{(10[0-9a-fA-F]{4}|[0-9a-fA-F]{1,5})\}/g,
+  (all, byte, point) => (byte ? String.fromCharCode(parseInt(byte, 16)) : fromText(String.fromCodePoint(parseInt(point, 16)))));
+
 /** A key's name, isolated from the direction of the surrounding text. */
-export const keyName = (binary, options = {}) => h('bdi', { class: 'key-name', ...options }, visible(binary));
+export const keyName = (binary, options = {}) => h('bdi', { class: 'key-name', ...options }, visibleName(binary));
 
 /** The key or prefix that a dialog is about. An empty prefix stands for all keys. */
 export const nameBlock = (name) => h('p', {}, name === '' ? t('All keys') : keyName(name, { class: 'key-name block' }));
@@ -68,7 +79,7 @@ export const visibleText = (text) => visible(fromText(text));
 
 /** The same, with the search text highlighted regardless of case. */
 export function foundName(binary, text) {
-  const name = visible(binary);
+  const name = visibleName(binary);
   const at = name.toLowerCase().indexOf(text.toLowerCase());
   if (at < 0) return keyName(binary);
   const end = at + text.length;

@@ -496,4 +496,10 @@ export default {
   'Delete the user root, which has the roles: {roles}.': '删除用户 root，其角色为：{roles}。',
   'The user root may have no password. Then a password change has no effect, and nobody can log in as root without a client certificate.': '用户 root 可能没有密码。那样的话，更改密码不会生效，没有客户端证书就无法以 root 登录。',
   'The user root': '用户 root',
+  'Still running: {actions}. Cancel that, and log out?': '仍在进行：{actions}。要取消并退出登录吗？',
+  '"{action}" was cancelled, because the login has ended.': '登录已结束，“{action}”已取消。',
+  'The action may have taken effect, fully or in part.': '该操作可能已经全部或部分生效。',
+  'The lease {id} has ended. To save the key as a permanent one, save again.': '租约 {id} 已结束。要保存为永久键，请再次保存。',
+  '{symbol} is a carriage return.': '{symbol} 表示回车符。',
+  'Write any byte in hexadecimal, such as \\x0a for a newline.': '任意字节都可用十六进制书写，例如 \\x0a 表示换行。',
 };
