@@ -414,8 +414,13 @@ def test_a_member_is_maintained_and_replaced(new_cluster) -> None:
         # A cluster accepts a member only after its members have been connected for some seconds.
         page.until(lambda: page.run("document.querySelector('dialog [type=submit]')?.click()") or page.count(".waiting"), "the member is added")
         joining.start(members.initial_cluster(), state="existing")
-        page.click("dialog [type=submit]", "Promote to voter")
-        page.click("dialog [type=submit]", f"Remove {follower.name}")
+        page.find("dialog [type=submit]", "Promote to voter").click()
+        page.find("dialog [type=submit]", f"Remove {follower.name}")
+        assert page.count("dialog [type=submit]:focus") == 0
+        page.submit()
+        page.wait("Tick the box to confirm the removal.", "dialog .problem")
+        assert len(client.members()) == 3
+        page.click("dialog .choice", f"Remove {follower.name} now")
         page.until(lambda: page.run("document.querySelector('dialog [type=submit]')?.click()") or not page.count("dialog"), "the member is removed")
         members.members.remove(follower)
         follower.wait()
@@ -423,3 +428,15 @@ def test_a_member_is_maintained_and_replaced(new_cluster) -> None:
         page.choose(f"[aria-label='Actions for {joining.name}']", "Transfer leadership here")
         page.submit()
         page.wait(f"{joining.name} is the leader", ".summary")
+
+
+def test_only_a_web_address_of_the_leader_becomes_a_link(new_cluster) -> None:
+    members = new_cluster(["kvorum"] * 2).start()
+    leader, (follower,) = members.leader(), members.followers()
+    with browser(follower) as page:
+        page.open("#/cluster")
+        page.choose(f"[aria-label='Actions for {follower.name}']", "Transfer leadership here")
+        assert page.find("dialog a").get_attribute("href") == f"http://{leader.endpoint}/console/#/cluster"
+        page.intercept("cluster/member/list", "return new Response((await (await send()).text()).replaceAll('http://', 'unix://'))")
+        page.wait("unix://", "dialog .command")
+        assert page.count("dialog a") == 0 and f"Only the leader can do this: {leader.name}" in page.text("dialog")

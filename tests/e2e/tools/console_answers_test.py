@@ -138,6 +138,24 @@ def test_older_changes_are_loaded_on_request(member) -> None:
         assert page.count(".deletions") == 0
 
 
+def test_large_transactions_are_loaded_in_bounded_steps(member) -> None:
+    client = member.client()
+    folder = "x" * 2000
+    revisions = 200
+    for i in range(revisions):
+        put_many(client, [(f"{folder}/{j}", str(i)) for j in range(100)])
+    with browser(member) as page:
+        page.open("#/keys/?")
+        while "Show more" in page.until(lambda: page.count(".versions > li") and page.text(".change-list"), "the changes"):
+            page.click(".change-list .button", "Show more")
+        shown = page.count(".versions > li")
+        assert shown < revisions / 2 and f"This list goes back to revision {revisions + 2 - shown}." in page.text(".change-list")
+        page.click(".change-list .button", "Look further back")
+        page.until(lambda: page.count(".versions > li") > shown, "older changes")
+        listed = [int(number) for number in re.findall(r"revision (\d+)", page.text(".versions"))]
+        assert listed == list(range(revisions + 1, revisions + 1 - len(listed), -1))
+
+
 def test_every_difference_shows_and_a_copy_is_complete(member) -> None:
     client = member.client()
     binary = bytes(range(256)) * 20

@@ -243,3 +243,16 @@ def test_an_open_users_view_writes_no_raft_entries(new_cluster) -> None:
         index = client.status()["raftIndex"]
         page.wait_for_requests("auth/status")
         assert client.status()["raftIndex"] == index
+
+
+def test_a_costly_load_rests_after_failures(new_cluster) -> None:
+    member = new_cluster(["kvorum"]).start().members[0]
+    with browser(member) as page, writing(member):
+        page.open("#/leases")
+        # Each attempt fails after 10 seconds by the page's clock.
+        page.run("const now = performance.now.bind(performance); window.attempts = 0; performance.now = () => now() + 10000 * attempts")
+        page.intercept("console/usage", "window.attempts += 1; throw new TypeError()")
+        page.go("#/keys/?busy/")
+        page.until(lambda: page.run("return attempts") >= 2, "a second attempt")
+        page.wait_for_requests("console/recent", 4)
+        assert page.run("return attempts") == 2

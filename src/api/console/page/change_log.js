@@ -7,6 +7,7 @@ import { decodeChange, query, state } from './live.js';
 // One step backwards ends after this many changes or requests.
 const STEP_CHANGES = 5000;
 const STEP_REQUESTS = 30;
+const READ_REQUESTS = 3; // for one window; a response has up to 1 MB
 const FIRST_WINDOW = 256;
 const MAX_WINDOW = 65536;
 const MAX_DELETED_KEYS = 10000; // kept of one revision
@@ -62,7 +63,7 @@ export class ChangeLog {
     let log = { lines: [], from: to + 1, steps: 0 };
     if (known && known.compacted === compacted && to >= known.to && to - known.to <= MAX_WINDOW) {
       const { lines } = to > known.to ? await this.#read(known.to + 1, to, signal) : { lines: [] };
-      log = this.#trimmed({ ...known, lines: [...lines, ...known.lines] });
+      if (lines) log = this.#trimmed({ ...known, lines: [...lines, ...known.lines] });
     }
     const oldest = Math.max(compacted, 1) + 1;
     for (; log.steps < this.steps; log.steps += 1) await this.#stepBack(log, oldest, signal);
@@ -76,22 +77,32 @@ export class ChangeLog {
   }
 
   async #stepBack(log, oldest, signal) {
+    const began = log.from;
     let [changes, requests] = [0, 0];
-    for (let window = FIRST_WINDOW; log.from > oldest && changes < STEP_CHANGES && requests < STEP_REQUESTS;) {
+    for (let window = FIRST_WINDOW; log.from > oldest && changes < STEP_CHANGES && (requests < STEP_REQUESTS || log.from === began);) {
       const from = Math.max(oldest, log.from - window);
       const piece = await this.#read(from, log.from - 1, signal);
+      requests += piece.requests;
+      if (!piece.lines) {
+        window = Math.max(1, Math.min(piece.reached - from, (log.from - from) >> 2));
+        continue;
+      }
       Object.assign(log, { from, lines: [...log.lines, ...piece.lines] });
       const count = piece.lines.reduce((sum, line) => sum + line.count, 0);
       changes += count;
-      requests += piece.requests;
       if (count < STEP_CHANGES / 4) window = Math.min(2 * window, MAX_WINDOW);
     }
   }
 
+  /**
+   * Returns { lines, requests }, or { reached, requests } if the window has too many changes. A single revision is always read
+   * to its end, so that the count and the common prefix of a large deletion are exact.
+   */
   async #read(from, to, signal) {
     const lines = [];
     let requests = 0;
     for (let piece = { next_revision: String(from) }; piece.next_revision; requests += 1) {
+      if (requests >= READ_REQUESTS && from < to) return { reached: Number(piece.next_revision), requests };
       const request = { prefix: toBase64(this.prefix), from_revision: piece.next_revision, from_position: piece.next_position, to_revision: String(to) };
       piece = await query('history/log', request, signal);
       for (const change of piece.changes ?? []) addChange(lines, decodeChange(change));

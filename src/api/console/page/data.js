@@ -9,6 +9,7 @@ const HIDDEN_MS = 60000;
 const LATE_MS = 10000; // a reload this late means that the tab was hidden, or the computer was asleep
 const MIN_REST_MS = 1000;
 const MAX_REST_MS = 600000;
+const MAX_FAILURE_REST_MS = 60000;
 const REST_FACTOR = 20; // the rest after a costly load, as a multiple of the load's duration
 
 const sources = new Set();
@@ -129,21 +130,22 @@ export class Source {
       if (signal.aborted) return;
       Object.assign(this, { value, error: null, loadedAt: Date.now() });
       this.#isSuspect = false;
-      if (this.#options.isCostly) this.#rest(performance.now() - began);
+      if (this.#options.isCostly) this.#rest(performance.now() - began, MAX_REST_MS);
     } catch (error) {
       if (signal.aborted) return;
       this.error = error;
       if (isDenied(error)) this.value = undefined;
+      this.#rest(this.#options.isCostly ? performance.now() - began : 0, MAX_FAILURE_REST_MS);
     }
     this.#scheduleNext();
     redraw();
   }
 
-  #rest(duration) {
+  #rest(duration, maxMs) {
     // A single slow load may only have waited for an election or the network, and must not freeze the view.
     const cost = Math.min(duration, this.#lastDuration);
     this.#lastDuration = duration;
-    this.#restsUntil = performance.now() + Math.max(MIN_REST_MS, Math.min(REST_FACTOR * cost, MAX_REST_MS));
+    this.#restsUntil = performance.now() + Math.max(MIN_REST_MS, Math.min(REST_FACTOR * cost, maxMs));
   }
 
   #scheduleNext() {

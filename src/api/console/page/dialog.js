@@ -134,8 +134,8 @@ export function openDialog(title, describe, options = {}) {
       h('div', { class: 'dialog-content' }, content, renderEffects(effects, pagings), confirmation, command && commandLine(command)),
       failure && h('p', { class: 'problem', role: 'alert' }, failure),
       label && h('footer', {}, h('span', { class: 'soft progress' }, task && (task.progress || t('Working…'))), buttons,
-        // A disabled button would lose the focus.
-        h('button', { type: 'submit', class: ['button', danger ? 'danger' : 'primary'], 'aria-disabled': task && 'true' }, h('span', {}, label))));
+        // A disabled button would lose the focus. A button for another action must not inherit the focus.
+        h('button', { key: label, type: 'submit', class: ['button', danger ? 'danger' : 'primary'], 'aria-disabled': task && 'true' }, h('span', {}, label))));
   };
 
   const close = openModal(render, {

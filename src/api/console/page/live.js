@@ -61,6 +61,7 @@ async function loadSession(signal) {
     return session;
   }
   const hasReturned = !state.reachable;
+  if (hasReturned) distrustAll(); // ends the rests after failed loads
   if (hasReturned || rightsOf(session) !== rightsOf(state.session)) beginEpoch();
   Object.assign(state, { session, reachable: true });
   if (hasReturned) live.dispatchEvent(new Event('returned'));
@@ -164,10 +165,13 @@ export const isHere = (member) => member.ID === state.session.header?.member_id;
 /** Whether the member that serves this page is a shadow. False until the members are known. */
 export const isShadow = () => Boolean(state.members?.find(isHere)?.report?.profile?.is_shadow);
 
-/** The other members that have a console, as { name, href }. `hash` is the place in that console. */
+/** The address of a member's console, or false. `hash` is the place in that console. */
+export const consoleOf = ({ report, clientURLs: [url] = [] }, hash) => Boolean(report) && /^https?:/.test(url) && `${url}/console/${hash}`;
+
+/** The other members that have a console, as { name, href }. */
 export const otherConsoles = (hash) => (state.members ?? [])
-  .filter((member) => member.report && !isHere(member) && /^https?:/.test(member.clientURLs?.[0]))
-  .map(({ name, clientURLs }) => ({ name, href: `${clientURLs[0]}/console/${hash}` }));
+  .filter((member) => !isHere(member) && consoleOf(member, hash))
+  .map((member) => ({ name: member.name, href: consoleOf(member, hash) }));
 
 /** Begins to poll, until the next logout. The session is polled in a hidden tab too, which keeps the login alive. */
 export function start(session) {

@@ -4,11 +4,11 @@ import { call } from './api.js';
 import { openDialog } from './dialog.js';
 import { h } from './dom.js';
 import { hexId, nameCommand, shellWord } from './format.js';
-import { isCurrent, isHere, leader, sources, state } from './live.js';
+import { consoleOf, isCurrent, isHere, leader, sources, state } from './live.js';
 import { toast } from './messages.js';
 import { commandLine } from './output.js';
 import { counted, t } from './text.js';
-import { field, icon, textInput, visibleText, warning } from './widgets.js';
+import { checkbox, field, icon, textInput, visibleText, warning } from './widgets.js';
 
 const RETRY_MS = 1000;
 
@@ -86,6 +86,7 @@ async function promote(member, task) {
 export function addMember({ learner = null, replaced = null } = {}) {
   const values = { name: learner?.name ?? '', url: '' };
   let added = learner;
+  let isRemovalConfirmed = false;
 
   const adding = () => ({
     content: [
@@ -118,11 +119,20 @@ export function addMember({ learner = null, replaced = null } = {}) {
       toast(t('{name} is now a member.', { name: nameOf(member) }));
     },
   });
+  // This step can appear at any moment, so a click that was meant for the promotion must not remove a member.
+  const removing = () => ({
+    ...removal(replaced),
+    content: checkbox(t('Remove {name} now', { name: nameOf(replaced) }), isRemovalConfirmed, (isOn) => (isRemovalConfirmed = isOn)),
+    check: () => {
+      if (!isRemovalConfirmed) throw new Error(t('Tick the box to confirm the removal.'));
+      checkCurrent();
+    },
+  });
   const steps = [
     [t('Add the member to the cluster'), adding],
     [t('Start the member'), starting],
     [t('Promote to voter'), promoting],
-    ...(replaced ? [[t('Remove {name}', { name: nameOf(replaced) }), () => removal(replaced)]] : []),
+    ...(replaced ? [[t('Remove {name}', { name: nameOf(replaced) }), removing]] : []),
   ];
 
   openDialog(replaced ? t('Replace {name}', { name: nameOf(replaced) }) : t('Add a member'), () => {
@@ -142,12 +152,13 @@ export function giveLeadership(member) {
   openDialog(t('Make {name} the leader?', { name: nameOf(member) }), () => {
     const leads = isCurrent() && leader();
     const [url] = (leads && leads.clientURLs) || [];
+    const href = leads && !isHere(leads) && consoleOf(leads, '#/cluster');
     return {
       content: [
         h('p', {}, t('Writes pause for a moment, but none is lost.')),
         !leads && warning(isCurrent() ? t('The cluster has no leader.') : t('The state of the cluster is unknown.')),
-        leads && !isHere(leads) && url && leads.report && h('p', {}, t('Only the leader can do this:'), ' ',
-          h('a', { href: `${url}/console/#/cluster` }, t('open the console of {name}', { name: nameOf(leads) }))),
+        leads && !isHere(leads) && h('p', {}, t('Only the leader can do this:'), ' ',
+          href ? h('a', { href }, t('open the console of {name}', { name: nameOf(leads) })) : nameOf(leads)),
       ],
       command: `kvorumctl move-leader ${hexId(member.ID)}${url ? ` --endpoints ${shellWord(url)}` : ''}`,
       label: leads && isHere(leads) && t('Transfer leadership here'),

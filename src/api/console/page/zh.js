@@ -502,4 +502,6 @@ export default {
   'The lease {id} has ended. To save the key as a permanent one, save again.': '租约 {id} 已结束。要保存为永久键，请再次保存。',
   '{symbol} is a carriage return.': '{symbol} 表示回车符。',
   'Write any byte in hexadecimal, such as \\x0a for a newline.': '任意字节都可用十六进制书写，例如 \\x0a 表示换行。',
+  'Remove {name} now': '现在移除 {name}',
+  'Tick the box to confirm the removal.': '请勾选以确认移除。',
 };
