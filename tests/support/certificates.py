@@ -23,7 +23,8 @@ class Authority:
         with open(self.path(name + ".txt"), "w"), open(self.path(name + ".serial"), "w") as serial:
             serial.write("1a00\n")
         self.openssl("req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-keyout",
-                     self.path(name + ".key"), "-out", self.file, "-days", "10", "-subj", f"/CN={name}")
+                     self.path(name + ".key"), "-out", self.file, "-days", "10", "-subj", f"/CN={name}",
+                     "-addext", "keyUsage=critical,keyCertSign,cRLSign")  # Python verifies strictly
         self.renew_crl()
 
     def path(self, name):
