@@ -2,10 +2,11 @@
 
 #include <array>
 #include <bit>
+#include <concepts>
+#include <cstdint>
 #include <cstring>
 
 #include "base/utf8.h"
-#include "fmt/format.h"
 
 namespace kvorum {
 namespace {
@@ -52,25 +53,47 @@ size_t PlainUnicodeLength(std::string_view text) {
   return text.size() - rest.size();
 }
 
-void AppendEscaped(std::string& out, char c) {
+/// Empty if the character has no escape of two characters.
+std::string_view ShortEscape(char c) {
   switch (c) {
     case '"':
-      out += "\\\"";
-      break;
+      return "\\\"";
     case '\\':
-      out += "\\\\";
-      break;
+      return "\\\\";
     case '\n':
-      out += "\\n";
-      break;
+      return "\\n";
     case '\r':
-      out += "\\r";
-      break;
+      return "\\r";
     case '\t':
-      out += "\\t";
-      break;
+      return "\\t";
     default:
-      out += fmt::format("\\u{:04x}", static_cast<uint8_t>(c));
+      return {};
+  }
+}
+
+/// Calls `emit` with each piece of the escaped text.
+void Escape(std::string_view text, std::invocable<std::string_view> auto emit) {
+  while (!text.empty()) {
+    const size_t plain = PlainLength(text);
+    emit(text.substr(0, plain));
+    text.remove_prefix(plain);
+    if (text.empty()) break;
+    size_t length = 1;
+    if (static_cast<uint8_t>(text.front()) < 0x80) {
+      constexpr std::string_view kDigits = "0123456789abcdef";
+      const std::array numbered{'\\', 'u', '0', '0', kDigits[text.front() / 16], kDigits[text.front() % 16]};
+      const std::string_view named = ShortEscape(text.front());
+      emit(named.empty() ? std::string_view(numbered) : named);
+    } else if (const size_t unicode = PlainUnicodeLength(text); unicode > 0) {
+      emit(text.substr(0, unicode));
+      length = unicode;
+    } else if (IsLineSeparator(text)) {
+      emit(text[2] == '\xa8' ? "\\u2028" : "\\u2029");
+      length = 3;
+    } else {
+      emit("\\ufffd");
+    }
+    text.remove_prefix(length);
   }
 }
 
@@ -83,28 +106,13 @@ void AppendJsonString(std::string& out, std::string_view text) {
 }
 
 void AppendJsonText(std::string& out, std::string_view text) {
-  while (!text.empty()) {
-    const size_t plain = PlainLength(text);
-    out += text.substr(0, plain);
-    text.remove_prefix(plain);
-    if (text.empty()) break;
-    if (static_cast<uint8_t>(text.front()) < 0x80) {
-      AppendEscaped(out, text.front());
-      text.remove_prefix(1);
-      continue;
-    }
-    size_t length = PlainUnicodeLength(text);
-    if (length > 0) {
-      out += text.substr(0, length);
-    } else if (IsLineSeparator(text)) {
-      out += text[2] == '\xa8' ? "\\u2028" : "\\u2029";
-      length = 3;
-    } else {
-      out += "\\ufffd";
-      length = 1;
-    }
-    text.remove_prefix(length);
-  }
+  Escape(text, [&out](std::string_view piece) { out += piece; });
+}
+
+size_t JsonTextSize(std::string_view text) {
+  size_t size = 0;
+  Escape(text, [&size](std::string_view piece) { size += piece.size(); });
+  return size;
 }
 
 }  // namespace kvorum

@@ -10,5 +10,7 @@ namespace kvorum {
 void AppendJsonString(std::string& out, std::string_view text);
 /// The same without the quotes. What is cut between UTF-8 sequences may be appended in pieces.
 void AppendJsonText(std::string& out, std::string_view text);
+/// The number of bytes that AppendJsonText appends.
+size_t JsonTextSize(std::string_view text);
 
 }  // namespace kvorum

@@ -37,6 +37,7 @@ TEST(BaseGoJson, EscapesEachByteWhereverItStands) {
       std::string out;
       AppendJsonString(out, text);
       EXPECT_EQ(out, expected) << c << " at " << at;
+      EXPECT_EQ(JsonTextSize(text), expected.size() - 2) << c << " at " << at;
     }
   }
 }

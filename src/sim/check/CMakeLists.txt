@@ -29,3 +29,5 @@ kvorum_library(sim_check UNSANITIZED
     v2_checker_test.cc
     watch_checker_test.cc
   TEST_LIBS kvorum_member kvorum_v2store)
+# GCC takes the shared table of Abseil's empty hash maps for memory that is freed.
+target_compile_options(kvorum_sim_check PRIVATE -Wno-free-nonheap-object)

@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
+#include "base/go_json.h"
 #include "store/v2store/path.h"
 #include "store/v2store/store.h"
-#include "store/v2store/tree.h"
 
 namespace kvorum::v2store {
 namespace {
@@ -13,8 +13,8 @@ namespace {
 constexpr size_t kMaxHistoryBytes = 32 << 20;
 
 size_t BytesOf(const Event& event) {
-  return EscapedSize(event.node.path) + EscapedSize(event.node.value.view()) +
-         (event.prev_node ? EscapedSize(event.prev_node->value.view()) : 0);
+  return JsonTextSize(event.node.path) + JsonTextSize(event.node.value.view()) +
+         (event.prev_node ? JsonTextSize(event.prev_node->value.view()) : 0);
 }
 
 bool Sees(std::string_view path, bool recursive, const Event& event) {

@@ -1,6 +1,7 @@
 #include <algorithm>
 
 #include "base/check.h"
+#include "base/go_json.h"
 #include "store/v2store/path.h"
 #include "store/v2store/store.h"
 #include "store/v2store/store_impl.h"
@@ -110,9 +111,9 @@ uint64_t Store::bytes() const { return impl_->bytes.load(std::memory_order_relax
 bool Store::Fits(const RequestView& request, uint64_t limit_bytes) const {
   const bool is_post = request.method == "POST";
   if ((request.method != "PUT" && !is_post) || request.refresh.value_or(false)) return true;
-  const size_t path_bytes = EscapedSize(request.path);
+  const size_t path_bytes = JsonTextSize(request.path);
   // A POST adds a name of 20 digits.
-  const uint64_t node_bytes = Tree::BytesOf(path_bytes + (is_post ? 21 : 0), EscapedSize(request.value));
+  const uint64_t node_bytes = Tree::BytesOf(path_bytes + (is_post ? 21 : 0), JsonTextSize(request.value));
   const auto depth = static_cast<uint64_t>(std::ranges::count(request.path, '/'));
   const uint64_t parent_bytes = Tree::BytesOf(path_bytes, 0);
   if (bytes() + node_bytes + depth * parent_bytes <= limit_bytes) return true;
@@ -125,7 +126,7 @@ bool Store::Fits(const RequestView& request, uint64_t limit_bytes) const {
     const std::string_view missing = clean.view().substr(found.cause.size());
     growth += (static_cast<uint64_t>(std::ranges::count(missing, '/')) + (is_post ? 1 : 0)) * parent_bytes;
   } else if (!is_post) {
-    growth -= std::min(growth, Tree::BytesOf(path_bytes, EscapedSize(found.node->value().view())));
+    growth -= std::min(growth, Tree::BytesOf(path_bytes, JsonTextSize(found.node->value().view())));
   }
   return growth == 0 || bytes() + growth <= limit_bytes;
 }

@@ -13,9 +13,6 @@
 
 namespace kvorum::v2store {
 
-/// The length of a path or value in a snapshot's JSON, without the quotes.
-size_t EscapedSize(std::string_view text);
-
 /// The nodes, and which of them expire when. Not thread-safe, but for the shares that were taken in `root`.
 /// All paths are clean.
 class Tree {
