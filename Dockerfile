@@ -2,12 +2,19 @@
 #   docker build --tag kvorum .
 #   podman build --tag kvorum --format docker .
 ARG BASE=docker.io/library/debian:13
+ARG MICROMAMBA=docker.io/mambaorg/micromamba:2
+
+FROM ${MICROMAMBA} AS micromamba
 
 FROM ${BASE} AS build
 WORKDIR /src
-# A step of its own, so that a change of the sources does not install the compiler again.
-COPY scripts/install scripts/
-RUN scripts/install --packages
+# Separate steps, so that a change of the sources does not install the compiler again.
+COPY --from=micromamba /bin/micromamba /usr/local/bin/
+COPY packaging/toolchain.yaml packaging/
+COPY scripts/install scripts/toolchain scripts/
+ENV PATH=/root/.cache/kvorum/toolchain/bin:$PATH
+RUN apt-get update -qq && apt-get install -y -qq --no-install-recommends ca-certificates && \
+    scripts/toolchain && scripts/install --packages
 COPY . .
 RUN mkdir /files && tarball=$(scripts/tarball) && tar -xzf "$tarball" -C /files --strip-components 1
 

@@ -1,4 +1,4 @@
-# The toolchain of the preset arm64: Debian's cross compiler, and Debian's libraries in a folder of their own.
+# The toolchain of the preset arm64: the cross compiler of `scripts/toolchain --arm64`, and Debian's libraries in a folder of their own.
 
 set(CMAKE_SYSTEM_NAME Linux)
 set(CMAKE_SYSTEM_PROCESSOR aarch64)

@@ -28,14 +28,26 @@ jobs:
           fetch-depth: 0 # tests build earlier releases
       - uses: actions/setup-go@v6
         with:
-          go-version: stable
+          go-version: "1.27"
           cache: false
       - uses: actions/setup-node@v5
         with:
-          node-version: 20
+          node-version: 26
+      - if: inputs.part == 'applications'
+        uses: actions/setup-java@v5
+        with:
+          distribution: temurin
+          java-version: 25
+      - if: inputs.part == 'applications'
+        name: Install Maven
+        run: |
+          curl -fsS https://repo.maven.apache.org/maven2/org/apache/maven/apache-maven/3.10.3/apache-maven-3.10.3-bin.tar.gz | tar -xz -C /opt
+          echo /opt/apache-maven-3.10.3/bin >> "$GITHUB_PATH"
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
+      - name: Install GCC, CMake and Python
+        run: scripts/toolchain ${{ inputs.part == 'arm64' && '--arm64' || '' }} >> "$GITHUB_PATH"
       - name: Test
         env:
           PART: ${{ inputs.part }}

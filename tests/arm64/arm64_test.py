@@ -33,8 +33,8 @@ os.execvp(sys.argv[1], sys.argv[1:])"""
 @pytest.fixture(scope="module")
 def qemu():
     """The command that runs an arm64 program."""
-    run("aarch64-linux-gnu-gcc", "-shared", "-fPIC", Path(__file__).with_name("growing_maps.c"), "-o", SHIM)
     sysroot = json.loads((BUILD / "package/facts.json").read_text(encoding="utf-8"))["sysroot"]
+    run("aarch64-linux-gnu-gcc", f"--sysroot={sysroot}", "-shared", "-fPIC", Path(__file__).with_name("growing_maps.c"), "-o", SHIM)
     return ["qemu-aarch64", "-L", sysroot, "-E", f"LD_PRELOAD={SHIM}"]
 
 

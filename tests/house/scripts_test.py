@@ -33,6 +33,19 @@ class Scripts(unittest.TestCase):
                 self.assertIn(advice, done.stderr)
         self.assertEqual(sorted(self.root.rglob("*")), before)
 
+    def test_old_tools_are_named_before_anything_is_installed(self):
+        programs = self.root / "bin"
+        programs.mkdir()
+        for name, script in {"c++": "echo 12", "cmake": "echo cmake version 4.10.0", "python3": "exit 127", "apt-get": "touch $0.ran"}.items():
+            (programs / name).write_text(f"#!/bin/sh\n{script}\n", encoding="ascii")
+            (programs / name).chmod(0o755)
+        for name in ("run", "test"):
+            done = self.script(name, env={"PATH": f"{programs}:/usr/bin:/bin"})
+            self.assertEqual(done.returncode, 1)
+            self.assertIn("\n\n  GCC 16: c++ is 12\n  Python 3.15: python3 is missing\n\n", done.stderr)
+            self.assertIn('export PATH="$(scripts/toolchain):$PATH"', done.stderr)
+        self.assertFalse((programs / "apt-get.ran").exists())
+
     def test_the_format_check_needs_files_and_no_git(self):
         for name in ("bench", "cmake", "examples", "include", "packaging", "src", "tests"):
             (self.root / name).mkdir()

@@ -36,10 +36,11 @@ def timed(what):
 
 
 def create(release, folder, packages=()):
-    """Only the essential packages, apt and `packages`."""
+    """Only the essential packages, apt and `packages`. The system trusts this machine's own CAs, which a proxy may need."""
     subprocess.run(["mmdebstrap", "--quiet", "--variant=apt", "--dpkgopt=force-unsafe-io", *(f"--include={name}" for name in packages),
-                    '--customize-hook=echo 127.0.0.1 localhost "$(hostname)" > "$1/etc/hosts"', SUITES[release], folder, machine.MIRROR],
-                   check=True)
+                    '--customize-hook=echo 127.0.0.1 localhost "$(hostname)" > "$1/etc/hosts"',
+                    "--customize-hook=copy-in /usr/local/share/ca-certificates /usr/local/share",
+                    SUITES[release], folder, machine.MIRROR], check=True)
     return folder
 
 

@@ -1,5 +1,6 @@
-"""What a new user does on a bare Debian: an ordinary account with sudo, a shallow clone of the last commit, the README's commands."""
+"""A new user on a bare Debian: an ordinary account with sudo and micromamba, a shallow clone of the last commit, the README's commands."""
 
+import shutil
 import subprocess
 
 import bare_debian
@@ -14,17 +15,27 @@ USER = "newcomer"
 
 
 def as_user(system, script):
-    return bare_debian.run(system, "cd kvorum\n" + script, USER)
+    return bare_debian.run(system, "cd kvorum\nPATH=~/.cache/kvorum/toolchain/bin:$PATH\n" + script, USER)
 
 
 def new_system(release, folder):
-    system = bare_debian.create(release, folder / "root", ["git", "passwd", "sudo"])
+    system = bare_debian.create(release, folder / "root", ["ca-certificates", "git", "passwd", "sudo"])
+    shutil.copy(shutil.which("micromamba"), system / "usr/local/bin")
     subprocess.run(["git", "clone", "--quiet", "--depth=1", f"file://{ROOT}", system / "clone"], check=True)
-    bare_debian.run(system, f"""useradd --create-home {USER}
+    bare_debian.run(system, f"""update-ca-certificates
+                                useradd --create-home {USER}
                                 mv /clone /home/{USER}/kvorum
                                 chown -R {USER}: /home/{USER}
                                 echo '{USER} ALL=(ALL) NOPASSWD: ALL' > /etc/sudoers.d/{USER}""")
     return system
+
+
+def install_the_toolchain(system):
+    """Follows the advice of scripts/run."""
+    refusal = as_user(system, "! scripts/run")
+    assert all(f"{tool} is missing" in refusal for tool in ("c++", "cmake", "python3")), refusal
+    advice = next(line for line in refusal.splitlines() if "export PATH" in line)
+    assert as_user(system, f"{advice}; c++ -dumpversion").splitlines()[-1].startswith("16.")
 
 
 def interrupt_the_installation(system):
@@ -75,6 +86,7 @@ def try_as_a_new_user(release, *, keeps_git):
     with bare_debian.workspace() as folder:
         system = new_system(release, folder)
         with timed("installing"):
+            install_the_toolchain(system)
             interrupt_the_installation(system)
         if not keeps_git:
             as_user(system, "rm -rf .git")

@@ -15,7 +15,7 @@ ROOT = Path(__file__).resolve().parents[2]
 CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache", "kvorum")
 PREFIX = CACHE / "newest-libraries"
 BUILD = ROOT / "build/newest"
-PACKAGES = ("gxx", "cmake", "make", "pkg-config", "esbuild", "c-ares", "expat", "fmt", "isa-l", "jemalloc", "libabseil",
+PACKAGES = ("gxx", "cmake", "python", "make", "pkg-config", "esbuild", "c-ares", "expat", "fmt", "isa-l", "jemalloc", "libabseil",
             "libboost-devel", "libcurl", "libnghttp2", "libprotobuf", "libxcrypt", "lmdb<1", "openssl", "yaml", "zlib", "zstd")
 
 
