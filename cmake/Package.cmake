@@ -7,6 +7,20 @@ include(CMakePackageConfigHelpers)
 
 install(TARGETS kvorum kvorumctl kvorumutl RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT programs)
 
+# A compiler from outside the system has a newer libstdc++ than the machines that run the programs. The programs get a hidden
+# copy, so that the system's C++ libraries keep using only the system's.
+# See docs/internals/decisions.md, "Static programs in the tarball".
+execute_process(COMMAND ${CMAKE_CXX_COMPILER} -print-libgcc-file-name
+                OUTPUT_VARIABLE libgcc OUTPUT_STRIP_TRAILING_WHITESPACE COMMAND_ERROR_IS_FATAL ANY)
+file(REAL_PATH ${libgcc} libgcc)
+foreach(program kvorum kvorumctl kvorumutl)
+  target_link_options(${program} PRIVATE LINKER:--as-needed,--build-id)  # only Debian's own GCC has these defaults
+  if(NOT libgcc MATCHES "^/usr/lib")
+    target_link_options(${program} PRIVATE -static-libstdc++ LINKER:--exclude-libs,libstdc++.a
+                        LINKER:--version-script,${PROJECT_SOURCE_DIR}/packaging/private_runtime.map)
+  endif()
+endforeach()
+
 set(manual ${PROJECT_BINARY_DIR}/manual)
 add_custom_command(OUTPUT ${manual}/man/man1/kvorum.1
                    COMMAND ${CMAKE_COMMAND} -E rm -rf ${manual}
@@ -49,4 +63,4 @@ install(FILES ${PROJECT_BINARY_DIR}/package/kvorum-client.pc DESTINATION ${CMAKE
 # For packaging/contents.py.
 file(GENERATE OUTPUT ${PROJECT_BINARY_DIR}/package/facts.json CONTENT
      "{\"version\": \"${KVORUM_FULL_VERSION}\", \"processor\": \"${CMAKE_SYSTEM_PROCESSOR}\", \"sysroot\": \"${CMAKE_SYSROOT}\",
-       \"boost\": \"${Boost_VERSION_MAJOR}.${Boost_VERSION_MINOR}\"}\n")
+       \"boost\": \"${Boost_VERSION_MAJOR}.${Boost_VERSION_MINOR}\", \"compiler\": \"${CMAKE_CXX_COMPILER}\"}\n")

@@ -18,7 +18,7 @@ foreach(program kvorum kvorumctl kvorumutl)
   add_executable(${target} EXCLUDE_FROM_ALL $<TARGET_OBJECTS:${program}>)
   get_target_property(libraries ${program} LINK_LIBRARIES)
   target_link_libraries(${target} PRIVATE static_runtime ${libraries} ${LIBCRYPTO_STATIC_LIBRARIES})
-  target_link_options(${target} PRIVATE LINKER:--wrap=dlopen,-z,noexecstack,-z,now)
+  target_link_options(${target} PRIVATE LINKER:--wrap=dlopen,--build-id,-z,noexecstack,-z,now)
   set_target_properties(${target} PROPERTIES
                         RUNTIME_OUTPUT_DIRECTORY ${folder} SKIP_BUILD_RPATH ON
                         CXX_LINKER_LAUNCHER "${KVORUM_PYTHON};-B;${script};link;${PROJECT_BINARY_DIR}"

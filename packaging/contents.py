@@ -22,6 +22,7 @@ PROGRAMS = ("kvorum", "kvorumctl", "kvorumutl")
 LOADED_LATER = "libcurl.so.4"  # when a bucket is used
 TRIPLETS = {"amd64": "x86_64-linux-gnu", "arm64": "aarch64-linux-gnu"}
 LGPL_SOURCES = ("glibc", "libxcrypt")
+GCC_RUNTIME = "gcc-runtime"  # libstdc++ and libgcc, which come with the compiler and not from Debian
 
 
 class Package(NamedTuple):
@@ -46,6 +47,8 @@ def component(package: Package, *, is_shipped: bool) -> dict[str, object]:
     distribution = f"{system['ID']}-{system.get('VERSION_ID') or system['VERSION_CODENAME']}"
     purl = (f"pkg:deb/{system['ID']}/{quote(package.name)}@{quote(package.version)}"
             f"?arch={package.architecture}&distro={distribution}&upstream={quote(package.source)}")
+    if package.name == GCC_RUNTIME:
+        purl = f"pkg:generic/gcc@{package.version}?arch={package.architecture}"
     return {"type": "library", "name": package.name, "version": package.version, "purl": purl,
             "properties": [{"name": "kvorum:shipped", "value": json.dumps(is_shipped)}]}
 
@@ -61,6 +64,8 @@ class Build:
         self.triplet = TRIPLETS[self.architecture]
         self.root = Path(facts["sysroot"] or "/")
         self.boost_package = f"libboost{facts['boost']}-dev"  # Boost's headers are compiled in
+        self.compiler: str = facts["compiler"]
+        self.runtime = Path(run(self.compiler, "-print-libgcc-file-name").strip()).resolve().parent
 
     def find(self, library: str) -> Path:
         for folder in ("usr/lib", "lib"):
@@ -69,9 +74,14 @@ class Build:
         sys.exit(f"contents.py: {library} is missing")
 
     def package(self, name: str) -> Package:
+        if name == GCC_RUNTIME:
+            version = run(self.compiler, "-dumpfullversion").strip()
+            return Package(name, version, self.architecture, "gcc", version)
         return installed(self.root, name)
 
     def owner(self, library: Path) -> Package:
+        if library.is_relative_to(self.runtime):
+            return self.package(GCC_RUNTIME)
         return self.package(query(self.root, "--search", "/".join(["*", *library.parts[-3:]])).split(":")[0])
 
     def libraries(self) -> list[Path]:
@@ -99,6 +109,8 @@ class Build:
         components.append(component(self.package(self.boost_package), is_shipped=True))
         if is_static:
             components.append(component(installed(Path("/"), "ca-certificates"), is_shipped=True))
+        else:
+            components.append(component(self.package(GCC_RUNTIME), is_shipped=True))
         own = {"type": "application", "name": "kvorum", "version": self.version,
                "licenses": [{"license": {"id": "Apache-2.0"}}]}
         return {"bomFormat": "CycloneDX", "specVersion": "1.5", "version": 1, "metadata": {"component": own},
@@ -109,7 +121,8 @@ class Build:
         shutil.copytree("/usr/share/common-licenses", target / "common-licenses")
         shutil.copyfile("/usr/share/doc/ca-certificates/copyright", target / "ca-certificates.copyright")
         for name in (self.boost_package, *(package.name for package in self.linked_packages())):
-            shutil.copyfile(self.root / "usr/share/doc" / name / "copyright", target / f"{name}.copyright")
+            notice = Path(__file__).with_name(f"{name}.copyright") if name == GCC_RUNTIME else self.root / "usr/share/doc" / name / "copyright"
+            shutil.copyfile(notice, target / f"{name}.copyright")
 
     def copy_sources(self, target: Path) -> None:
         for package in self.linked_packages():

@@ -8,7 +8,7 @@ import tempfile
 from pathlib import Path
 
 import debian_sources
-from contents import Build
+from contents import GCC_RUNTIME, Build
 
 JOBS = str(len(os.sched_getaffinity(0)))
 # Debian's hardening. The compiler makes position-independent code by default.
@@ -21,9 +21,14 @@ def quietly(*words: str | Path, cwd: Path) -> None:
         sys.exit(f"{done.stdout[-4000:]}\n{words[0]} has failed")
 
 
+def tool(build: Build, name: str) -> str:
+    """The command for "gcc", "g++" or "ar". In a native build, the name with the triplet would be Debian's older compiler."""
+    return name if build.root == Path("/") else f"{build.triplet}-{name}"
+
+
 def compile_all(build: Build, source: Path, compiler: str, *arguments: str | Path) -> Path:
-    quietly(f"{build.triplet}-{compiler}", f"--sysroot={build.root}", "-c", *FLAGS, *arguments, cwd=source)
-    quietly(f"{build.triplet}-ar", "rcs", "archive.a", *sorted(source.glob("*.o")), cwd=source)
+    quietly(tool(build, compiler), f"--sysroot={build.root}", "-c", *FLAGS, *arguments, cwd=source)
+    quietly(tool(build, "ar"), "rcs", "archive.a", *sorted(source.glob("*.o")), cwd=source)
     return source / "archive.a"
 
 
@@ -37,7 +42,7 @@ def wslay(build: Build, source: Path) -> Path:
 
 def isal(build: Build, source: Path) -> Path:
     quietly("make", "-f", "Makefile.unx", "-j", JOBS, "lib", "units=crc igzip", f"host_cpu={build.triplet.split('-')[0]}", "DEBUG=",
-            "DEBUG_nasm=", f"CC={build.triplet}-gcc --sysroot={build.root} {' '.join(FLAGS)}", f"AR={build.triplet}-ar",
+            "DEBUG_nasm=", f"CC={tool(build, 'gcc')} --sysroot={build.root} {' '.join(FLAGS)}", f"AR={tool(build, 'ar')}",
             *(["arch=aarch64"] if build.architecture == "arm64" else []), cwd=source)
     return source / "bin/isa-l.a"
 
@@ -51,7 +56,7 @@ def curl(build: Build, source: Path) -> Path:
         "-DCMAKE_SYSTEM_NAME=Linux", f"-DCMAKE_SYSROOT={build.root}", f"-DCMAKE_LIBRARY_ARCHITECTURE={build.triplet}",
         "-DHAVE_POLL_FINE=1"]  # a cross build cannot run curl's check, and would use select(), which fails from descriptor 1024
     quietly("env", f"PKG_CONFIG_SYSROOT_DIR={build.root}", f"PKG_CONFIG_LIBDIR={build.root / 'usr/lib' / build.triplet}/pkgconfig",
-            "cmake", "-B", "out", "-G", "Ninja", f"-DCMAKE_C_COMPILER={build.triplet}-gcc", f"-DCMAKE_C_FLAGS={' '.join(FLAGS)}",
+            "cmake", "-B", "out", "-G", "Ninja", f"-DCMAKE_C_COMPILER={tool(build, 'gcc')}", f"-DCMAKE_C_FLAGS={' '.join(FLAGS)}",
             "-DCURL_CA_BUNDLE=/etc/ssl/certs/ca-certificates.crt", "-DCURL_CA_PATH=/etc/ssl/certs", *cross,
             *(f"-D{name}=OFF" for name in off), *(f"-D{name}=ON" for name in on), cwd=source)
     quietly("ninja", "-C", "out", "-j", JOBS, cwd=source)
@@ -71,5 +76,6 @@ def archive(build: Build, library: str) -> Path:
             debian_sources.unpack(package.source, package.source_version, Path(work, "source"))
             RECIPES[library](build, Path(work, "source")).rename(folder / f"{library}.a")
 
-    key = hashlib.sha256(Path(__file__).read_bytes() + package.source_version.encode()).hexdigest()[:12]
+    versions = f"{package.source_version} {build.package(GCC_RUNTIME).version}"
+    key = hashlib.sha256(Path(__file__).read_bytes() + versions.encode()).hexdigest()[:12]
     return debian_sources.cached(f"static-{library}-{build.architecture}-{key}", fill) / f"{library}.a"

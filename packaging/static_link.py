@@ -29,13 +29,19 @@ def prepare(build: Build, stamp: Path) -> None:
         stamp.write_text(state, encoding="utf-8")
 
 
+def thread_functions(build: Build) -> list[str]:
+    """A libstdc++ that was built for glibc before 2.34 has only weak references to these, which take nothing from an archive."""
+    symbols = run("nm", "--quiet", "--undefined-only", build.runtime / "libstdc++.a", build.runtime / "libgcc_eh.a")
+    return sorted(set(re.findall(r"(?m) w (\w*pthread_\w+|sched_yield)$", symbols)))
+
+
 def link(build: Build, command: list[str]) -> None:
     built = archives(build)
     # A cross compiler would prefer its own copy of the C library, which gets no security updates.
     system = build.root / "usr/lib" / build.triplet
-    runtime = build.root / "usr/lib/gcc" / build.triplet / run(command[0], "-dumpversion").strip()
-    folders = [f"-B{system}", *(f"-L{folder}" for folder in (*(path.parent for path in built), system, runtime))]
+    folders = [f"-B{system}", *(f"-L{folder}" for folder in (*(path.parent for path in built), system))]
     arguments = [re.sub(r"^/.*/(lib[^/]*?)\.so[.\d]*$", r"-l:\1.a", word) for word in command[1:]]
+    arguments += [f"-Wl,--undefined={name}" for name in thread_functions(build)]
     trace = run(command[0], "-static-pie", "-Wl,--trace", *folders, "-Wl,--start-group", *arguments, "-Wl,--end-group")
     used = {Path(path).resolve() for path in re.findall(r"(?m)^/.*?\.a(?=\(|$)", trace)}
     own = {path.resolve(): build.find(f"{path.stem}.so") for path in built}

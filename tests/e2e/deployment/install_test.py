@@ -110,6 +110,15 @@ def test_commands_of_the_page() -> None:
         "tarball": "cp /files/kvorum-*.tar.gz* . && rm /usr/lib/x86_64-linux-gnu/libabsl* && userdel kvorum && hash -r\n"})
 
 
+@pytest.mark.parametrize("program", ["kvorum", "kvorumctl", "kvorumutl"])
+def test_the_programs_share_nothing_with_the_libstdcxx_of_debian(program: str) -> None:
+    """Debian's C++ libraries load that older copy into the same process."""
+    path = os.path.join(BUILD, "bin", program)
+    assert not re.search(r"libstdc\+\+|RPATH|RUNPATH", run("readelf", "--dynamic", path))
+    exported = run("nm", "--dynamic", "--defined-only", "--demangle", path)
+    assert not re.findall(r".*(?:std::once_flag|std::locale|std::ios_base|__cxa_).*", exported)
+
+
 def test_every_user_can_read_what_the_tarball_installs() -> None:
     (path,) = glob.glob(os.path.join(packages(), "kvorum-*.tar.gz"))
     with tarfile.open(path) as tarball:
@@ -365,7 +374,9 @@ def test_a_release_has_checksums_and_bills_of_materials() -> None:
         "tar -xzOf kvorum-*.tar.gz")]
     installed = run("dpkg-query", "--show", "--showformat=${Version}", "libssl3:amd64")
     for bill, package in zip(bills, ("libssl3", "libssl3", "libssl-dev"), strict=True):
-        assert {one["name"]: one["version"] for one in json.loads(bill)["components"]}[package] == installed
+        versions = {one["name"]: one["version"] for one in json.loads(bill)["components"]}
+        assert versions[package] == installed
+        assert versions["gcc-runtime"] == run("c++", "-dumpfullversion").strip()
 
 
 @pytest.mark.busy

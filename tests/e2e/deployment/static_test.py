@@ -169,8 +169,8 @@ def test_every_linked_library_has_a_license_and_the_lgpl_ones_have_sources(relea
     licenses = release / "Documentation/licenses"
     assert {one["name"] for one in components} == {path.name.removesuffix(".copyright") for path in licenses.glob("*.copyright")}
     assert (licenses / "NOTICE").is_file() and (licenses / "common-licenses/LGPL-2.1").is_file()
-    versions = {one["purl"].partition("upstream=")[2]: one["version"] for one in components}
-    assert {"glibc", "openssl", "curl", "fmtlib", "libisal", "wslay", "lmdb", "jemalloc", "abseil"} <= set(versions)
+    versions = {re.search(r"(?:upstream=|pkg:generic/)([^@]+)", one["purl"])[1]: one["version"] for one in components}
+    assert {"gcc", "glibc", "openssl", "curl", "fmtlib", "libisal", "wslay", "lmdb", "jemalloc", "abseil"} <= set(versions)
     with tarfile.open(*Path(packages()).glob("kvorum-*-sources.tar")) as sources:
         names = {name.partition("/")[2] for name in sources.getnames()}
     assert {"kvorum/scripts/tarball", *(f"libraries/{name}_{versions[name].split(':')[-1]}.dsc" for name in ("glibc", "libxcrypt"))} <= names
