@@ -1,5 +1,5 @@
 # Three members on one machine, for trying Kvorum out:
-#   docker compose up --detach
+#   docker compose up --wait
 #   docker compose exec m1 kvorumctl put greeting hello
 #   docker compose kill m1 && docker compose exec m2 kvorumctl get greeting
 #   docker compose down --volumes     # deletes the data

@@ -1,90 +1,91 @@
-"""The Dockerfile, compose.yaml and the GitHub workflows, as far as they can be tried without a Docker engine or GitHub.
+"""The Dockerfile, compose.yaml and the install page's commands under a Docker engine, and the syntax of the GitHub workflows.
 
-buildah builds the image, on a base image that is made here. Docker Compose resolves compose.yaml, and the resulting
-members run in namespaces.
+No registry is used: the Dockerfile's base images are made here, and get the names of the public ones.
 """
 
-import json
-import os
-import subprocess
+import contextlib
+import re
+import secrets
+import shutil
 
 import bare_debian
-import containers
+import docker_engine
+import machine
 import pytest
 from bare_debian import ROOT, timed
 from conda_packages import conda_program
-from containers import Container, Image, Network, run
-
-import cluster
+from containers import run
 
 pytestmark = [pytest.mark.part("machines-docker"), pytest.mark.busy, pytest.mark.time_limit(5400)]
 
-
-def build_image(folder):
-    """A file for `docker load`."""
-    buildah = ["buildah", "--root", folder / "storage", "--runroot", folder / "run"]
-    bare_debian.create(13, folder / "base.tar")
-    (folder / "Containerfile").write_text("FROM scratch\nADD base.tar /\n", encoding="ascii")
-    build = [*buildah, "build", "--isolation", "chroot", "--format", "docker", "--pull-never"]
-    subprocess.run([*build, "--tag", "base", folder], check=True)
-    subprocess.run([*build, "--tag", "kvorum", "--build-arg", "BASE=localhost/base", ROOT], check=True)
-    subprocess.run([*buildah, "push", "kvorum", f"docker-archive:{folder}/image.tar:kvorum"], check=True)
-    return folder / "image.tar"
+GREETING = "greeting\nhello\n"
 
 
-def start_cluster(folder, image, hosts, settings):
-    """`settings` maps each member's name to the arguments and variables."""
-    def start(name):
-        (folder / name).mkdir(exist_ok=True)
-        arguments, variables = settings[name]
-        mounts = {"/var/lib/kvorum": (folder / name, False), "/etc/hosts": (folder / "hosts", True), "/secret": (folder / "secret", True)}
-        return Container(image, {"args": arguments}, hosts[name], mounts, folder / f"{name}.log", variables)
-
-    (folder / "hosts").write_text("".join(f"{host.address} {name}\n" for name, host in hosts.items()), encoding="ascii")
-    (folder / "secret").write_text(os.urandom(32).hex(), encoding="ascii")
-    return [start(name) for name in hosts]
+def import_base_images(engine):
+    names = dict(re.findall(r"(?m)^ARG (\w+)=(.*)", (ROOT / "Dockerfile").read_text(encoding="utf-8")))
+    bare_debian.create(13, engine.folder / "base.tar")
+    (engine.folder / "bin").mkdir()
+    shutil.copy(shutil.which("micromamba"), engine.folder / "bin")
+    engine.run(f"docker import base.tar {names['BASE']}; tar -c bin | docker import - {names['MICROMAMBA']}")
 
 
-def expect_a_failover(image, members):
-    health_check = image.config["Healthcheck"]["Test"][1:]
-    for member in members:
-        cluster.wait_until(lambda member=member: member.first_process() and member.run(*health_check, check=False) is not None,
-                           "the health check passes")
-    members[0].run("/usr/bin/kvorumctl", "endpoint", "health", "--cluster")  # at the advertised addresses
-    assert members[0].run("/usr/bin/kvorumctl", "put", "greeting", "hello") == "OK\n"
-    members[0].stop(9)
-    cluster.wait_until(lambda: members[1].run("/usr/bin/kvorumctl", "get", "greeting", check=False) == "greeting\nhello\n",
-                       "the others serve the value")
-    for member in members[1:]:
-        member.stop(9)
+def commands_of_the_page():
+    """The commands of each code block in the section about containers."""
+    section = (ROOT / "docs/guide/install.md").read_text(encoding="utf-8").partition("## In a container")[2].partition("\n## ")[0]
+    return [block.replace("\\\n", "").splitlines() for block in re.findall(r"(?s)```\n(.*?)```", section)]
+
+
+def expect_a_single_member(engine, start, put):
+    engine.run(start)
+    assert engine.retry(put) == "OK\n"
+    assert '"true"' in engine.run("curl -fsS http://127.0.0.1:2379/health")
+    engine.retry("docker inspect --format '{{.State.Health.Status}}' kvorum | grep -x healthy")
+    assert engine.run("docker stop kvorum > /dev/null; docker wait kvorum") != "137\n", "the member has ignored SIGTERM"
+    engine.run(f"docker rm kvorum; {start}")
+    assert engine.retry("docker exec kvorum kvorumctl get greeting") == GREETING
+    engine.run("docker rm --force kvorum; docker volume rm kvorum")
+
+
+def expect_a_compose_cluster(engine):
+    up, put, failover, down = re.findall(r"(?m)^#   (docker .*)", (ROOT / "compose.yaml").read_text(encoding="utf-8"))
+    engine.run(up, ROOT)
+    assert engine.run(put, ROOT) == "OK\n"
+    for port in (2379, 22379, 32379):
+        assert '"true"' in engine.run(f"curl -fsS http://127.0.0.1:{port}/health")
+    assert "<html" in engine.run("curl -fsSL http://127.0.0.1:2379/console")
+    engine.retry("docker compose exec m1 kvorumctl endpoint health --cluster", ROOT)  # at the advertised addresses
+    assert engine.retry(failover, ROOT) == GREETING
+    engine.run(f"docker compose down; {up}", ROOT)  # the new containers may get other addresses
+    assert engine.retry("docker compose exec m1 kvorumctl get greeting", ROOT) == GREETING
+    engine.run(down, ROOT)
+    assert engine.run("docker ps --all --quiet; docker volume ls --quiet") == ""
+
+
+def expect_a_cluster_of_three_machines(folder, image, start):
+    secret = secrets.token_hex()
+    with contextlib.ExitStack() as stack:
+        flags = stack.enter_context(machine.switched_network([1, 2, 3]))
+        engines = [stack.enter_context(docker_engine.running(folder / f"machine{i}", flag)) for i, flag in enumerate(flags, 1)]
+        for engine in engines:
+            engine.run(f"docker load --input {image}; umask 077; echo {secret} > secret; {start}")
+        kvorumctl = "docker exec $(docker ps --quiet) kvorumctl"
+        engines[0].retry(f"{kvorumctl} endpoint health --cluster 2>&1 | grep -c 'is healthy' | grep -x 3")
+        assert engines[0].retry(f"{kvorumctl} put greeting hello") == "OK\n"
+        engines[0].run("docker kill $(docker ps --quiet)")
+        assert engines[1].retry(f"{kvorumctl} get greeting") == GREETING
 
 
 def test_the_image_builds_and_runs_clusters():
-    def run_clusters(folder):
-        image = Image.load(os.environ["KVORUM_TEST_IMAGE"], folder)
-
-        services = json.loads(run(conda_program("docker-compose"), "--file", ROOT / "compose.yaml", "config", "--format", "json"))["services"]
-        assert [service["build"]["context"] for service in services.values()] == [str(ROOT)] * 3
-        settings = {name: ([], service["environment"]) for name, service in services.items()}
-        hosts = {name: Network() for name in services}
-        members = start_cluster(folder, image, hosts, settings)
-        console = ["curl", "-fsL", "--connect-to", f"127.0.0.1:2379:{hosts['m1'].address}:2379", "http://127.0.0.1:2379/console"]
-        cluster.wait_until(lambda: "<html" in (run(*console, check=False) or ""), "the console answers as at the published port")
-        expect_a_failover(image, members)
-
-        hosts = {name: Network() for name in ("a", "b", "c")}
-        readme_command = ["--join", ",".join(host.address for host in hosts.values()), "--join-secret-file", "secret",
-                          "--listen-client-urls", "http://0.0.0.0:2379"]
-        expect_a_failover(image, start_cluster(folder, image, hosts, dict.fromkeys(hosts, (readme_command, {}))))
-
-    if "KVORUM_TEST_IMAGE" in os.environ:  # the isolated process, which has no network to build with
-        containers.isolated(run_clusters)
-        return
-    conda_program("docker-compose")
+    (build, start, put), (start_on_each_machine,) = commands_of_the_page()
     with bare_debian.workspace() as folder:
-        with timed("building the image"):
-            os.environ["KVORUM_TEST_IMAGE"] = str(build_image(folder))
-        containers.isolated(run_clusters)
+        with machine.network() as network, docker_engine.running(folder / "machine", network) as engine:
+            import_base_images(engine)
+            with timed("building the image"), engine.online():
+                engine.run(build, ROOT)
+            expect_a_single_member(engine, start, put)
+            expect_a_compose_cluster(engine)
+            engine.run(f"docker save --output {folder}/image.tar kvorum")
+        expect_a_cluster_of_three_machines(folder, folder / "image.tar", start_on_each_machine)
 
 
 def test_both_images_have_the_same_contents_and_settings():

@@ -37,7 +37,7 @@ AMD64 = Prerequisite("an x86-64 processor, because the virtual machines run this
 ROOT_USER = Prerequisite("root, to mount small disks and create networks", lambda: os.geteuid() == 0)
 NAMESPACES = Prerequisite("the right to create mount and network namespaces; start a container with --privileged",
                           lambda: os.geteuid() != 0 or succeeds("unshare", "--mount", "--net", "true"))  # ROOT_USER reports a user who is not root
-TAP_DEVICES = Prerequisite("/dev/net/tun, for the network of the virtual machines", pathlib.Path("/dev/net/tun").exists)
+TAP_DEVICES = Prerequisite("/dev/net/tun, for the network of the virtual machines and of Docker", pathlib.Path("/dev/net/tun").exists)
 CONTROL_GROUPS = Prerequisite("writable control groups of version 1 or 2, for the Kubernetes nodes and for memory limits",
                               lambda: os.geteuid() != 0 or cgroups.are_available())
 GO = Prerequisite("Go 1.27 (https://go.dev/dl), to build releases of etcd", lambda: shutil.which("go") or shutil.which("/usr/local/go/bin/go"))

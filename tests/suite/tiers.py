@@ -57,6 +57,7 @@ WITH_CLIENTS = {"installs": ("--clients",), "needs": (*PROCESS_NEEDS, NPM, MICRO
 FOR_RELEASE = ("all", "static_programs")
 IN_CONTAINERS = {"targets": FOR_RELEASE, "installs": ("--containers",), "needs": (*PROCESS_NEEDS, CONTROL_GROUPS, MICROMAMBA, HISTORY)}
 ON_MACHINES = {"targets": NO_BUILD, "installs": ("--machines",), "needs": (APT, ROOT_USER, NAMESPACES, MICROMAMBA, HISTORY)}
+UNDER_DOCKER = ON_MACHINES | {"needs": (APT, ROOT_USER, NAMESPACES, CONTROL_GROUPS, TAP_DEVICES, MICROMAMBA)}
 TSAN_SHARDS = 3
 
 QUICK = Part("unit tests of the core, the simulator, and real clusters under kill -9", ("",), quick=True, targets=("quick_tests",),
@@ -108,7 +109,7 @@ PARTS = {
     **labelled("machines-debian-12", "the README's commands on a bare Debian 12", **ON_MACHINES),
     **labelled("machines-debian-13", "the README's commands on a bare Debian 13", **ON_MACHINES),
     **labelled("machines-libraries", "the newest compiler and libraries", **ON_MACHINES),
-    **labelled("machines-docker", "the Dockerfile, compose.yaml and the workflows", **ON_MACHINES),
+    **labelled("machines-docker", "the Dockerfile and compose.yaml under a Docker engine, and the workflows", **UNDER_DOCKER),
     **{f"tsan-{index + 1}": Part("a share of the unit and process tests under ThreadSanitizer", FUNCTIONAL, "tsan", shard=(index, TSAN_SHARDS),
                                  left_out="not_under_tsan.txt", waiting_per_core=2, **WITH_CLIENTS) for index in range(TSAN_SHARDS)},
     **labelled("arm64", "the build for arm64, in an emulator", targets=FOR_RELEASE, installs=("--containers", "--arm64"),

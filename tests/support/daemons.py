@@ -1,4 +1,4 @@
-"""etcd, Prometheus, PostgreSQL and containerd, which scripts/install unpacks into the cache instead of installing them as services."""
+"""etcd, Prometheus, PostgreSQL, containerd and Docker, which scripts/install unpacks into the cache instead of installing them as services."""
 
 import os
 from pathlib import Path
