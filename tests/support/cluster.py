@@ -557,8 +557,9 @@ class Load:
         return None
 
     def _is_of_etcd(self, error):
-        # What etcd says, with code 2, to a put while it gives its leadership away, and when it was removed.
-        return self.had_etcd and error.message in ("raft proposal dropped", "raft: stopped")
+        # What etcd says, with code 2, to a put while it gives its leadership away, and when it was removed. The last
+        # error is from the gateway of an etcd that is stopping.
+        return self.had_etcd and error.message in ("raft proposal dropped", "raft: stopped", "grpc: the client connection is closing")
 
     _locals = threading.local()
 

@@ -12,7 +12,10 @@ import subprocess
 import sys
 
 COMMITS = {"1.1.0": "d7bf1ae7"}
+PROGRAMS = ("kvorum", "kvorumctl", "kvorumutl")
 ROOT = pathlib.Path(__file__).resolve().parents[2]
+# The programs also run on bare systems, whose libstdc++ may be older: see cmake/Package.cmake.
+LINK_FLAGS = f"-static-libstdc++ -Wl,--as-needed,--exclude-libs,libstdc++.a -Wl,--version-script,{ROOT}/packaging/private_runtime.map"
 
 
 def program(version: str = "1.1.0", name: str = "kvorum") -> str:
@@ -25,7 +28,7 @@ def program(version: str = "1.1.0", name: str = "kvorum") -> str:
         fcntl.flock(lock, fcntl.LOCK_EX)
         if path.exists():
             return str(path)
-        source = folder / "source"  # a fixed path, so that ccache serves the release's other programs and an interrupted build
+        source = folder / "source"
         shutil.rmtree(source, ignore_errors=True)
         source.mkdir()
         try:
@@ -33,15 +36,16 @@ def program(version: str = "1.1.0", name: str = "kvorum") -> str:
             for command in (["git", "clone", "--quiet", "--no-checkout", str(ROOT), "."],
                             ["git", "checkout", "--quiet", COMMITS[version]],
                             ["cmake", "-S.", "-Bbuild", "-GNinja", "-DCMAKE_BUILD_TYPE=None", "-DKVORUM_UNITY=ON",
-                             "-DCMAKE_CXX_FLAGS=-O1 -DNDEBUG -w", "-DKVORUM_TESTS=OFF"],
-                            ["ninja", "-Cbuild", f"-j{len(os.sched_getaffinity(0))}", name]):
+                             "-DCMAKE_CXX_FLAGS=-O1 -DNDEBUG -w", "-DKVORUM_TESTS=OFF",
+                             f"-DCMAKE_EXE_LINKER_FLAGS={LINK_FLAGS}"],
+                            ["ninja", "-Cbuild", f"-j{len(os.sched_getaffinity(0))}", *PROGRAMS]):
                 done = subprocess.run(command, cwd=source, capture_output=True, text=True, check=False)
                 if done.returncode != 0:
                     raise RuntimeError(f"{' '.join(command)}: {(done.stdout + done.stderr).strip()[-2000:]}")
-            shutil.copy(source / "build" / "bin" / name, path.with_suffix(".part"))
+            for built in PROGRAMS:
+                (source / "build" / "bin" / built).rename(folder / built)
         finally:
             shutil.rmtree(source)
-        path.with_suffix(".part").rename(path)
     return str(path)
 
 
