@@ -11,6 +11,7 @@
 #include "fmt/format.h"
 #include "node/member/old_password.h"
 #include "proto/rpc.pb.h"
+#include "store/apply/control_entry.h"
 #include "store/auth/bcrypt.h"
 #include "store/auth/root_passwords.h"
 
@@ -94,8 +95,14 @@ std::optional<RootAccount::Step> RootAccount::NextStep() {
     request.set_role(root);
     return Step{kAuthUserGrantRole, request.SerializeAsString(), "granting the role"};
   }
-  if (!auth::RemembersRootHashes(store))
-    return grant(auth::kRootPasswordsKey, "starting the password history");
+  const settings::Settings stored = member_.cluster().settings();
+  if (!auth::RemembersRootHashes(store, stored)) {
+    constexpr std::string_view kDescription = "starting the password history";
+    if (!store.enabled()) return grant(auth::kRootPasswordsKey, kDescription);
+    return Step{kLeaseCheckpoint,
+                apply::EncodeControl(settings::ChangeOf(auth::kRootPasswordsSetting, {.number = 1})),
+                kDescription};
+  }
   const auto matches = [this](const std::string& other) { return auth::PasswordMatches(password_, other); };
   if (user->no_password.value_or(false)) {
     KVORUM_LOG(logger_, kWarn,
@@ -104,7 +111,7 @@ std::optional<RootAccount::Step> RootAccount::NextStep() {
   } else if (!matches(user->password)) {
     if (std::ranges::none_of(auth::EarlierRootHashes(store), matches)) {
       if (const std::optional<auth::Permission> permission =
-              auth::PermissionToRememberRootHash(store, hash()))
+              auth::PermissionToRememberRootHash(store, stored, hash()))
         return grant(permission->key, "remembering the earlier password");
       return Step{kAuthUserChangePassword, with_password(etcdserverpb::AuthUserChangePasswordRequest()),
                   "changing the password"};

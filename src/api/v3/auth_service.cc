@@ -75,7 +75,8 @@ void ProposeHashed(Call call, RequestKind kind, const etcdserverpb::AuthUserChan
   std::optional<auth::Permission> permission;
   if (std::string hash;
       request.name() == auth::kRoot && absl::Base64Unescape(request.hashedpassword(), &hash))
-    permission = auth::PermissionToRememberRootHash(call.member().auth(), hash);
+    permission =
+        auth::PermissionToRememberRootHash(call.member().auth(), call.member().cluster().settings(), hash);
   if (!permission) return Propose(std::move(call), kind, request.SerializeAsString());
   etcdserverpb::AuthRoleGrantPermissionRequest grant;
   grant.set_name(std::string(auth::kRoot));

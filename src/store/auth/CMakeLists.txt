@@ -9,7 +9,7 @@ kvorum_library(auth
     root_passwords.cc
     simple_tokens.cc
     store.cc
-  USES base backend
+  USES base backend settings
   LIBS OpenSSL::Crypto PkgConfig::LIBCRYPT Boost::json
   TESTS
     jwt_test.cc

@@ -57,7 +57,9 @@ bool RootRoleHas(const Store& store, std::string_view key) {
 
 }  // namespace
 
-bool RemembersRootHashes(const Store& store) { return RootRoleHas(store, kRootPasswordsKey); }
+bool RemembersRootHashes(const Store& store, const settings::Settings& settings) {
+  return RootRoleHas(store, kRootPasswordsKey) || settings.Number(kRootPasswordsSetting) != 0;
+}
 
 std::vector<std::string> EarlierRootHashes(const Store& store) {
   const std::optional<User> root = store.FindUser(kRoot);
@@ -74,9 +76,10 @@ std::vector<std::string> EarlierRootHashes(const Store& store) {
   return hashes;
 }
 
-std::optional<Permission> PermissionToRememberRootHash(const Store& store, std::string_view next_hash) {
+std::optional<Permission> PermissionToRememberRootHash(const Store& store, const settings::Settings& settings,
+                                                       std::string_view next_hash) {
   const std::optional<User> root = store.FindUser(kRoot);
-  if (!root || !IsHash(root->password) || !IsHash(next_hash) || !RemembersRootHashes(store))
+  if (!root || !IsHash(root->password) || !IsHash(next_hash) || !RemembersRootHashes(store, settings))
     return std::nullopt;
   const std::string tag = TagOf(root->password, next_hash);
   std::string key =

@@ -7,7 +7,7 @@ import shutil
 from pathlib import Path
 
 import pytest
-from calls import call, login, refusal
+from calls import call, login, refusal, secure
 from secure import LOCAL, SecureClient, SecureCluster
 
 import cluster
@@ -59,6 +59,26 @@ def test_an_outdated_password_file_brings_no_password_back(new_cluster):
     for member in members.members:
         assert "kvorum-root-password:" in member.log() or member is second
         assert not re.search(r"\$2a\$|JDJhJ", member.log()), "every release logs the permissions, so they have no hash, plain or in base64"
+
+
+def test_the_history_starts_without_a_new_auth_revision(new_cluster, tmp_path):
+    """A new auth revision fails the requests that are in flight, for example during the upgrade from 1.1.0."""
+    (member,) = new_cluster(["kvorum"], ["--bcrypt-cost=4"]).start().members
+    secure(member)
+    (tmp_path / "password").write_text("root")
+
+    def restart():
+        member.terminate()
+        starts = member.log().count("ready to serve client requests")
+        member.start(extra=[f"--root-password-file={tmp_path}/password"])
+        wait_until(lambda: member.log().count("ready to serve client requests") > starts, "the member serves")
+
+    before = call(member, "auth/status", {}, login(member, "root"))["authRevision"]
+    restart()
+    assert call(member, "auth/status", {}, login(member, "root"))["authRevision"] == before
+    call(member, "auth/user/changepw", {"name": "root", "password": "new"}, login(member, "root"))
+    restart()
+    assert passwords_that_work(member, "root", "new") == ["new"]
 
 
 def open_watch(members, certificate):
