@@ -130,6 +130,7 @@ def test_a_nearly_full_database_of_1_1_0(new_cluster: Callable[..., cluster.Clus
     while in_use(member) < 0.92 * QUOTA:
         batch += 1
         put_all(member, [(f"{batch}/{key}", chance.randbytes(value_bytes)) for key in range(200_000 // value_bytes)])
+        compact(member)  # 1.1.0 counts the pages of a write only after the commit
     for program in (cluster.KVORUM, old, cluster.KVORUM):
         member.terminate()
         member.program = program
