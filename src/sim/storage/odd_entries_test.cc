@@ -54,7 +54,7 @@ RC_GTEST_PROP(SimOddEntries, StopNoMember, ()) {
     world.member().writes().ProposeAll(std::span(&proposal, 1));
     world.Settle();
     RC_ASSERT(world.fatal().ok());
-    RC_ASSERT(result.has_value() || !has_id || view->kind == apply::kV2Kind);
+    if (has_id && view->kind != apply::kV2Kind) RC_ASSERT(result.has_value());
   }
   if (commits) world.backend().CommitNow();
   const std::string before = StateOf(world);
