@@ -60,16 +60,15 @@ class PageMaker {
     // Counting pages needs only the sizes of the values, which are known without decompression.
     const bool needs_only_sizes = bucket == Bucket::kKey && sink_.bytes == nullptr;
     const auto add = [&](std::string_view key, std::string_view value) {
-      if (enough()) {
-        next_key_.assign(key);
-        return complete = false;
-      }
       if (bucket == Bucket::kMeta) {
         AddPositionBefore(key);
         if (key == backend::kConsistentIndexKey || key == backend::kTermKey) return true;
       }
       needs_only_sizes ? tree_->AddSize(key, view_->PlainSize(value)) : tree_->Add(key, value);
-      return true;
+      // Stopping before a record instead would decompress that record twice.
+      if (!enough()) return true;
+      next_key_ = std::string(key) + '\0';
+      return complete = false;
     };
     KVORUM_RETURN_IF_ERROR(needs_only_sizes ? view_->ScanStored(bucket, from, add)
                                             : view_->Scan(bucket, from, {}, add));
@@ -97,7 +96,7 @@ class PageMaker {
   PageSink sink_;
   size_t bucket_ = 0;               ///< the one being made
   std::optional<TreeWriter> tree_;  ///< of it
-  std::string next_key_;            ///< the first one of it that was not taken
+  std::string next_key_;            ///< where the scan of the bucket resumes
   std::array<std::string, kBucketCount> headers_;
   std::optional<uint64_t> root_;
 };
