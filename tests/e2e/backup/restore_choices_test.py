@@ -8,7 +8,7 @@ import time
 from pathlib import Path
 
 from archive_test import restored, run
-from archive_timeline_test import archiving, fill, start_empty
+from archive_timeline_test import archiving, await_base_backup, fill, start_empty
 from calls import metric
 
 import cluster
@@ -101,6 +101,18 @@ def test_a_restore_asks_after_the_cluster_was_started_empty():
         found = new.client().prefix("key")
         new.kill()
         assert len(found) == 3
+
+
+def test_a_restore_asks_if_the_empty_cluster_crashed_before_its_first_head():
+    with archiving(1) as (members, place):
+        member = members.start().members[0]
+        fill(member, "key", 3)
+        start_empty(member)
+        await_base_backup(member).terminate()
+        _, head = sorted(Path(place).rglob("head"))
+        head.unlink()
+        said = run("kvorumutl", "restore", place, f"--data-dir={members.folder}/new", status=1)
+        assert "started empty by mistake, use --timeline 1" in said, said
 
 
 def test_no_restore_flag_is_ignored_silently():

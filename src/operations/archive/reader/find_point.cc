@@ -200,9 +200,13 @@ void WarnOfEmptyStart(Target& target, const std::vector<Catalog>& timelines, Poi
                       const FlagNames& flags) {
   for (Timeline child = point.timeline;;) {
     const kvorumpb::Parting& parting = child.head.parting();
-    const auto listed = std::ranges::find(timelines, parting.parent(),
-                                          [](const Catalog& candidate) { return candidate.timeline.Name(); });
-    if (listed == timelines.end() || listed->timeline >= child.catalog.timeline) return;
+    // A crash between a timeline's first base backup and its head leaves the parent unrecorded.
+    const auto is_parent = [&](const Catalog& candidate) {
+      return candidate.timeline < child.catalog.timeline &&
+             (!child.head.has_parting() || candidate.timeline.Name() == parting.parent());
+    };
+    const auto listed = std::ranges::find_last_if(timelines, is_parent).begin();
+    if (listed == timelines.end()) return;
     Timeline parent = ReadTimeline(target, *listed).value_or(Timeline{.catalog = *listed, .head = {}});
     const bool went_back = !parting.has_common() && !parting.is_gap() && !child.catalog.bases.empty() &&
                            child.catalog.bases.front().at.revision < listed->End().revision;
@@ -212,10 +216,10 @@ void WarnOfEmptyStart(Target& target, const std::vector<Catalog>& timelines, Poi
           "started "
           "empty by mistake, use {3} {1}. For the data of timeline {4}, which reaches revision {5}, use {3} "
           "{4}",
-          child.catalog.timeline.Name(), parting.parent(), listed->End().revision, flags.timeline,
+          child.catalog.timeline.Name(), listed->timeline.Name(), listed->End().revision, flags.timeline,
           point.timeline.catalog.timeline.Name(), point.timeline.catalog.End().revision);
       // A new origin shows that somebody has restored an earlier state on purpose.
-      point.needs_choice = child.head.origin() == parent.head.origin();
+      point.needs_choice = !child.catalog.has_head || child.head.origin() == parent.head.origin();
       return;
     }
     child = std::move(parent);
