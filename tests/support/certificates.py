@@ -41,9 +41,10 @@ class Authority:
         cn = name if cn is None else cn
         new = self.path(name + ".new")
         subject = f"/CN={cn}" if cn else "/"
+        critical = "" if cn else "critical,"  # as RFC 5280 demands without a subject
         self.openssl("req", "-new", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-keyout",
                      new + ".key", "-out", new + ".csr", "-subj", subject,
-                     *(["-addext", f"subjectAltName={names}"] if names else []))
+                     *(["-addext", f"subjectAltName={critical}{names}"] if names else []))
         self.openssl("ca", "-batch", "-notext", "-config", self.config, "-in", new + ".csr", "-out", new + ".pem",
                      "-startdate", time.strftime("%y%m%d%H%M%SZ", time.gmtime(time.time() - age_days * 86400)),
                      *(["-enddate", time.strftime("%y%m%d%H%M%SZ", time.gmtime(until))] if until else ["-days", str(days)]))

@@ -92,7 +92,7 @@ constexpr std::string_view NameOf(Severity severity) {
 /// No logic may depend on the two texts.
 struct Problem {
   Code code{};
-  Severity severity{};
+  Severity severity = Severity::kNote;
   MemberId member;  ///< 0 for the cluster as a whole
   std::string what;
   std::string remedy;  ///< what a person has to do or decide, a line for each alternative; may be empty

@@ -117,11 +117,12 @@ def test_clients_get_in_as_with_etcd() -> None:
             Row(title, taken, [forge.issue("member", chains.root, extensions=extensions)]) for title, taken, extensions in (
                 ("a member of nowhere", True, []),
                 ("a member of its address", True, [names(address("127.0.0.1"))]),
-                ("a member of its address, as one of IPv6", True, [names(address("::ffff:127.0.0.1"))]),
                 ("a member of another address", False, [names(address("10.1.2.3"))]),
                 ("a member of its name", True, [names(dns("localhost"))]),
                 ("a member of its name, and of another address", True, [names(address("10.1.2.3"), dns("localhost"))]),
                 ("a member with a URI", True, [names(uri("spiffe://a/b"))]))]
+        mapped = forge.issue("member", chains.root, extensions=[names(address("::ffff:127.0.0.1"))])
+        members.append(Row("a member of its address, as one of IPv6", False, [mapped], kvorum=True))
         nobody = Row("no certificate", False, [])
         for kind in KINDS:
             # A trusted CA alone also makes client certificates mandatory.
@@ -155,10 +156,11 @@ def test_names_are_allowed_as_by_etcd() -> None:
                 ("a wildcard for everything", False, dns("*")),
                 ("a wildcard for a name with an underscore", True, dns("*.example.org")),
                 ("the address", True, address("10.0.0.7")),
-                ("the address, as one of IPv6", True, address("::ffff:10.0.0.7")),
                 ("the address as a name", False, dns("10.0.0.7")),
                 ("the name as a URI", False, uri("https://a.example.com")),
                 ("the name as an e-mail address", False, email("x@a.example.com")))]
+        mapped = forge.issue("client", root, extensions=[names(address("::ffff:10.0.0.7"))])
+        clients.append(Row("a client with the address, as one of IPv6", False, [mapped], kvorum=True))
         members = [
             Row(f"a member called {title}", taken, [forge.issue(subject, root, extensions=extensions)])
             for title, taken, subject, extensions in (

@@ -194,11 +194,11 @@ def test_the_tools_warn_if_the_plain_data_exceeds_the_quota(new_cluster):
     tool.run("settings", "reset", "compression")
     tool.run("snapshot", "save", "backup.db")
     member.terminate()
-    for command in (["snapshot", "restore", "backup.db", "--data-dir=new", "--compression=false"],
+    for command in (["snapshot", "restore", "backup.db", "--data-dir=new", "--compression=false", "--bump-revision=0"],
                     ["migrate", "--data-dir", member.directory, "--to=etcd-3.7"]):
         done = subprocess.run([KVORUMUTL, *command], cwd=members.folder, capture_output=True, text=True, check=True)
         assert "exceeds the quota" in done.stderr, done
-    subprocess.run([KVORUMUTL, "snapshot", "restore", "backup.db", "--data-dir=fits"], cwd=members.folder, check=True)
+    subprocess.run([KVORUMUTL, "snapshot", "restore", "backup.db", "--data-dir=fits", "--bump-revision=0"], cwd=members.folder, check=True)
     assert Path(members.folder, "fits/member/backend/data.mdb").stat().st_size < written / 3
 
 
