@@ -33,8 +33,7 @@ std::optional<std::string> PercentDecode(std::string_view text, Plus plus) {
 
 std::optional<std::string_view> PercentDecodeInPlace(std::span<char> text, Plus plus) {
   const std::string_view encoded(text.data(), text.size());
-  if (encoded.find('%') == std::string_view::npos && encoded.find('+') == std::string_view::npos)
-    return encoded;
+  if (!encoded.contains('%') && !encoded.contains('+')) return encoded;
   char* out = text.data();
   for (size_t i = 0; i < encoded.size(); ++i) {
     const char c = encoded[i];

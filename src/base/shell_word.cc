@@ -9,8 +9,7 @@ namespace kvorum {
 
 bool IsPlainWord(std::string_view text) {
   return !text.starts_with('=') && std::ranges::all_of(text, [](char c) {
-    return absl::ascii_isalnum(static_cast<unsigned char>(c)) ||
-           std::string_view("_@%+=:,./-").find(c) != std::string_view::npos;
+    return absl::ascii_isalnum(static_cast<unsigned char>(c)) || std::string_view("_@%+=:,./-").contains(c);
   });
 }
 

@@ -7,9 +7,7 @@
 
 namespace kvorum {
 
-bool IsUtf8Text(std::string_view bytes) {
-  return bytes.find('\0') == std::string_view::npos && IsUtf8(bytes);
-}
+bool IsUtf8Text(std::string_view bytes) { return !bytes.contains('\0') && IsUtf8(bytes); }
 
 std::string_view WithoutByteOrderMark(std::string_view text) {
   constexpr std::string_view kMark = "\xef\xbb\xbf";

@@ -62,7 +62,7 @@ member::Terms TermsOf(const config::Config& config) {
 
 bool IsLoopback(const std::string& address) { return address.starts_with("127.") || address == "::1"; }
 
-bool IsV6(const std::string& address) { return address.find(':') != std::string::npos; }
+bool IsV6(const std::string& address) { return address.contains(':'); }
 
 /// A dual-stack machine listens on one IP family, and bootstraps only with addresses of that family.
 void AddAddresses(const config::Url& name, const std::vector<std::string>& addresses, const std::string& own,

@@ -89,7 +89,7 @@ std::optional<RootAccount::Step> RootAccount::NextStep() {
     request.set_name(root);
     return Step{kAuthRoleAdd, request.SerializeAsString(), "adding the role"};
   }
-  if (std::ranges::count(user->roles, root) == 0) {
+  if (!std::ranges::contains(user->roles, root)) {
     etcdserverpb::AuthUserGrantRoleRequest request;
     request.set_user(root);
     request.set_role(root);

@@ -33,7 +33,7 @@ absl::StatusOr<http::PemPair> Sign(const std::vector<std::string>& hosts, uint64
                      {NID_key_usage, "critical,digitalSignature,keyEncipherment,keyCertSign"},
                      {NID_ext_key_usage, "serverAuth,clientAuth"}}};
   for (const std::string& host : hosts) {
-    if (std::ranges::count(wanted.hosts, host) == 0) wanted.hosts.push_back(host);
+    if (!std::ranges::contains(wanted.hosts, host)) wanted.hosts.push_back(host);
   }
   return http::IssueCertificate(wanted);
 }

@@ -227,7 +227,7 @@ void FollowMemoryLimit(const MemoryBudget& budget, Logger* logger, Executor* exe
 }
 
 std::string WithNoteOnFlags(const config::Config& config, const std::string& message) {
-  if (config.config_file.empty() || message.find(" --") == std::string::npos) return message;
+  if (config.config_file.empty() || !message.contains(" --")) return message;
   return fmt::format("{} (this member ignores flags: set them as keys in {})", message, config.config_file);
 }
 

@@ -29,8 +29,8 @@ absl::Status RefusalOf(const etcdserverpb::WatchResponse& response) {
   if (!response.canceled()) return absl::OkStatus();
   // "rpc error: code = PermissionDenied desc = …"
   const std::string& reason = response.cancel_reason();
-  if (reason.find("ermission") != std::string::npos) return absl::PermissionDeniedError(reason);
-  if (reason.find("code = Unavailable") != std::string::npos) return absl::UnavailableError(reason);
+  if (reason.contains("ermission")) return absl::PermissionDeniedError(reason);
+  if (reason.contains("code = Unavailable")) return absl::UnavailableError(reason);
   return absl::FailedPreconditionError(reason.empty() ? "the server ended the watch" : reason);
 }
 

@@ -32,8 +32,8 @@ bool Lists(const http::Request& request, std::string_view header, std::string_vi
 /// Some browsers do not count WebSockets of the same host as 'self'.
 std::string WebSocketSource(const http::Request& request) {
   const bool plain = std::all_of(request.authority.begin(), request.authority.end(), [](char c) {
-    return std::string_view(".-:[]").find(c) != std::string_view::npos || (c >= '0' && c <= '9') ||
-           (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z');
+    return std::string_view(".-:[]").contains(c) || (c >= '0' && c <= '9') || (c >= 'a' && c <= 'z') ||
+           (c >= 'A' && c <= 'Z');
   });
   if (!plain || request.authority.empty()) return {};
   return fmt::format(" {}://{}", request.secure ? "wss" : "ws", request.authority);

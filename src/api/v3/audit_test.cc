@@ -50,7 +50,7 @@ class ApiV3Audit : public ::testing::Test {
     FakeMember member;
     member.on_propose = [](const apply::EntryView& entry) {
       apply::Result result;
-      if (entry.body.find("other") != std::string_view::npos) {
+      if (entry.body.contains("other")) {
         result.status = absl::PermissionDeniedError("auth: permission denied");
       }
       return result;

@@ -53,7 +53,7 @@ absl::StatusOr<settings::Settings> QuotaChangeFor(const health::ClusterHealth& h
                                                   const settings::QuotaRule& rule) {
   const std::vector<settings::QuotaRule> rules = settings::QuotaRulesIn(health::Reconcile(health));
   const auto has_rule = [&rule](const std::vector<settings::QuotaRule>& list) {
-    return std::ranges::count(list, rule.pattern, &settings::QuotaRule::pattern) > 0;
+    return std::ranges::contains(list, rule.pattern, &settings::QuotaRule::pattern);
   };
   // A member that ran etcd during a deletion still has the rule.
   const bool exists = has_rule(rules) || has_rule(settings::QuotaRulesIn(health.settings));

@@ -51,11 +51,11 @@ absl::StatusOr<Url> OwnPeerUrl(const Sources& sources, const Config& config, con
                                                   : list.fixed.front();
   KVORUM_ASSIGN_OR_RETURN(const std::vector<Url> own, OwnPeerUrls(sources, config, like, list));
   if (present != nullptr &&
-      (own.empty() ? sources.is_local(present->Hostname()) : std::ranges::count(own, *present) != 0))
+      (own.empty() ? sources.is_local(present->Hostname()) : std::ranges::contains(own, *present)))
     return *present;
   const std::string host = sources.default_host();
   // Any candidate may be unreachable for the other members, so prefer the default host, and then IPv4.
-  if (!own.empty() && std::ranges::count(own, At(like, host)) == 0)
+  if (!own.empty() && !std::ranges::contains(own, At(like, host)))
     return *std::ranges::min_element(own, {}, [](const Url& url) { return url.host.starts_with('['); });
   if (host.empty())
     return Invalid("cannot find this machine's address in --join: set --initial-advertise-peer-urls");
@@ -133,7 +133,7 @@ bool IsWildcard(const Url& url) {
 }
 
 Url At(const Url& like, std::string host) {
-  if (host.find(':') != std::string::npos && !host.starts_with('[')) host = "[" + host + "]";
+  if (host.contains(':') && !host.starts_with('[')) host = "[" + host + "]";
   return {.scheme = like.scheme, .host = host + ":" + like.Port()};
 }
 
@@ -161,7 +161,7 @@ absl::StatusOr<JoinList> ParseJoin(const Config& config) {
     if (!url.ok())
       url =
           ParseUrl(fmt::format("{}:{}", entry, own.IsSocket() ? std::string(kDefaultPeerPort) : own.Port()));
-    if (!url.ok() || entry.find('=') != std::string::npos || (!url->IsSocket() && IsWildcard(*url)))
+    if (!url.ok() || entry.contains('=') || (!url->IsSocket() && IsWildcard(*url)))
       return Invalid(fmt::format(
           "--join: {} is not an IP address, a peer URL such as http://10.0.0.1:2380, or a DNS name",
           Quoted(given)));

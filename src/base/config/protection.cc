@@ -134,7 +134,7 @@ absl::Status CheckPeerPort(const Config& config) {
 absl::Status CheckJoinSecret(const Config& config) {
   const bool requires_certificate =
       !config.peer_trusted_ca_file.empty() && std::ranges::all_of(config.listen_peer_urls, &Url::IsSecure);
-  const bool is_open_on_purpose = std::ranges::count(config.disable_abilities, "peer-encryption") != 0;
+  const bool is_open_on_purpose = std::ranges::contains(config.disable_abilities, "peer-encryption");
   if (config.join_secret_file.empty() || EncryptsBySecret(config) || requires_certificate ||
       is_open_on_purpose)
     return absl::OkStatus();
@@ -162,7 +162,7 @@ bool IsProtection(const Flag& flag) {
     return flag.name == port.auth || flag.name == port.ca || flag.name == port.crl ||
            flag.name == port.allowed_names || flag.name == port.allowed_hosts;
   };
-  return is_of(kClientPort) || is_of(kPeerPort) || std::ranges::count(kSecretFlags, flag.name) != 0;
+  return is_of(kClientPort) || is_of(kPeerPort) || std::ranges::contains(kSecretFlags, flag.name);
 }
 
 bool MeansProtection(std::string_view written, const Flag& similar) {

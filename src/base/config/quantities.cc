@@ -22,7 +22,7 @@ std::optional<int64_t> ParseCount(std::string_view text, std::initializer_list<s
   int64_t count = 0;
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), count);
   const bool is_good =
-      error == std::errc() && count > 0 && std::ranges::count(suffixes, text.substr(end - text.data())) > 0;
+      error == std::errc() && count > 0 && std::ranges::contains(suffixes, text.substr(end - text.data()));
   return is_good ? std::optional(count) : std::nullopt;
 }
 
@@ -46,8 +46,7 @@ std::optional<int64_t> ParseSize(std::string_view written) {
 
 std::optional<int64_t> ParseRetention(std::string_view written) {
   const std::string text = Normalized(written);
-  if (written.find('M') != std::string_view::npos && text.find_first_of("dhs") == std::string::npos)
-    return std::nullopt;
+  if (written.contains('M') && text.find_first_of("dhs") == std::string::npos) return std::nullopt;
   if (text == "off" || text == "0") return 0;
   if (const std::optional<int64_t> revisions = ParseCount(text, {"revisions", "revision"}))
     return -*revisions;

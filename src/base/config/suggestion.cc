@@ -76,7 +76,7 @@ std::string SimilarKey(std::string_view section, std::string_view key) {
   }
   for (const Flag* flag : *flags) {
     const std::string_view known = flag->file_key;
-    if (known.find('.') == std::string_view::npos) continue;
+    if (!known.contains('.')) continue;
     nearest.Consider(known, known);
     nearest.Consider(known.substr(known.rfind('.') + 1), known);
     const std::string_view top = known.substr(0, known.find('.'));

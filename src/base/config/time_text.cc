@@ -37,7 +37,7 @@ std::optional<absl::Duration> UnitOf(std::string word) {
                                            {{"w", "wk", "week"}, absl::Hours(7 * 24)}}};
   if (word.size() > 2 && word.ends_with('s')) word.pop_back();
   for (const Unit& unit : kUnits) {
-    if (std::ranges::count(unit.names, word) > 0) return unit.length;
+    if (std::ranges::contains(unit.names, word)) return unit.length;
   }
   return std::nullopt;
 }

@@ -140,7 +140,7 @@ Kubernetes& InClusterKubernetes() {
 
 cli::Settings SettingsForPod(std::string_view scheme, const std::string& host, std::string_view port) {
   cli::Settings settings;
-  const bool is_ipv6 = host.find(':') != std::string::npos;
+  const bool is_ipv6 = host.contains(':');
   settings.cluster.endpoints = {fmt::format("{}://{}:{}", scheme, is_ipv6 ? "[" + host + "]" : host, port)};
   settings.cluster.dial_timeout = settings.command_timeout = kPodTimeout;
   return settings;

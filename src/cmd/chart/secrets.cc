@@ -44,7 +44,7 @@ std::string WithCommas(const std::vector<std::string>& words) {
 }
 
 bool HasNumber(const CaNumbers& numbers, const std::string& number) {
-  return std::ranges::count(numbers, number) > 0;
+  return std::ranges::contains(numbers, number);
 }
 
 int64_t Today() {

@@ -6,7 +6,7 @@ namespace kvorum::cli {
 
 bool TakesValue(const std::string& word, std::span<const CommandFlag> flags) {
   if (word.size() < 2 || word[0] != '-' || word == "--" || word == "-h" || word == "--help") return false;
-  if (word.find('=') != std::string::npos || (word.size() > 2 && word[1] != '-')) return false;
+  if (word.contains('=') || (word.size() > 2 && word[1] != '-')) return false;
   return std::ranges::none_of(flags, [&](const CommandFlag& flag) {
     return flag.is_switch && (word[1] == '-' ? word.substr(2) == flag.name : word[1] == flag.shorthand);
   });

@@ -36,7 +36,7 @@ Contexts::Contexts(const Environment& environment) {
 
 bool Contexts::Saves(std::string_view flag) {
   return flag != "context" && flag != "write-out" && flag != "hex" && flag != "debug" &&
-         std::ranges::count(GlobalFlags(), flag, &CommandFlag::name) != 0;
+         std::ranges::contains(GlobalFlags(), flag, &CommandFlag::name);
 }
 
 absl::StatusOr<std::string> Contexts::PathOf(const std::string& name) const {

@@ -13,7 +13,7 @@ namespace {
 http::ClientRequest RequestFor(const std::string& endpoint, bool secure, std::string path) {
   http::ClientRequest request;
   const bool is_socket = endpoint.starts_with("unix");
-  request.url = endpoint.find("://") != std::string::npos || is_socket
+  request.url = endpoint.contains("://") || is_socket
                     ? endpoint
                     : fmt::format("{}://{}", secure ? "https" : "http", endpoint);
   while (!is_socket && request.url.ends_with('/')) request.url.pop_back();

@@ -179,7 +179,7 @@ class YamlTokens {
 
   absl::Status Refill() {
     KVORUM_ASSIGN_OR_RETURN(piece_, source_.Next());
-    if (piece_.find("\xc2\x85") == std::string_view::npos) return absl::OkStatus();
+    if (!piece_.contains("\xc2\x85")) return absl::OkStatus();
     return InvalidLine(source_.text.line(), "YAML treats U+0085 as a line break: write it as \"\\u0085\"");
   }
 

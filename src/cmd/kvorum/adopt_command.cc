@@ -413,7 +413,7 @@ class Adoption {
     std::vector<std::string> paths;
     for (const auto setting : CertificateSettings()) {
       const std::string& path = etcd_.settings.config.*setting;
-      if (!path.empty() && std::ranges::count(paths, path) == 0) paths.push_back(path);
+      if (!path.empty() && !std::ranges::contains(paths, path)) paths.push_back(path);
     }
     return paths;
   }

@@ -27,7 +27,7 @@ constexpr std::string_view kRuntimeVariables[] = {"CACHE_DIRECTORY",
                                                   "SHELL",
                                                   "STATE_DIRECTORY",
                                                   "USER"};
-bool IsRuntimeVariable(std::string_view name) { return std::ranges::count(kRuntimeVariables, name) > 0; }
+bool IsRuntimeVariable(std::string_view name) { return std::ranges::contains(kRuntimeVariables, name); }
 
 absl::Status Uncertain(std::string_view path, std::string_view why) {
   return absl::InvalidArgumentError(fmt::format("{} cannot be interpreted: {}", path, why));
@@ -113,7 +113,7 @@ class Reader {
       KVORUM_ASSIGN_OR_RETURN(const std::string pattern, ExpandSpecifiers(value));
       pattern.empty() ? environment_files_.clear() : environment_files_.push_back(pattern);
     } else if (key == "RootDirectory" || key == "RootImage" || key == "PassEnvironment" ||
-               (key == "BindPaths" && (value.empty() || value.find(':') != std::string::npos))) {
+               (key == "BindPaths" && (value.empty() || value.contains(':')))) {
       // The service would see other files or variables than this process does.
       unsupported_[key] = path;
       if (value.empty()) unsupported_.erase(key);
@@ -136,7 +136,7 @@ class Reader {
   /// Each source overrides the earlier ones, regardless of the order in the unit.
   absl::Status SettleEnvironment() {
     variables_ = unit_.default_environment;
-    if (state_directories_.size() == 1 && state_directories_.front().find(':') == std::string::npos)
+    if (state_directories_.size() == 1 && !state_directories_.front().contains(':'))
       variables_["STATE_DIRECTORY"] = "/var/lib/" + state_directories_.front();
     if (has_credentials_) variables_["CREDENTIALS_DIRECTORY"] = CredentialsDirectory();
     for (const std::string& assignment : assignments_) {
@@ -186,7 +186,7 @@ class Reader {
     const std::string prefix = name.substr(0, name.find('@'));
     const std::string instance = name.substr(std::min(prefix.size() + 1, name.size()));
     // %I undoes the escaping of unit names, in which a dash stands for a slash.
-    if (letter == 'I' && instance.find('\\') != std::string::npos) return std::nullopt;
+    if (letter == 'I' && instance.contains('\\')) return std::nullopt;
     std::string unescaped = instance;
     std::ranges::replace(unescaped, '-', '/');
     const std::map<char, std::string> values = {{'%', "%"},
@@ -223,7 +223,7 @@ class Reader {
 
   absl::Status ExpandCommand() {
     KVORUM_ASSIGN_OR_RETURN(std::vector<std::string> words, SplitWords(files_.command, Escapes::kLenient));
-    if (std::ranges::count(words, ";") + std::ranges::count(words, "\\;") > 0)
+    if (std::ranges::contains(words, ";") || std::ranges::contains(words, "\\;"))
       return absl::InvalidArgumentError("a semicolon may begin a second command");
     for (std::string& word : words) {
       KVORUM_ASSIGN_OR_RETURN(word, ExpandSpecifiers(word));
@@ -231,7 +231,7 @@ class Reader {
     const std::string prefixes = words.front().substr(0, words.front().find_first_not_of("@-:+!"));
     const std::string program = words.front().substr(prefixes.size());
     // With "@", the second word is the name that the program sees.
-    const size_t skipped = prefixes.find('@') == std::string::npos ? 1 : 2;
+    const size_t skipped = prefixes.contains('@') ? 2 : 1;
     words.erase(words.begin(), words.begin() + static_cast<ptrdiff_t>(std::min(skipped, words.size())));
 
     std::string unknown;
@@ -240,7 +240,7 @@ class Reader {
       if (found == variables_.end() && IsRuntimeVariable(name)) unknown = name;
       return found == variables_.end() ? std::string() : found->second;
     };
-    if (prefixes.find(':') == std::string::npos) {
+    if (!prefixes.contains(':')) {
       KVORUM_ASSIGN_OR_RETURN(words, ExpandVariables(words, lookup));
     }
     words.insert(words.begin(), program);

@@ -9,7 +9,7 @@
 namespace kvorum::cmd {
 namespace {
 
-bool IsOneOf(std::string_view characters, char c) { return characters.find(c) != std::string_view::npos; }
+bool IsOneOf(std::string_view characters, char c) { return characters.contains(c); }
 
 /// Reads a simple command: assignments, an optional `exec`, and words with quotes and $NAME.
 class ScriptReader {

@@ -21,7 +21,7 @@ void ParseAsEverything(const std::string& text) {
   }
   std::string doubt;
   for (const auto& [name, value] : ParseEnvironmentFile(text, &doubt)) {
-    if (value.find('\'') != std::string::npos) continue;
+    if (value.contains('\'')) continue;
     KVORUM_CHECK(ParseEnvironmentFile(fmt::format("{}='{}'\n", name, value), &doubt) ==
                  Variables({{name, value}}));
   }

@@ -58,7 +58,7 @@ std::string Remarks(const ClusterHealth& health, const std::vector<Problem>& pro
   constexpr Code kSummarized[] = {Code::kQuorumLost, Code::kNoLeader, Code::kLowTolerance, Code::kPaused,
                                   Code::kHistoryConflict};
   for (const Problem& problem : problems) {
-    if (std::ranges::count(kSummarized, problem.code) == 0)
+    if (!std::ranges::contains(kSummarized, problem.code))
       add(fmt::format("{}: {}", health::NameOf(problem.severity), problem.what));
   }
   if (const health::Report* const report = HistoryIn(health)) {

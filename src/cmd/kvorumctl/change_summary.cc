@@ -27,7 +27,7 @@ ChangeSummary::Deletion DeletionFrom(const archive::Change& change) {
 
 std::string ChangeSummary::Deletion::UndoCommand() const {
   // A shell would cut the argument there, and so widen the prefix.
-  if (prefix.find('\0') != std::string::npos) return "";
+  if (prefix.contains('\0')) return "";
   const std::string target = fmt::format("--to {}", first_revision - 1);
   if (!kubernetes_namespace.empty())
     return fmt::format("kvorumctl rollback --kubernetes-namespace {} {}", ShellWord(kubernetes_namespace),

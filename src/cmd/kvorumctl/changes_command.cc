@@ -216,7 +216,7 @@ absl::Status ShowChanges(Session& session) {
         fmt::format("the list begins after the last compaction, at {}; --since goes further back\n",
                     PointText(reach.compact_revision, reach.compact_unix_seconds)));
   }
-  if (incomplete.ok() && !printer.has_seen_changes() && prefix.find('*') != std::string::npos)
+  if (incomplete.ok() && !printer.has_seen_changes() && prefix.contains('*'))
     return BadArguments(
         "the prefix is literal, and no changed key begins with it: leave out the * and what follows");
   return incomplete;

@@ -172,7 +172,7 @@ std::string MissingPeers(const Metrics& metrics) {
   const std::vector<std::string> active = metrics.LabelsOf("etcd_network_active_peers", "Remote");
   std::vector<std::string> missing = metrics.LabelsOf("etcd_network_known_peers", "Remote");
   std::erase_if(missing, [&](const std::string& id) {
-    return std::ranges::count(own, id) + std::ranges::count(active, id) > 0;
+    return std::ranges::contains(own, id) || std::ranges::contains(active, id);
   });
   return missing.empty() ? "" : fmt::format("; no connection to member {}", fmt::join(missing, " and "));
 }
@@ -203,7 +203,7 @@ absl::StatusOr<ClusterView> ReadView(Session& session) {
     std::set<std::string> others;
     for (const health::MemberHealth& member : best->health.members) {
       if (member.id != best->health.local.id && member.votes() && !member.client_urls.empty() &&
-          std::ranges::count(given, member.client_urls[0]) == 0)
+          !std::ranges::contains(given, member.client_urls[0]))
         others.insert(member.client_urls[0]);
     }
     std::ranges::move(ViewsAt(session, *settings, {others.begin(), others.end()}), std::back_inserter(views));

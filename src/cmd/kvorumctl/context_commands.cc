@@ -24,7 +24,7 @@ absl::Status SetContext(Session& session) {
   const std::string& name = session.words()[0];
   const cli::Contexts contexts = UserContexts();
   cli::Contexts::Flags flags;
-  if (std::ranges::count(contexts.Names(), name) != 0) {
+  if (std::ranges::contains(contexts.Names(), name)) {
     KVORUM_ASSIGN_OR_RETURN(flags, contexts.Read(name));
   }
   for (const CommandFlag& flag : cli::GlobalFlags()) {

@@ -77,7 +77,7 @@ bool AreMembersOf(cli::Connection& cluster, const std::vector<std::string>& endp
 /// cluster get its login.
 absl::StatusOr<cli::Settings> SettingsOfOther(const std::string& with, cli::Connection& first) {
   cli::Environment environment = cli::ProcessEnvironment();
-  if (std::ranges::count(cli::Contexts(environment).Names(), with) != 0) {
+  if (std::ranges::contains(cli::Contexts(environment).Names(), with)) {
     std::erase_if(environment, [](const std::string& line) { return line.starts_with("ETCDCTL_"); });
     const std::vector<std::string> words = {"--context", with};
     KVORUM_ASSIGN_OR_RETURN(const Arguments arguments, Arguments::Parse(cli::GlobalFlags(), words));

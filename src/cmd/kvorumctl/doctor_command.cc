@@ -109,7 +109,7 @@ void PrintFindings(Session& session, const std::vector<Problem>& findings) {
       const std::string line = cli::Paragraph(fmt::format("{}: {}", name, finding.what));
       fmt::print(session.out, "{}{}\n", head, line.substr(std::string_view(name).size()));
       const std::string code = fmt::format(" [{}]", health::NameOf(finding.code));
-      if (codes.find(code) == std::string::npos) codes += code;
+      if (!codes.contains(code)) codes += code;
     }
     for (const std::string& line : std::vector<std::string>(absl::StrSplit(advice + codes, '\n')))
       fmt::print(session.out, "{}\n", cli::Paragraph("  " + line));
@@ -214,7 +214,7 @@ absl::Status Doctor(Session& session) {
     PrintReport(session, view->health, count);
     PrintFindings(session, findings);
     const bool has_checked_all = std::ranges::all_of(probes, &std::string::empty, &MemberProbe::error) &&
-                                 std::ranges::count(findings, Code::kNotChecked, &Problem::code) == 0;
+                                 !std::ranges::contains(findings, Code::kNotChecked, &Problem::code);
     if (!is_unhealthy)
       session.out << (has_checked_all ? "\nNo problems found.\n"
                                       : "\nNo problems found in what could be checked from here.\n");

@@ -60,8 +60,7 @@ class ProbeFindings {
       problem->what += ": " + cli::ReadableKey(probe_.archive_error);
     // The view already has what a Kvorum member would list here, and etcd's alarms.
     for (const std::string& error : probe_.status.errors()) {
-      if (probe_.release.empty() && error.find("alarm:") == std::string::npos &&
-          !error.starts_with("kvorum: "))
+      if (probe_.release.empty() && !error.contains("alarm:") && !error.starts_with("kvorum: "))
         Add(Code::kMemberError, Severity::kWarning, fmt::format("{} reports: {}", NameOf(probe_), error),
             "Check the member's server log.");
     }
@@ -76,7 +75,7 @@ class ProbeFindings {
                  fmt::format("{} is a shadow, and advertises no client URL", seen.label()),
                  "Run `kvorumctl shadow report` at the shadow's own client URL.");
     }
-    if (probe_.error.find("not supported for learner") != std::string::npos) {
+    if (probe_.error.contains("not supported for learner")) {
       return Add(Code::kNotChecked, Severity::kNote,
                  fmt::format("{} is a learner, and accepts no login with a password", NameOf(probe_)),
                  "To check a learner, use a client certificate for the user root.");

@@ -12,7 +12,7 @@ std::string_view KubernetesKeys::ResourceOf(std::string_view key) const {
   key.remove_prefix(root_.size());
   size_t end = key.find('/');
   const std::string_view first = key.substr(0, end);
-  if (end != std::string_view::npos && (first == "services" || first.find('.') != std::string_view::npos))
+  if (end != std::string_view::npos && (first == "services" || first.contains('.')))
     end = key.find('/', end + 1);
   return end == std::string_view::npos ? std::string_view() : key.substr(0, end + 1);
 }
@@ -29,7 +29,7 @@ bool KubernetesKeys::IsTransient(std::string_view key) const {
   static constexpr std::array<std::string_view, 8> kTransient = {
       "ipaddresses/",        "events/",         "leases/", "masterleases/", "peerserverleases/",
       "services/endpoints/", "endpointslices/", "pods/"};
-  return std::ranges::count(kTransient, ResourceOf(key)) > 0;
+  return std::ranges::contains(kTransient, ResourceOf(key));
 }
 
 std::optional<std::string> KubernetesKeys::Seek(std::string_view name, const std::string& key) const {

@@ -12,7 +12,7 @@ namespace kvorum::ctl {
 namespace {
 
 void AddClaim(KubernetesObject& object, std::string claim) {
-  if (std::ranges::count(object.claims, claim) == 0) object.claims.push_back(std::move(claim));
+  if (!std::ranges::contains(object.claims, claim)) object.claims.push_back(std::move(claim));
 }
 
 void ClaimAddress(KubernetesObject& object, std::string_view address) {

@@ -30,7 +30,7 @@ TEST(KvorumctlMemberTable, FitsInto80ColumnsAndKeepsTheIdsOfNamelessMembers) {
     const std::string table = MemberTable(health);
     for (const std::string& line : std::vector<std::string>(absl::StrSplit(table, '\n')))
       EXPECT_LE(cli::Width(line), 80u) << table;
-    EXPECT_EQ(table.find("3000000000000000") != std::string::npos, letters == "VVu") << table;
+    EXPECT_EQ(table.contains("3000000000000000"), letters == "VVu") << table;
   }
 }
 

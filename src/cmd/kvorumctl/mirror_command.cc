@@ -207,7 +207,7 @@ class Mirror {
 /// Whether both connections reach the same keyspace. Two clusters can share an ID, but not a lease.
 absl::StatusOr<bool> ShareKeyspace(cli::Connection& a, cli::Connection& b, const std::string& prefix) {
   const auto is_of_a = [&a](const std::string& endpoint) {
-    return std::ranges::count(a.settings().cluster.endpoints, endpoint) != 0;
+    return std::ranges::contains(a.settings().cluster.endpoints, endpoint);
   };
   if (std::ranges::any_of(b.settings().cluster.endpoints, is_of_a)) return true;
   etcdserverpb::LeaseTimeToLiveRequest lookup;

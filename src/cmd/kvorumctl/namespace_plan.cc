@@ -136,7 +136,7 @@ std::string NamespacePlan::ReasonToLeaveOut(const KeyVersions& versions) const {
 std::string_view NamespacePlan::DoubtAbout(const KeyValue& object) const {
   const std::string_view resource = options_.layout.ResourceOf(object.key);
   if (resource == "persistentvolumeclaims/") return "whether its volume still exists";
-  if (resource.find('.') != std::string_view::npos && !definitions_.contains(DefinitionOf(resource)))
+  if (resource.contains('.') && !definitions_.contains(DefinitionOf(resource)))
     return "whether the API server still serves this resource, which has no CustomResourceDefinition";
   const bool is_readable = ParseKubernetesObject(object.value).has_value();
   if (IsService(object.key) && (is_readable ? has_new_unreadable_services_ : has_new_services_))

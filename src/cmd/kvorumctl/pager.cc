@@ -24,7 +24,7 @@ namespace {
 
 /// Whether the shell would find the program.
 bool IsProgram(const std::string& name) {
-  if (name.find('/') != std::string::npos) return access(name.c_str(), X_OK) == 0;
+  if (name.contains('/')) return access(name.c_str(), X_OK) == 0;
   const char* const path = std::getenv("PATH");
   for (const absl::string_view folder : absl::StrSplit(path == nullptr ? "" : path, ':')) {
     if (access(absl::StrCat(folder, "/", name).c_str(), X_OK) == 0) return true;

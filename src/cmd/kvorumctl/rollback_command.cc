@@ -195,7 +195,7 @@ class RollbackRun {
   absl::Status ReportUnmatched() const {
     const std::vector<std::string>& patterns = session_.arguments().All("pattern");
     for (const std::string& text : selection_.Unmatched()) {
-      if (std::ranges::count(patterns, text) > 0) {
+      if (std::ranges::contains(patterns, text)) {
         cli::PrintNotice(fmt::format("Warning: --pattern {} matches no key\n", ShellWord(text)));
       } else if (absl::StrContains(text, '*') && patterns.empty()) {
         return BadArguments(

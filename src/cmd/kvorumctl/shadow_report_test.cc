@@ -40,7 +40,7 @@ TEST(CtlShadowReport, AdviceDependsOnThePatchRelease) {
     std::string found;
     for (const std::string advice :
          {"older-clients: true", "json-error-field: true", "latest patch release"}) {
-      if (ShadowReportText(facts).find(advice) != std::string::npos) found += advice + ",";
+      if (ShadowReportText(facts).contains(advice)) found += advice + ",";
     }
     EXPECT_EQ(found, expected) << release;
   }

@@ -88,7 +88,7 @@ bool LogsProgress(std::vector<std::string> words) {
   constexpr std::string_view kWriters[] = {"restore", "defrag", "migrate", "save"};
   std::vector<std::string> name;
   const Command* const command = TakeCommand(&words, &name);
-  return command != nullptr && std::ranges::count(kWriters, command->name.back()) != 0;
+  return command != nullptr && std::ranges::contains(kWriters, command->name.back());
 }
 
 int RunCommand(std::span<const std::string> words, const Context& context) {
@@ -100,7 +100,7 @@ int RunCommand(std::span<const std::string> words, const Context& context) {
   std::vector<std::string> name;
   const Command* const command = TakeCommand(&rest, &name);
   if (command == nullptr) {
-    const bool wants_help = std::ranges::count(rest, "--help") + std::ranges::count(rest, "-h") > 0;
+    const bool wants_help = std::ranges::contains(rest, "--help") || std::ranges::contains(rest, "-h");
     if (words.empty() || (wants_help && !NextWords(name).empty())) {
       context.out << Overview();
       return 0;
@@ -114,7 +114,7 @@ int RunCommand(std::span<const std::string> words, const Context& context) {
     context.error << cli::ErrorText(arguments.status());
     return cli::kExitError;
   }
-  const bool has_archive = std::ranges::count(command->flags, "archive", &CommandFlag::name) != 0;
+  const bool has_archive = std::ranges::contains(command->flags, "archive", &CommandFlag::name);
   if ((!arguments->rest().empty() && HasUrlPassword(arguments->rest()[0])) ||
       (has_archive && HasUrlPassword(arguments->Text("archive")))) {
     context.error << "Error: " << kUrlPasswordError << '\n';

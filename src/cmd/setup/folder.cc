@@ -23,7 +23,7 @@ absl::StatusOr<std::optional<std::string>> Folder::Find(std::string_view name) c
   // A symbolic link to a volume that is not mounted must not be replaced.
   const std::string path = PathOf(name);
   const auto siblings = env_.ListDirectory(ParentDirectory(path));
-  if (siblings.ok() && std::ranges::count(*siblings, path.substr(path.rfind('/') + 1)) != 0)
+  if (siblings.ok() && std::ranges::contains(*siblings, path.substr(path.rfind('/') + 1)))
     return content.status();
   return std::optional<std::string>();
 }

@@ -38,7 +38,7 @@ absl::StatusOr<std::string> ParseMachine(std::string_view text) {
   absl::StripAsciiWhitespace(&host);
   const bool has_brackets = host.starts_with('[') && host.ends_with(']');
   const std::string bytes = http::AddressBytes(has_brackets ? host.substr(1, host.size() - 2) : host);
-  if (!bytes.empty() && host.find('\0') == std::string::npos) {
+  if (!bytes.empty() && !host.contains('\0')) {
     std::string address = http::AddressText(bytes);
     if (address == "0.0.0.0" || address == "::") return invalid("is not the address of one machine");
     if (address.starts_with("fe80:")) return invalid("is link-local: use another address of that machine");
@@ -52,8 +52,7 @@ absl::StatusOr<std::string> ParseMachine(std::string_view text) {
 }
 
 std::string HostAndPort(const std::string& machine, int port) {
-  return machine.find(':') == std::string::npos ? fmt::format("{}:{}", machine, port)
-                                                : fmt::format("[{}]:{}", machine, port);
+  return machine.contains(':') ? fmt::format("[{}]:{}", machine, port) : fmt::format("{}:{}", machine, port);
 }
 
 }  // namespace kvorum::setup

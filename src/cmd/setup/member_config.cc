@@ -64,7 +64,7 @@ absl::StatusOr<std::vector<std::string>> MachinesIn(const std::string& join) {
     absl::string_view host = absl::StripAsciiWhitespace(entry);
     if (absl::ConsumePrefix(&host, "http://")) absl::ConsumeSuffix(&host, fmt::format(":{}", kPeerPort));
     KVORUM_ASSIGN_OR_RETURN(std::string machine, ParseMachine(std::string(host)));
-    if (std::ranges::count(machines, machine) == 0) machines.push_back(std::move(machine));
+    if (!std::ranges::contains(machines, machine)) machines.push_back(std::move(machine));
   }
   if (machines.empty()) return absl::InvalidArgumentError("`join` must list the machines");
   return machines;

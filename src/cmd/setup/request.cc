@@ -26,7 +26,7 @@ absl::StatusOr<std::vector<std::string>> ParseMachines(const std::vector<std::st
     for (const std::string& part : SplitList(word)) {
       if (part.empty()) continue;
       KVORUM_ASSIGN_OR_RETURN(std::string machine, ParseMachine(part));
-      if (std::ranges::count(machines, machine) != 0)
+      if (std::ranges::contains(machines, machine))
         return absl::InvalidArgumentError(fmt::format("{} is listed twice", machine));
       machines.push_back(std::move(machine));
     }
@@ -91,7 +91,7 @@ absl::StatusOr<Request> ParseRequest(const Arguments& arguments) {
   if (arguments.IsGiven("remove") && request.removed.empty())
     return absl::InvalidArgumentError("--remove needs a machine");
   for (const std::string& machine : request.removed) {
-    if (std::ranges::count(request.machines, machine) != 0)
+    if (std::ranges::contains(request.machines, machine))
       return absl::InvalidArgumentError(fmt::format("{} is both added and removed", machine));
   }
   if (arguments.IsGiven("client")) {

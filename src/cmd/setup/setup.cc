@@ -68,7 +68,7 @@ std::string ClientEndpoints(const std::vector<std::string>& machines) {
 /// secrets, and before any certificate. Errors: FailedPrecondition for a folder that cannot be completed.
 absl::StatusOr<bool> IsInUse(const Folder& folder) {
   KVORUM_ASSIGN_OR_RETURN(const std::vector<std::string> names, folder.List(""));
-  const auto has = [&names](std::string_view name) { return std::ranges::count(names, name) != 0; };
+  const auto has = [&names](std::string_view name) { return std::ranges::contains(names, name); };
   if (has(kConfigFile) || has(kMachinesFolder)) {
     for (const std::string_view name : kIrreplaceableFiles) {
       if (has(name)) continue;
@@ -81,7 +81,7 @@ absl::StatusOr<bool> IsInUse(const Folder& folder) {
     return true;
   }
   for (const std::string& name : names) {
-    if (std::ranges::count(kIrreplaceableFiles, name) + std::ranges::count(kOptionalFiles, name) == 0 &&
+    if (!std::ranges::contains(kIrreplaceableFiles, name) && !std::ranges::contains(kOptionalFiles, name) &&
         name != "lost+found")
       return absl::FailedPreconditionError(
           fmt::format("{} already contains {}: choose a new folder for --out", folder.path(), name));
@@ -100,15 +100,15 @@ absl::Status AmbiguousNameError(const std::string& name, const Request& request)
 absl::StatusOr<std::vector<std::string>> ChangedMachines(std::vector<std::string> machines,
                                                          const Request& request) {
   for (const std::string& machine : request.removed) {
-    if (std::ranges::count(machines, machine) == 0)
+    if (!std::ranges::contains(machines, machine))
       return absl::InvalidArgumentError(
           fmt::format("--remove {}: the machines are {}", machine, absl::StrJoin(machines, ", ")));
     std::erase(machines, machine);
   }
   for (const std::string& machine : request.machines) {
-    if (std::ranges::count(machines, machine) != 0 && !(request.removed.empty() && request.revoked.empty()))
+    if (std::ranges::contains(machines, machine) && !(request.removed.empty() && request.revoked.empty()))
       return AmbiguousNameError(machine, request);
-    if (std::ranges::count(machines, machine) == 0) machines.push_back(machine);
+    if (!std::ranges::contains(machines, machine)) machines.push_back(machine);
   }
   if (machines.empty()) return absl::InvalidArgumentError("--remove would leave no machine");
   return machines;
@@ -150,13 +150,13 @@ absl::StatusOr<cli::Contexts::Flags> PlanContext(const Request& request, Env& en
                                                  const std::vector<std::string>& known_machines) {
   const Folder folder(&env, request.absolute_folder);
   cli::Contexts::Flags flags;
-  if (std::ranges::count(contexts.Names(), request.name) != 0) {
+  if (std::ranges::contains(contexts.Names(), request.name)) {
     KVORUM_ASSIGN_OR_RETURN(flags, contexts.Read(request.name));
     const std::string& ca_file = flags["cacert"];
     const absl::StatusOr<std::string> ca = env.ReadFile(ca_file);
     const std::vector<std::string> endpoints = cli::EndpointsIn(flags["endpoints"]);
     const bool names_machine = std::ranges::any_of(known_machines, [&](const std::string& machine) {
-      return std::ranges::count(endpoints, ClientEndpoints({machine})) != 0;
+      return std::ranges::contains(endpoints, ClientEndpoints({machine}));
     });
     const bool is_ours =
         !ca_file.empty() && !known_machines.empty() &&
@@ -189,7 +189,7 @@ absl::StatusOr<std::string> ReadText(const Folder& folder, std::string_view name
   if (!text.ok())
     return absl::FailedPreconditionError(
         fmt::format("{}: {}", folder.PathOf(name), std::string(text.status().message())));
-  if (StripWhitespace(*text).empty() && std::ranges::count(kOptionalFiles, name) == 0)
+  if (StripWhitespace(*text).empty() && !std::ranges::contains(kOptionalFiles, name))
     return absl::FailedPreconditionError(fmt::format("{} is empty", folder.PathOf(name)));
   return std::string(*text);
 }
@@ -242,7 +242,7 @@ absl::StatusOr<std::vector<std::string>> UpdateCommonHosts(const Folder& folder,
   std::vector<std::string> names =
       absl::StrSplit(text.value_or(""), absl::ByAnyChar(" \t\r\n"), absl::SkipEmpty());
   for (const std::string& name : added) {
-    if (std::ranges::count(names, name) == 0) names.push_back(name);
+    if (!std::ranges::contains(names, name)) names.push_back(name);
   }
   for (const std::string& name : names) {
     const absl::StatusOr<std::string> host = ParseMachine(name);
@@ -250,7 +250,7 @@ absl::StatusOr<std::vector<std::string>> UpdateCommonHosts(const Folder& folder,
       return absl::FailedPreconditionError(
           fmt::format("{}: {}", folder.PathOf(kExtraNamesFile), std::string(host.status().message())));
     KVORUM_RETURN_IF_ERROR(CheckCanIssue(folder, ca, {*host}));
-    if (std::ranges::count(hosts, *host) == 0) hosts.push_back(*host);
+    if (!std::ranges::contains(hosts, *host)) hosts.push_back(*host);
   }
   if (!added.empty())
     KVORUM_RETURN_IF_ERROR(folder.Write(kExtraNamesFile, absl::StrJoin(names, "\n") + "\n", kPublic));
@@ -283,7 +283,7 @@ absl::StatusOr<std::vector<std::string>> AllClients(const Folder& folder, std::v
   for (std::string& name : files) {
     if (!name.ends_with(kExtension)) continue;
     name.resize(name.size() - kExtension.size());
-    if (IsClientName(name) && std::ranges::count(clients, name) == 0) clients.push_back(name);
+    if (IsClientName(name) && !std::ranges::contains(clients, name)) clients.push_back(name);
   }
   return clients;
 }
@@ -329,7 +329,7 @@ absl::Status WriteFiles(const Folder& folder, const Request& request, const Memb
   KVORUM_RETURN_IF_ERROR(folder.Write(kConfigFile, config.text(), kPrivate));
   KVORUM_ASSIGN_OR_RETURN(const std::vector<std::string> earlier, folder.List(kMachinesFolder));
   for (const std::string& machine : config.machines()) {
-    if (std::ranges::count(earlier, machine + ".sh") == 0) outcome.added.push_back(machine);
+    if (!std::ranges::contains(earlier, machine + ".sh")) outcome.added.push_back(machine);
     KVORUM_RETURN_IF_ERROR(WriteMachine(folder, ca, machine, hosts, common));
   }
   KVORUM_RETURN_IF_ERROR(Issue(folder, ca, std::string(kRootStem), "root", {}).status());

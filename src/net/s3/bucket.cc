@@ -110,7 +110,7 @@ absl::StatusOr<std::string> Bucket::SendForObject(const std::string& key, const 
   if (body.ok() || absl::IsNotFound(body.status()) || (last_status_ != 403 && last_status_ != 404))
     return body;
   const absl::StatusOr<Page> page = ListPage(key, "");
-  if (!page.ok() || !page->next.empty() || std::ranges::count(page->objects, key, &Object::key) > 0)
+  if (!page.ok() || !page->next.empty() || std::ranges::contains(page->objects, key, &Object::key))
     return body;
   return absl::NotFoundError(fmt::format("{}{} does not exist", url_, PathOf(key)));
 }

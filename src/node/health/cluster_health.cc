@@ -32,7 +32,7 @@ const Profile& MemberHealth::profile() const {
 bool MemberHealth::IsPartitionedFrom(const MemberHealth& other) const {
   if (IsPlanted(PlantedBug::kApartIgnored)) return false;
   const auto misses = [](const MemberHealth& member, MemberId target) {
-    return member.report && std::ranges::count(member.report->unreached, target) > 0;
+    return member.report && std::ranges::contains(member.report->unreached, target);
   };
   const auto cannot_report = [](const MemberHealth& member) {
     return member.is_healthy() && !(member.report && member.profile().is_reported);

@@ -90,7 +90,7 @@ std::optional<settings::Value> Reconcile(const ClusterHealth& health, std::strin
   if (recorded != nullptr && !has_lapsed && (!flag || flag == recorded->flag)) return *recorded;
   const auto has_only_the_default = [&](const MemberHealth& member) {
     return MayVote(health, member) && FlagOf(health, member, name) == flag &&
-           std::ranges::count(member.profile().absent_flags, name) > 0;
+           std::ranges::contains(member.profile().absent_flags, name);
   };
   if (recorded != nullptr && recorded->is_by_command &&
       std::ranges::any_of(health.members, has_only_the_default))
@@ -128,7 +128,7 @@ bool HasAssumedFlag(const MemberHealth& member, std::string_view name) {
 }
 
 bool FollowsEtcdQuota(const ClusterHealth& health, const MemberHealth& member, std::string_view name) {
-  return name == settings::kQuota && std::ranges::count(member.profile().absent_flags, name) > 0 &&
+  return name == settings::kQuota && std::ranges::contains(member.profile().absent_flags, name) &&
          health.CountVoters([](const MemberHealth& other) { return other.runs_etcd(); }) > 0;
 }
 

@@ -104,7 +104,7 @@ TEST(ClusterSettings, CommandsAndRollingRestartsNeverSurprise) {
         if (std::ranges::count(flags, flag) > 1 && std::exchange(agreed, flag) != flag && flag != '2')
           is_commanded = false;
       }
-      if (!is_commanded && flags.find(agreed) == std::string::npos) agreed = 0;
+      if (!is_commanded && !flags.contains(agreed)) agreed = 0;
       ASSERT_EQ(SettingInForce(health, kQuota), is_commanded ? 9 : (agreed != 0 ? agreed : flags[0]) - '0')
           << seed << " " << flags;
     }

@@ -15,7 +15,7 @@ using settings::kQuota;
 /// An etcd learner, as in a trial of the way back, decides nothing for a cluster of Kvorum voters.
 bool IsEtcdVoter(const MemberHealth& member) { return member.runs_etcd() && member.votes(); }
 
-bool HasQuotaFlag(const Profile& profile) { return std::ranges::count(profile.absent_flags, kQuota) == 0; }
+bool HasQuotaFlag(const Profile& profile) { return !std::ranges::contains(profile.absent_flags, kQuota); }
 
 std::optional<int64_t> QuotaOf(const MemberHealth* member) {
   return member != nullptr && IsEtcdVoter(*member) && member->etcd ? member->etcd->quota_bytes : std::nullopt;
@@ -52,7 +52,7 @@ std::string ReasonToStop(const ClusterHealth& health, bool votes, int64_t quota)
     return member.runs_etcd() && member.is_healthy();
   });
   // With an alarm, etcd's quota is used up as well, and the operator's cleanup will make room here too.
-  const bool has_alarm = std::ranges::count(health.alarms, "NOSPACE", &Alarm::name) > 0;
+  const bool has_alarm = std::ranges::contains(health.alarms, "NOSPACE", &Alarm::name);
   if (!IsSmallerQuota(quota, own.database_bytes_in_use) || is_needed || has_alarm) return "";
   const std::string excess =
       fmt::format("the data has outgrown this member's quota of {}", settings::Format(kQuota, quota));

@@ -30,7 +30,7 @@ constexpr int64_t kDay = int64_t{24} * 3600;
 std::string Size(int64_t bytes) { return HumanBytes(static_cast<uint64_t>(std::max<int64_t>(bytes, 0))); }
 
 bool IsOutOfSpace(const ClusterHealth& health) {
-  return std::ranges::count(health.alarms, "NOSPACE", &Alarm::name) > 0;
+  return std::ranges::contains(health.alarms, "NOSPACE", &Alarm::name);
 }
 
 std::string CheckCommand(const Profile& member) {
@@ -119,7 +119,7 @@ class MemberProblems {
   }
 
   std::string RemedyForUnreachable() const {
-    if (member_.error.find("certificate") != std::string::npos)
+    if (member_.error.contains("certificate"))
       return "Renew or correct the peer certificate that the error names. The members need no restart for "
              "that.";
     std::string restart =

@@ -318,7 +318,7 @@ std::vector<std::vector<size_t>> GroupByCause(const std::vector<Problem>& proble
 }
 
 bool Contains(const std::vector<Problem>& problems, Code code) {
-  return std::ranges::count(problems, code, &Problem::code) > 0;
+  return std::ranges::contains(problems, code, &Problem::code);
 }
 
 }  // namespace kvorum::health

@@ -49,7 +49,7 @@ std::string_view WhyNotAlive(const ClusterHealth& health) { return LocalProblems
 std::string_view WhyCorrupt(const ClusterHealth& health) {
   if (LocalProblems(health).Has(Code::kMemberCorrupt)) return kUnrepairableMessage;
   if (LocalProblems(health).Has(Code::kDiffersFromEtcd)) return kDiffersFromEtcd;
-  const bool corrupt = std::ranges::count(health.alarms, "CORRUPT", &Alarm::name) > 0;
+  const bool corrupt = std::ranges::contains(health.alarms, "CORRUPT", &Alarm::name);
   return corrupt ? "alarm activated: CORRUPT" : "";
 }
 

@@ -70,7 +70,7 @@ void QuotaMonitor::Publish(const std::vector<quotas::RuleUsage>& rules) {
       if (settings::PercentOf(prefix.share) >= settings::kNearlyFullPercent) prefixes.push_back(prefix);
     }
     nearly_full.push_back(found.rule.pattern);
-    if (std::ranges::count(nearly_full_rules_, found.rule.pattern) > 0) continue;
+    if (std::ranges::contains(nearly_full_rules_, found.rule.pattern)) continue;
     KVORUM_LOG(logger_, kWarn, "a prefix is near its quota", {"prefix", first.prefix},
                {"pattern", found.rule.pattern}, {"used-percent", settings::PercentOf(first.share)},
                {"keys", first.usage.keys}, {"bytes", first.usage.bytes});

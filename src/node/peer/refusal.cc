@@ -13,7 +13,7 @@ constexpr int kGone = 410;
 constexpr int kServerError = 500;
 
 bool BodyContains(const http::ClientResponse& response, std::string_view text) {
-  return response.body.find(text) != std::string::npos;
+  return response.body.contains(text);
 }
 
 ClusterId ClusterOf(const http::ClientResponse& response) {

@@ -137,7 +137,7 @@ EtcdVerdict JudgeEtcd(const health::ClusterHealth& health, const EvidenceByMembe
   };
 
   EtcdVerdict verdict{.check = EtcdCheck::kPassed};
-  const bool has_equal = std::ranges::count(witnesses, Kind::kEqual, kind_of) > 0;
+  const bool has_equal = std::ranges::contains(witnesses, Kind::kEqual, kind_of);
   for (const Witness& witness : witnesses) {
     // A member that is down serves no other data.
     if (kind_of(witness) == Kind::kEqual || (has_equal && !witness.member->answers)) continue;

@@ -14,7 +14,7 @@ identity::HistoryId ForcedHistory(const identity::HistoryId& old, bool removes_m
 
 bool IsForcedFrom(const identity::HistoryId& own, const identity::HistoryId& other,
                   std::span<const uint64_t> ancestors) {
-  const bool descends = other.parent == own.value || std::ranges::count(ancestors, own.value) != 0;
+  const bool descends = other.parent == own.value || std::ranges::contains(ancestors, own.value);
   return other.is_forced() && descends && other.value != own.value;
 }
 

@@ -70,7 +70,7 @@ bool RepairsItself(const health::ClusterHealth& health, MemberId id) {
 
 bool MayServe(const health::ClusterHealth& health, MemberId self, const KvVerdict& verdict) {
   return !verdict.is_undecided &&
-         (std::ranges::count(verdict.outvoted, self) == 0 || RepairsItself(health, self));
+         (!std::ranges::contains(verdict.outvoted, self) || RepairsItself(health, self));
 }
 
 }  // namespace kvorum::recovery

@@ -29,7 +29,7 @@ absl::Status CheckMayLackFile(const Options& options, const Layout& layout, cons
                           options.wal.env->ListDirectory(layout.snap_dir));
   const bool is_alone = snapshot.conf_state->voters.size() <= 1 && !(peers && peers->has_voter());
   const bool is_needed = peers && (!is_alone || peers->has_v2_keys);
-  const auto has = [&names](std::string_view name) { return std::ranges::count(names, name) > 0; };
+  const auto has = [&names](std::string_view name) { return std::ranges::contains(names, name); };
   const std::string name = snap::FileName(snapshot.term, snapshot.index);
   if (peers && is_alone && (!is_needed || options.force_new_cluster)) return absl::OkStatus();
   const std::string_view advice =
@@ -234,8 +234,8 @@ absl::Status VerifyLog(const Options& options, const IdentityRecord& record, uin
                                                                   wal::EntryData::kLeaveOnDisk));
   KVORUM_ASSIGN_OR_RETURN(const std::vector<std::string> names,
                           options.wal.env->ListDirectory(layout.snap_dir));
-  const bool has_other_database = std::ranges::count(names, snap::kEtcdDatabaseName) > 0 ||
-                                  std::ranges::count(names, snap::DatabaseName(from.record.index)) > 0;
+  const bool has_other_database = std::ranges::contains(names, snap::kEtcdDatabaseName) ||
+                                  std::ranges::contains(names, snap::DatabaseName(from.record.index));
   const uint64_t first = from.record.index.value();
   if ((applied >= first || has_other_database) && applied <= first + log.entries.size())
     return absl::OkStatus();

@@ -24,7 +24,7 @@ const Greeting* FindForcedMember(const StartContext& start, const Addresses& fel
            recovery::IsForcedFrom(start.record.history, peer.history, ancestors) &&
            !start.record.HasServedBeside(peer.history.value) &&
            std::ranges::any_of(fellows, [&](const auto& fellow) {
-             return (is_new || fellow.first == peer.id) && std::ranges::count(fellow.second, asked) != 0;
+             return (is_new || fellow.first == peer.id) && std::ranges::contains(fellow.second, asked);
            });
   };
   for (const Heard::Process& peer : start.heard.probed) {
@@ -68,7 +68,7 @@ bool MayFindQuorum(const StartContext& start, const Addresses& fellows) {
     const auto fellow = fellows.find(id);
     return fellow == fellows.end() ||
            std::ranges::none_of(start.heard.replies, [&](const Heard::Reply& reply) {
-             return std::ranges::count(fellow->second, reply.url) != 0 && reply.greeting.ok() &&
+             return std::ranges::contains(fellow->second, reply.url) && reply.greeting.ok() &&
                     !RunsOwnHistory(start, *reply.greeting);
            });
   };

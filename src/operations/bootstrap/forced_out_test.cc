@@ -33,7 +33,7 @@ Heard::Process ProcessOf(char state, const cluster::Member& at, const std::vecto
   peer.history = {.value = kOwn};
   peer.members = members;
   peer.reports_conflict = state == 'B';
-  if (std::string_view("FPDGX").find(state) != std::string_view::npos) {
+  if (std::string_view("FPDGX").contains(state)) {
     peer.history = {.value = state == 'G' ? kForced + 1 : kForced,
                     .parent = kOwn,
                     .source = state == 'X' ? "revision 5" : ""};

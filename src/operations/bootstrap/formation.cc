@@ -39,7 +39,7 @@ bool IsForeign(const StartContext& start, const Greeting& peer) {
   const std::string& token = start.own.terms.token;
   if (token.empty() || peer.terms.token == token) return false;
   return !peer.terms.token.empty() ||
-         std::ranges::count(start.heard.calls, peer.cluster, &Greeting::cluster) == 0;
+         !std::ranges::contains(start.heard.calls, peer.cluster, &Greeting::cluster);
 }
 
 std::optional<Plan> Join(StartContext& start, const Greeting& holder) {
@@ -56,7 +56,7 @@ std::optional<Plan> Join(StartContext& start, const Greeting& holder) {
   // All initial members begin with the same Raft log, including one that starts late.
   const bool is_initial_member =
       record.proposal == record.cluster &&
-      std::ranges::count(record.initial_members, record.id, &cluster::Member::id) != 0;
+      std::ranges::contains(record.initial_members, record.id, &cluster::Member::id);
   const Greeting* const member = start.heard.Find(
       [&start](const Greeting& peer) { return start.own.StandingWith(peer) == Standing::kMember; });
   if (is_initial_member) return std::nullopt;
@@ -169,9 +169,9 @@ std::optional<Plan> CheckInitialMembers(const StartContext& start, const Machine
     taken.insert(urls.begin(), urls.end());
     const bool is_present = std::ranges::any_of(start.heard.replies, [&](const Heard::Reply& reply) {
       return reply.greeting.ok() && reply.greeting->id == machine.id &&
-             std::ranges::count(urls, reply.url) != 0;
+             std::ranges::contains(urls, reply.url);
     });
-    const bool votes = std::ranges::count(voters, id, &cluster::Member::id) != 0;
+    const bool votes = std::ranges::contains(voters, id, &cluster::Member::id);
     if (!is_distinct || (votes && id != start.own.id && !is_present)) {
       return start.Wait(
           fmt::format("because {} advertises the peer URL {}, {}", machine.name, machine.url(),
@@ -243,7 +243,7 @@ std::optional<Plan> Bootstrap(StartContext& start) {
   std::string terms = cluster::MembersToJson(voters);
   for (const auto& [id, peer] : machines) terms += fmt::format("{:x} {:x} ", id.value(), peer->incarnation);
   const ClusterId cluster(cluster::MemberIdOf({terms}, "").value());
-  const bool is_initial_member = std::ranges::count(voters, record.id, &cluster::Member::id) != 0;
+  const bool is_initial_member = std::ranges::contains(voters, record.id, &cluster::Member::id);
   if (record.proposal != cluster) {
     if (std::optional<Plan> obstacle = CheckNoEarlierCluster(start, machines)) return obstacle;
     record.proposal = cluster;
@@ -274,7 +274,7 @@ int Rank(const StartContext& start, const Heard::Reply& reply) {
     return 0;
   if (start.record.waits_for_cluster() && reply.greeting->cluster != start.record.cluster) return 0;
   const bool runs = reply.greeting->stage == Greeting::Stage::kRunning;
-  if (std::ranges::count(start.flags.list.all(), reply.url) != 0) return runs ? kListedAndRunning : 4;
+  if (std::ranges::contains(start.flags.list.all(), reply.url)) return runs ? kListedAndRunning : 4;
   return reply.greeting->leader != MemberId(0) ? 3 : runs ? 2 : 1;
 }
 

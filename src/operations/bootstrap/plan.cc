@@ -144,7 +144,7 @@ std::optional<Plan> AwaitOwnAddress(StartContext& start) {
   bool has_peers_without_join = false;  // without --join, a member sends no handshakes
   for (const Heard::Reply& reply : start.heard.replies) {
     has_peers_without_join = has_peers_without_join || absl::IsUnimplemented(reply.greeting.status());
-    if (std::ranges::count(start.own.profile.peer_urls, reply.url) == 0) continue;
+    if (!std::ranges::contains(start.own.profile.peer_urls, reply.url)) continue;
     if (reply.greeting.ok() && reply.greeting->incarnation == start.own.incarnation) return std::nullopt;
     leads_elsewhere = leads_elsewhere || reply.greeting.ok();
     problem = leads_elsewhere ? "a different machine responds there"
@@ -256,7 +256,7 @@ std::vector<std::string> JoinList::all() const {
   std::vector<std::string> urls = machines;
   urls.insert(urls.end(), others.begin(), others.end());
   std::ranges::copy_if(fixed, std::back_inserter(urls),
-                       [this](const std::string& url) { return std::ranges::count(machines, url) == 0; });
+                       [this](const std::string& url) { return !std::ranges::contains(machines, url); });
   return urls;
 }
 

@@ -95,7 +95,7 @@ std::optional<Plan> RefuseBesideRival(const StartContext& start) {
 bool HasMissedHandshake(const Heard& heard, const std::vector<std::string>& urls) {
   return std::ranges::none_of(heard.replies, [&urls](const Heard::Reply& reply) {
     const absl::Status& status = reply.greeting.status();
-    return std::ranges::count(urls, reply.url) != 0 &&
+    return std::ranges::contains(urls, reply.url) &&
            (status.ok() || absl::IsUnimplemented(status) || absl::IsPermissionDenied(status));
   });
 }

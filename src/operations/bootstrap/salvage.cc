@@ -111,7 +111,7 @@ absl::StatusOr<Restorer> FindUnusedRestore(const Layout& layout, const wal::Opti
   absl::StatusOr<std::vector<std::string>> names = options.env->ListDirectory(layout.snap_dir);
   if (absl::IsNotFound(names.status())) return Restorer::kNone;
   if (!names.ok()) return names.status();
-  if (std::ranges::count(*names, snap::kEtcdDatabaseName) > 0) {
+  if (std::ranges::contains(*names, snap::kEtcdDatabaseName)) {
     // etcd's tools write a WAL that ends in term 1, which has no leader.
     const auto log = ReadDatabaseAndLog(layout, options).log;
     return log && log->term == raft::Term(1) ? Restorer::kEtcd : Restorer::kNone;

@@ -179,7 +179,7 @@ class Iteration {
             return IsPlainRestart() && !own.has_moved && peer.leader == peer.id && entry != nullptr &&
                    entry->peer_urls == own.profile.peer_urls;
           },
-          [&](size_t i) { return std::ranges::count(own.profile.peer_urls, urls[i]) != 0; });
+          [&](size_t i) { return std::ranges::contains(own.profile.peer_urls, urls[i]); });
       for (size_t i = 0; i < urls.size(); ++i)
         heard_.replies.push_back({.url = urls[i], .greeting = std::move(greetings[i])});
     }

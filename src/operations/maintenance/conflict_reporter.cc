@@ -103,13 +103,13 @@ void ConflictReporter::OnReport(const Key& key, Entry& entry, const health::Repo
   if (!report.data_summary.empty()) entry.their_data = report.data_summary;
   const cluster::Member fellow = member_.cluster().Find(report.id).value_or(cluster::Member());
   const identity::HistoryId history = report.history.value_or(identity::HistoryId());
-  const bool is_fellow = report.id != member_.id() && std::ranges::count(fellow.peer_urls, key.second) != 0;
+  const bool is_fellow = report.id != member_.id() && std::ranges::contains(fellow.peer_urls, key.second);
   // The machine has rejoined under a new ID.
   if (is_fellow && key.first != MemberId(0) && key.first != report.id && history == member_.history_id())
     return void(entries_.erase(key));
   const auto is_replaced_there = [&](const cluster::Member& old) {
     return old.id != member_.id() && fellow.id != report.id &&
-           std::ranges::count(old.peer_urls, key.second) != 0;
+           std::ranges::contains(old.peer_urls, key.second);
   };
   const bool counts = is_fellow || std::ranges::any_of(member_.cluster().members(), is_replaced_there);
   const bool is_forced = recovery::IsForcedFrom(member_.history_id(), history, report.ancestors);

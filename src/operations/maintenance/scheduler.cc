@@ -10,7 +10,7 @@ namespace kvorum::maintenance {
 std::function<void()> Scheduler::Add(Lane lane, Task task) {
   return [this, lane, added = &tasks_.emplace_back(std::move(task))] {
     std::deque<const Task*>& due = StateOf(lane).due;
-    if (std::ranges::count(due, added) == 0) due.push_back(added);
+    if (!std::ranges::contains(due, added)) due.push_back(added);
     RunNext(lane);
   };
 }

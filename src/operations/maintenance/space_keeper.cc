@@ -132,7 +132,7 @@ void SpaceKeeper::ReadSpace() {
 bool SpaceKeeper::Lead(const health::ClusterHealth& health) {
   ReadSpace();
   space_.is_kubernetes = member_.database().IsCompactedByKubernetes();
-  space_.has_alarm = std::ranges::count(health.alarms, "NOSPACE", &health::Alarm::name) > 0;
+  space_.has_alarm = std::ranges::contains(health.alarms, "NOSPACE", &health::Alarm::name);
   space_.is_other_member_full = FindFullerMember(health) != nullptr;
   std::erase_if(next_defragmentations_,
                 [&health](const auto& entry) { return health.Find(entry.first) == nullptr; });

@@ -92,7 +92,7 @@ std::vector<cluster::Member> EtcdComparison::FollowMembers() {
     if (evidence_.try_emplace(member.id).second) due_at_ = {};
   }
   std::erase_if(evidence_, [&](const auto& known) {
-    if (std::ranges::count(etcd_members, known.first, &cluster::Member::id) > 0) return false;
+    if (std::ranges::contains(etcd_members, known.first, &cluster::Member::id)) return false;
     if (check_ >= EtcdCheck::kSuspect) converting_.insert(known.first);
     due_at_ = {};
     return true;

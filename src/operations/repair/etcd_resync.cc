@@ -45,7 +45,7 @@ void EtcdResync::Step() {
 
   const health::ClusterHealth health = member_.health().Current();
   const auto is_source = [this](const health::MemberHealth& member) {
-    return member.answers && std::ranges::count(majority_, member.id) > 0;
+    return member.answers && std::ranges::contains(majority_, member.id);
   };
   const auto source = std::ranges::find_if(health.members, is_source);
   if (member_.status().is_leader && source != health.members.end())

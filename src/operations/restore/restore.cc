@@ -58,7 +58,7 @@ absl::StatusOr<std::vector<NewMember>> NewMembersOf(const RestoreOptions& option
   }
   std::vector<NewMember> members;
   for (const auto& [name, urls] : options.initial_cluster) {
-    if (name.find('/') != std::string::npos || name == "." || name == "..")
+    if (name.contains('/') || name == "." || name == "..")
       return absl::InvalidArgumentError(
           fmt::format("the member name \"{}\" cannot be used as a directory name", name));
     members.push_back(

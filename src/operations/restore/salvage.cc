@@ -121,7 +121,7 @@ absl::StatusOr<Stored> Salvage::Open(const std::string& path, bool has_wal, cons
   return stored;
 }
 
-bool Salvage::HasHoleIn(Bucket bucket) const { return std::ranges::count(holes_, bucket, &Hole::bucket) > 0; }
+bool Salvage::HasHoleIn(Bucket bucket) const { return std::ranges::contains(holes_, bucket, &Hole::bucket); }
 
 absl::StatusOr<std::unique_ptr<backend::ReadView>> Salvage::Assess(std::unique_ptr<backend::ReadView> view,
                                                                    std::span<const raft::Entry> entries) {
@@ -281,7 +281,7 @@ void Salvage::AssessEntry(const raft::Entry& entry) {
     case apply::RequestKind::kAuthRoleDelete:
     case apply::RequestKind::kAuthRoleGrantPermission:  // can replace a wider permission
     case apply::RequestKind::kAuthRoleRevokePermission:
-      if (taints_all && std::ranges::count(losses_.others, kAccessMayBeStale) == 0)
+      if (taints_all && !std::ranges::contains(losses_.others, kAccessMayBeStale))
         losses_.others.emplace_back(kAccessMayBeStale);
       return;
     default:
@@ -361,7 +361,7 @@ absl::StatusOr<Losses> Salvage::AfterReplay(backend::Backend& database, Uncertai
   KVORUM_RETURN_IF_ERROR(RepairAuthentication(database));
   losses_.affects_access_or_leases = HasHoleIn(Bucket::kLease) || HasHoleIn(Bucket::kAuth) ||
                                      HasHoleIn(Bucket::kAuthUsers) || HasHoleIn(Bucket::kAuthRoles) ||
-                                     std::ranges::count(losses_.others, kAccessMayBeStale) > 0;
+                                     std::ranges::contains(losses_.others, kAccessMayBeStale);
   for (const std::string& key : tainted_) {
     if (!losses_.lost_keys.contains(key)) losses_.uncertain_keys.insert(key);
   }

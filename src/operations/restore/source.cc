@@ -205,14 +205,14 @@ absl::StatusOr<std::string> ReadV2Tree(const Stored& stored, const std::string& 
 }  // namespace
 
 absl::StatusOr<SourceKind> KindOf(Env& env, const std::string& place) {
-  if (place.find("://") != std::string::npos) return SourceKind::kArchive;
+  if (place.contains("://")) return SourceKind::kArchive;
   KVORUM_ASSIGN_OR_RETURN(const bool exists, env.Exists(place));
   if (!exists) return SourceKind::kArchive;
   const absl::StatusOr<std::vector<std::string>> names = env.ListDirectory(place);
   if (absl::IsNotFound(names.status())) return SourceKind::kFile;
   KVORUM_RETURN_IF_ERROR(names.status());
   const bool is_of_member =
-      std::ranges::count(*names, "member") + std::ranges::count(*names, "restoring") > 0;
+      std::ranges::contains(*names, "member") || std::ranges::contains(*names, "restoring");
   return is_of_member ? SourceKind::kDirectory : SourceKind::kArchive;
 }
 

@@ -169,7 +169,7 @@ void MeetForced(Model& model, const World& world, size_t i, size_t other, bool i
   const cluster::Member* const fellow = model[machine.disk.log].Find(forced.id);
   const std::string url = Model::UrlOf(static_cast<int>(other) + 1);
   const auto is_there = [&](const cluster::Member& old) {
-    return (fellow == nullptr || old.id == fellow->id) && std::ranges::count(old.peer_urls, url) != 0;
+    return (fellow == nullptr || old.id == fellow->id) && std::ranges::contains(old.peer_urls, url);
   };
   if (std::ranges::none_of(model[machine.disk.log].members, is_there)) return;
   World next = world;

@@ -15,8 +15,8 @@ int main(int argc, char** argv) {
   const std::vector<Scenario> scenarios = Scenarios(deeper);
   const std::vector<RepairScenario> repairs = RepairScenarios(deeper);
   for (const std::string& name : names) {
-    if (std::ranges::count(scenarios, name, &Scenario::name) != 0 ||
-        std::ranges::count(repairs, name, &RepairScenario::name) != 0)
+    if (std::ranges::contains(scenarios, name, &Scenario::name) ||
+        std::ranges::contains(repairs, name, &RepairScenario::name))
       continue;
     fmt::print(stderr, "there is no scenario {}: see src/sim/explorer/scenarios.cc\n", name);
     return 2;

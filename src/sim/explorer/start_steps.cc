@@ -87,8 +87,8 @@ unsigned StartSteps::Callers(const World& world, size_t i) const {
     const Machine& machine = world.machines[other];
     const std::vector<int>& list = model_.scenario().machines[other].list;
     const bool knows =
-        list.front() == kAny || std::ranges::count(list, static_cast<int>(i) + 1) != 0 ||
-        std::ranges::count(model_[machine.disk.log].members, urls, &cluster::Member::peer_urls) != 0;
+        list.front() == kAny || std::ranges::contains(list, static_cast<int>(i) + 1) ||
+        std::ranges::contains(model_[machine.disk.log].members, urls, &cluster::Member::peer_urls);
     if (other != i && knows && machine.is_off == 0 &&
         model_.RecordOf(machine).stage != IdentityRecord::Stage::kEmpty)
       callers |= 1U << other;
@@ -353,8 +353,8 @@ void StartSteps::Execute(bootstrap::Plan plan, const World& world, size_t i, con
     case Action::kRepair:
       if (const absl::Status recovered = Recover(world, heard, record); !recovered.ok()) {
         outcome.description = fmt::format("cannot be repaired: {}", std::string(recovered.message()));
-        outcome.names_command = !absl::IsUnavailable(recovered) ||
-                                outcome.description.find("--force-new-cluster") != std::string::npos;
+        outcome.names_command =
+            !absl::IsUnavailable(recovered) || outcome.description.contains("--force-new-cluster");
         return;
       }
       outcome.description = "gives its log up";

@@ -131,7 +131,7 @@ TEST(ArchiveScenario, ADamagedCopyIsReplaced) {
   Scene scene({.members = 1, .vault = &vault});
   ASSERT_TRUE(scene.Until([&] { return vault.End() > 0; }));
   for (auto& [name, content] : vault.objects()) {
-    if (name.find("/part-") != std::string::npos) content.back() ^= 1;
+    if (name.contains("/part-")) content.back() ^= 1;
   }
   scene.Let(40 * kSecond);
   const auto target = vault.NewTarget();

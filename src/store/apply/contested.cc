@@ -136,7 +136,7 @@ bool ChangesUsers(uint32_t kind) {
                                    kAuthRoleDelete,
                                    kAuthRoleGrantPermission,
                                    kAuthRoleRevokePermission};
-  return std::ranges::count(kChanges, kind, KindNumber) > 0;
+  return std::ranges::contains(kChanges, kind, KindNumber);
 }
 
 }  // namespace kvorum::apply

@@ -19,7 +19,7 @@ namespace {
 absl::StatusOr<bool> WasAdded(raft::NodeId id, const raft::Storage& log, raft::Index index) {
   KVORUM_ASSIGN_OR_RETURN(const raft::Snapshot snapshot, log.GetSnapshot());
   const raft::ConfState& state = snapshot.metadata.conf_state;
-  if (std::ranges::count(state.voters, id) + std::ranges::count(state.learners, id) > 0) return true;
+  if (std::ranges::contains(state.voters, id) || std::ranges::contains(state.learners, id)) return true;
   bool was_added = false;
   KVORUM_RETURN_IF_ERROR(raft::ForEachEntry(log, log.FirstIndex(), index + 1, [&](const raft::Entry& entry) {
     if (entry.type != raft::EntryType::kConfChange) return absl::OkStatus();

@@ -18,7 +18,7 @@ constexpr size_t kLetter = 2;  // offset of the variant letter
 /// Calls the C library's bcrypt with the plain variant, 'b'. In that library, 'a' and 'y' differ only for
 /// passwords that do not occur in practice. etcd treats all three alike.
 std::optional<std::string> Crypt(const std::string& password, std::string setting) {
-  if (password.find('\0') != std::string::npos) return std::nullopt;
+  if (password.contains('\0')) return std::nullopt;
   setting[kLetter] = 'b';
   const auto data = std::make_unique<crypt_data>();
   const char* hash = crypt_rn(password.c_str(), setting.c_str(), data.get(), sizeof(crypt_data));

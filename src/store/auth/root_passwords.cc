@@ -52,7 +52,7 @@ bool IsHash(std::string_view text) { return text.size() == kHashBytes && CostOf(
 
 bool RootRoleHas(const Store& store, std::string_view key) {
   const std::shared_ptr<const Role> role = store.FindRole(kRoot);
-  return role != nullptr && std::ranges::count(role->permissions, key, &Permission::key) != 0;
+  return role != nullptr && std::ranges::contains(role->permissions, key, &Permission::key);
 }
 
 }  // namespace
@@ -69,7 +69,7 @@ std::vector<std::string> EarlierRootHashes(const Store& store) {
   for (size_t i = 0; i < hashes.size(); ++i) {
     for (const Permission& permission : role->permissions) {
       std::optional<std::string> earlier = Decrypt(permission.key, hashes[i]);
-      if (earlier && std::ranges::count(hashes, *earlier) == 0) hashes.push_back(*std::move(earlier));
+      if (earlier && !std::ranges::contains(hashes, *earlier)) hashes.push_back(*std::move(earlier));
     }
   }
   hashes.erase(hashes.begin());

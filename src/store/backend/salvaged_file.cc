@@ -116,7 +116,7 @@ class SalvagedView final : public ReadView {
   /// For a commit without a position. A defragmentation or a restore writes the position last.
   bool IsUnfinishedCopy(const SalvagedFile& file) const {
     const auto keys = Load<lmdb::Tree>(MainRecord(BucketName(Bucket::kKey))).value_or(lmdb::Tree{});
-    return keys.entries > 0 && std::ranges::count(file.holes, Bucket::kMeta, &Hole::bucket) == 0;
+    return keys.entries > 0 && !std::ranges::contains(file.holes, Bucket::kMeta, &Hole::bucket);
   }
 
   /// The newer one first.

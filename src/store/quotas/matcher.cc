@@ -47,7 +47,7 @@ void Matcher::MergeChains() {
 
 uint32_t Matcher::AddChild(uint32_t parent, char label) {
   Node& node = nodes_[parent];
-  if (label != '*' && node.labels.find(label) == std::string::npos) {
+  if (label != '*' && !node.labels.contains(label)) {
     node.labels += label;
     node.children.push_back(0);
   }

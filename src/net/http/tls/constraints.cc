@@ -79,8 +79,7 @@ bool IsUnder(std::string_view domain, std::string_view name) {
 /// Whether constraints can be matched against `text`, which must have no empty label and no space.
 bool IsDomain(std::string_view text) {
   const bool printable = std::all_of(text.begin(), text.end(), [](char c) { return c > ' ' && c <= '~'; });
-  return printable && !text.starts_with('.') && !text.ends_with('.') &&
-         text.find("..") == std::string_view::npos;
+  return printable && !text.starts_with('.') && !text.ends_with('.') && !text.contains("..");
 }
 
 /// Returns the host of "scheme://user@host:port/path", or an empty string if the host is missing or an IP

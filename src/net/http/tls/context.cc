@@ -64,7 +64,7 @@ bool IsLegacySuite(std::string_view name) {
   constexpr std::string_view kLegacy[] = {"TLS_RSA_WITH_RC4_128_SHA", "TLS_ECDHE_RSA_WITH_RC4_128_SHA",
                                           "TLS_ECDHE_ECDSA_WITH_RC4_128_SHA", "TLS_RSA_WITH_3DES_EDE_CBC_SHA",
                                           "TLS_ECDHE_RSA_WITH_3DES_EDE_CBC_SHA"};
-  return std::ranges::count(kLegacy, name) > 0;
+  return std::ranges::contains(kLegacy, name);
 }
 
 /// Returns OpenSSL's name for a suite of Go, or an empty string if OpenSSL has no such suite.

@@ -36,18 +36,18 @@ bool CutBegin(std::string_view* text, std::string_view* type) {
 }
 
 bool Decode(std::string_view body, PemBlock* block) {
-  for (std::string_view rest = body; rest.find(':') != std::string_view::npos;) {  // headers
+  for (std::string_view rest = body; rest.contains(':');) {  // headers
     const std::string_view line = TakeLine(&rest);
-    if (line.find(':') == std::string_view::npos) break;
-    block->encrypted = block->encrypted || line.find("ENCRYPTED") != std::string_view::npos;
+    if (!line.contains(':')) break;
+    block->encrypted = block->encrypted || line.contains("ENCRYPTED");
     body = rest;
   }
   std::string base64(body);
-  std::erase_if(base64, [](char c) { return kWhitespace.find(c) != std::string_view::npos; });
+  std::erase_if(base64, [](char c) { return kWhitespace.contains(c); });
   return absl::Base64Unescape(base64, &block->der);
 }
 
-bool Has(std::string_view text, std::string_view part) { return text.find(part) != std::string_view::npos; }
+bool Has(std::string_view text, std::string_view part) { return text.contains(part); }
 
 }  // namespace
 

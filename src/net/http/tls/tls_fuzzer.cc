@@ -32,7 +32,7 @@ bool HasPathToTrustedCa(const std::vector<X509Ptr>& certificates) {
     if (X509_cmp(reached[signer], certificates[1].get()) == 0) return true;
     EVP_PKEY* const key = X509_get0_pubkey(reached[signer]);
     for (const X509Ptr& next : certificates) {
-      if (key != nullptr && std::ranges::count(reached, next.get()) == 0 && X509_verify(next.get(), key) == 1)
+      if (key != nullptr && !std::ranges::contains(reached, next.get()) && X509_verify(next.get(), key) == 1)
         reached.push_back(next.get());
     }
   }

@@ -83,7 +83,7 @@ class EncryptedTarget final : public Target {
     KVORUM_ASSIGN_OR_RETURN(std::vector<std::string> keys, ReadKeys(env_, key_file_, "--archive-key-file"));
     // Fail once if the key in use was removed. The writer then checks again what it can read, before it
     // writes objects that no other member could read.
-    const bool has_lost_key = !keys_.empty() && std::ranges::count(keys, keys_.front()) == 0;
+    const bool has_lost_key = !keys_.empty() && !std::ranges::contains(keys, keys_.front());
     keys_ = std::move(keys);
     if (!has_lost_key) return absl::OkStatus();
     return absl::UnavailableError(

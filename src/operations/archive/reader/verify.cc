@@ -62,7 +62,7 @@ class Verifier {
     const auto take = [](backend::Bucket, std::string_view, std::string_view) { return absl::OkStatus(); };
     const absl::Status status = base.ok() ? ReadRecords(target_, copy, take) : base.status();
     // The writer has replaced this backup, and its point can be reached from an earlier backup.
-    if (IsLost(status) && !bases_.empty() && std::ranges::count(head_.damaged(), copy.folder) > 0)
+    if (IsLost(status) && !bases_.empty() && std::ranges::contains(head_.damaged(), copy.folder))
       return absl::OkStatus();
     if (!status.ok())
       return ReportProblem(copy, status, fmt::format("the base backup at log entry {}: ", copy.at.index));

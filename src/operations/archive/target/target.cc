@@ -51,7 +51,7 @@ absl::StatusOr<Location> ParseLocation(const std::string& text) {
   if (absl::StartsWithIgnoreCase(text, kFile)) return DirectoryOf(text.substr(kFile.size()));
   // "s3:/bucket" is a typing error, not a directory.
   const size_t colon = std::min(text.find_first_of(":/"), text.size());
-  if (text.empty() || text.find("://") != std::string::npos || text.substr(colon, 2) == ":/")
+  if (text.empty() || text.contains("://") || text.substr(colon, 2) == ":/")
     return absl::InvalidArgumentError(
         fmt::format("\"{}\" is neither a directory nor s3://BUCKET/PREFIX", text));
   return DirectoryOf(text);
