@@ -14,8 +14,11 @@ constexpr char kAdvice[] = "kvorum/advice";
 
 absl::Status ExitWith(int status, std::string_view text, std::string_view advice) {
   absl::Status error(absl::StatusCode::kUnknown, absl::string_view(text.data(), text.size()));
-  error.SetPayload(kStatus, absl::Cord(std::to_string(status)));
-  if (!advice.empty()) error.SetPayload(kAdvice, absl::Cord(std::string(advice)));
+  // Clang cannot link Cord's constructor from a temporary string, whose name Debian's GCC mangles
+  // differently.
+  const std::string number = std::to_string(status);
+  error.SetPayload(kStatus, absl::Cord(number));
+  if (!advice.empty()) error.SetPayload(kAdvice, absl::Cord({advice.data(), advice.size()}));
   return error;
 }
 
