@@ -139,8 +139,10 @@ client::PairReader ReadSources(Session& session, cli::Connection& connection, co
 absl::Status PrintCount(Session& session, const Names& names, const absl::Status& status, uint64_t count,
                         const char* done) {
   if (!status.ok()) {
-    return cli::WithAdvice(status, fmt::format("{} {} before the error. Run the command again for the rest.",
-                                               Counted(count, "key was", "keys were"), done));
+    return cli::WithAdvice(
+        status,
+        fmt::format("{} {} before the error. Once the cause is removed, run the command again for the rest.",
+                    Counted(count, "key was", "keys were"), done));
   }
   if (count == 0) return cli::ExitWith(cli::kExitError, fmt::format("{} does not exist", Quoted(names.from)));
   session.PrintResult(fmt::format("{} {}", done, Counted(count, "key")), cli::JsonObject().Add(done, count));

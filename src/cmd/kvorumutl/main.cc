@@ -40,9 +40,9 @@ int main(int argc, char** argv) {
               .logger = chosen,
               .has_etcds_name = std::string_view(program_invocation_short_name).starts_with("etcdutl")});
   logger.Flush();
-  std::cout.flush();
-  if (!std::cout.good()) {
-    error << "Error: write standard output: " << strerror(errno) << '\n';
+  errno = 0;  // the cause of an earlier failure is no longer known
+  if (!std::cout.flush() && status == 0) {
+    error << "Error: write standard output: " << (errno == 0 ? "failed" : strerror(errno)) << '\n';
     status = kvorum::cli::kExitError;
   }
   kvorum::cli::PrintNotice(error.str());

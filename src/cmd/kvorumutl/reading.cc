@@ -105,20 +105,20 @@ absl::Status PrintValue(const Source& source, const archive::Goal& goal, const s
 
 absl::Status ExportKeys(const Source& source, const archive::Goal& goal, const std::string& prefix,
                         Leased leased, const Context& context) {
-  return WithKeys(source, goal, context,
-                  [&](backend::ReadView& view, const restore::RebuiltPoint&) -> absl::Status {
-                    KVORUM_ASSIGN_OR_RETURN(const auto records, RecordsOf(view, prefix));
-                    for (const auto& [key, record] : records) {
-                      if (record.lease != LeaseId(0) && leased == Leased::kLeaveOut) {
-                        context.error << fmt::format(
-                            "~ {}: skipped, because the key had a lease; use --with-leased to include it\n",
-                            cli::ReadableKey(key));
-                      } else {
-                        context.out << cli::PairJson({std::string(key), std::string(record.value)});
-                      }
-                    }
-                    return absl::OkStatus();
-                  });
+  return WithKeys(
+      source, goal, context, [&](backend::ReadView& view, const restore::RebuiltPoint&) -> absl::Status {
+        KVORUM_ASSIGN_OR_RETURN(const auto records, RecordsOf(view, prefix));
+        for (const auto& [key, record] : records) {
+          if (record.lease != LeaseId(0) && leased == Leased::kLeaveOut) {
+            context.error << fmt::format(
+                "~ {}: skipped, because the key had a lease; use --with-leased to include it\n",
+                cli::ReadableKey(key));
+          } else if (!(context.out << cli::PairJson({std::string(key), std::string(record.value)}))) {
+            return absl::ErrnoToStatus(errno, "write standard output");
+          }
+        }
+        return absl::OkStatus();
+      });
 }
 
 absl::StatusOr<mvcc::HashResult> HashKeys(const Source& source, int64_t revision, const Context& context) {

@@ -87,7 +87,8 @@ absl::StatusOr<std::optional<SizeCursor>> StoreImpl::VisitSizes(
     const SizeCursor& from, std::string_view end, bool with_history,
     absl::FunctionRef<void(const RevisionSize& record)> visit) {
   KVORUM_CHECK(!end.empty());
-  const KeyRange range{.key = from.key, .end = end};
+  // The record that marks a raised revision has the empty key, which no client can write.
+  const KeyRange range{.key = from.key.empty() ? std::string_view("\0", 1) : from.key, .end = end};
   for (;;) {
     SizeBatch batch;
     uint64_t index_generation = 0;

@@ -3,6 +3,7 @@
 import datetime
 import json
 import secrets
+import shutil
 import subprocess
 import time
 from pathlib import Path
@@ -113,6 +114,29 @@ def test_a_restore_asks_if_the_empty_cluster_crashed_before_its_first_head():
         head.unlink()
         said = run("kvorumutl", "restore", place, f"--data-dir={members.folder}/new", status=1)
         assert "started empty by mistake, use --timeline 1" in said, said
+
+
+def test_a_raised_revision_adds_no_key(new_cluster):
+    members = new_cluster(["kvorum"]).start()
+    (member,) = members.members
+    member.client().put("k", "v" * 100_000)
+    snapshot = f"{members.folder}/snapshot"
+    run("kvorumutl", "snapshot", "save", snapshot, "--endpoints", member.endpoint)
+    member.terminate()
+    shutil.rmtree(member.directory)
+    member.start(found_by=[*joining(members), f"--restore-from={snapshot}"])
+    members.wait_ready()
+    assert member.client().revision() > 1000
+    assert json.loads(run("kvorumctl", "--endpoints", member.endpoint, "du", "-w", "json"))["total"]["keys"] == 1
+
+
+def test_an_export_to_a_full_disk_names_the_cause(new_cluster):
+    members = new_cluster(["kvorum"]).start()
+    members.any_client().put("k", "v" * 100_000)
+    members.members[0].terminate()
+    with open("/dev/full", "wb") as full:
+        done = subprocess.run([f"{cluster.KVORUM}utl", "export", members.members[0].directory], stdout=full, stderr=subprocess.PIPE, check=False)
+    assert (done.returncode, done.stderr) == (1, b"Error: write standard output: No space left on device\n")
 
 
 def test_no_restore_flag_is_ignored_silently():
