@@ -202,7 +202,8 @@ def test_the_other_pages_work_in_the_same_shell():
     def archived(revision):
         return check(f"eventually ssh 10.0.0.11 sudo kvorumutl get /srv/archive shop/7 --to-revision {revision}\n")
 
-    follow(as_read(sections("cluster.md", "Make a cluster") + sections("backup.md", "Undo a mistake", "Take snapshots"))
+    follow(as_read(sections("cluster.md", "Make a cluster") + sections("incidents.md", "Find a change", "Undo a mistake")
+                   + sections("backup.md", "Take snapshots"))
            + archived(5) + as_read(sections("backup.md", "Keep an archive")) + check("kvorumctl put shop/7 garbage\n") + archived(6)
            + as_read(sections("backup.md", "Point-in-time restore", "Restore at startup", "Rehearse a restore", "Recover individual keys"))
            + check("eventually kvorumctl status 10.0.0.11\nmake_writes\neventually is_clean\n"
