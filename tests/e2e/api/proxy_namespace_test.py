@@ -13,7 +13,7 @@ from tool import Tool
 import cluster
 
 PROTO = Path(__file__).parents[3] / "proto"
-REFUSED = {"/etcdserverpb.Maintenance/Snapshot", "/kvorumpb.History/Archive", "/later.Service/Method",
+REFUSED = {"/etcdserverpb.Maintenance/Snapshot", "/kvorumpb.History/Archive", "/kvorumpb.History/Log", "/later.Service/Method",
            *(f"/kvorumpb.Console/{name}" for name in ("Level", "Search", "Usage", "Recent", "Watchers", "Clients", "Quotas"))}
 
 
