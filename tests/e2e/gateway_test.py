@@ -286,7 +286,7 @@ def greet(listener, name):
             connection, _ = listener.accept()
             connection.sendall(name.encode())
             connection.close()
-        except ssl.SSLError:
+        except (ssl.SSLError, ConnectionError):  # the gateway's validation hangs up early
             continue
         except OSError:
             return
