@@ -1,7 +1,7 @@
 apiVersion: v2
 name: kvorum
 description: A distributed key-value store that is compatible with etcd
-version: 1.1.0
-appVersion: 1.1.0
+version: 2.0.0
+appVersion: 2.0.0
 kubeVersion: ">=1.27.0-0"
 keywords: [etcd, key-value, database]
