@@ -3,7 +3,7 @@ kvorum_pytest_tests()
 set(support ${PROJECT_SOURCE_DIR}/tests/support)
 
 # One cluster of Kvorum's processes and Debian's etcd.
-kvorum_cluster_tests(etcd_cluster etcd_cluster_test.py EXCEPT the_v2_api_waits_for_etcd BUSY "rolling_migration|big_snapshot" PART etcd)
+kvorum_cluster_tests(etcd_cluster etcd_cluster_test.py EXCEPT the_v2_api_waits_for_etcd an_etcd_joins_beside_v2_writers BUSY "rolling_migration|big_snapshot" PART etcd)
 kvorum_cluster_tests(etcd_tls etcd_tls_test.py PART etcd)
 
 if(NOT KVORUM_HAS_UNSANITIZED_TESTS)
@@ -24,7 +24,7 @@ endfunction()
 
 # The v2 API went with 3.6. Discovery by v3 came with it, and the older protocol went with 3.7.
 set(together etcd_cluster_test.py etcd_dns_test.py etcd_tls_test.py)
-with_etcd(3.5 ${together} PART etcd EXCEPT the_v2_api_waits_for_etcd a_big_snapshot_goes_both_ways)
+with_etcd(3.5 ${together} PART etcd EXCEPT the_v2_api_waits_for_etcd an_etcd_joins_beside_v2_writers a_big_snapshot_goes_both_ways)
 with_etcd(3.6 ${together} etcd_discovery_test.py PART etcd EXCEPT the_v2_api_is_one)
 with_etcd(3.7 ${together} etcd_discovery_test.py EXCEPT the_v2_api_is_one the_older_protocol_by_our_service)
 with_etcd(3.8 PART etcd)

@@ -3,6 +3,8 @@
 Debian's etcd, unless KVORUM_TEST_ETCD_RELEASE names a release of etcd_release.py.
 """
 
+import concurrent.futures
+import contextlib
 import http.client
 import json
 import os
@@ -288,6 +290,41 @@ def the_v2_api_is_one():
             check_v2_same(cluster)
 
 
+def check_follows(cluster, member, value):
+    def has_value():
+        assert member.alive(), f"{member.name} has crashed after {value}"
+        with contextlib.suppress(Refused, OSError):
+            return member.client().get("after", serializable=True) == value
+        return False
+
+    cluster.members[0].client().put("after", value)
+    wait_until(has_value, f"{member.name} follows after {value}")
+
+
+def an_etcd_joins_beside_v2_writers():
+    """The Raft log is short enough to be replayed, and has v2 requests up to the moment when etcd starts."""
+    for learner in (True, False):
+        with Cluster([]) as cluster:
+            for _ in range(3):
+                cluster.new_member("kvorum", flags=[flag for flag in flags_of("kvorum") if "snapshot" not in flag])
+            cluster.start()
+            assert v2(cluster.leader(), "PUT", "/before", {"value": "1"})[0] == 201
+            guest = cluster.add("etcd", learner=learner, start=False)
+
+            def write_until_refused(member):
+                wait_until(lambda: v2(member, "PUT", "/k", {"value": "1"})[0] >= 500, f"{member.name} refuses v2 writes")
+
+            with concurrent.futures.ThreadPoolExecutor(9) as pool:
+                writers = [pool.submit(write_until_refused, member) for member in cluster.members[:3] * 3]
+                guest.start(cluster.initial_cluster(), state="existing")
+                for writer in writers:
+                    writer.result()
+            check_follows(cluster, guest, "the first start")
+            guest.kill()
+            guest.start(cluster.initial_cluster())
+            check_follows(cluster, guest, "the second start")
+
+
 def the_v2_api_waits_for_etcd():
     """A release without the v2 API must not see one of its requests."""
     with mixed(["kvorum", "kvorum"]) as cluster:
@@ -352,7 +389,7 @@ def rolling_migration_there_and_back():
 TESTS = [
     two_etcd_and_one_kvorum, one_etcd_and_two_kvorum, a_kvorum_joins_etcd, an_etcd_joins_kvorum,
     a_big_snapshot_goes_both_ways, rolling_migration_there_and_back,
-    the_v2_api_is_one if HAS_V2 else the_v2_api_waits_for_etcd
+    *([the_v2_api_is_one] if HAS_V2 else [the_v2_api_waits_for_etcd, an_etcd_joins_beside_v2_writers])
 ]
 
 if __name__ == "__main__":

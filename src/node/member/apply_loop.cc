@@ -95,7 +95,12 @@ void ApplyLoop::ApplyBatch(const std::vector<raft::Entry>& entries, absl::AnyInv
   if (entries.back().index.value() == parts_.shared->applied.load()) CompactLogIfDue(entries.back().term);
 }
 
-absl::Status ApplyLoop::Validate(const raft::Entry& entry) const { return apply::CheckProposal(entry); }
+absl::Status ApplyLoop::Validate(const raft::Entry& entry) const {
+  // The proposer's own gate may close seconds later than the leader's.
+  return apply::CheckProposal(entry, [this](const v2store::RequestView& request) {
+    return apply::MembershipPutOf(request) ? absl::OkStatus() : parts_.v2_gate->Check();
+  });
+}
 
 void ApplyLoop::OnLeadershipLost() { parts_.state->lessor().Demote(); }
 
@@ -268,13 +273,16 @@ void ApplyLoop::SendSnapshot(raft::Message message) {
     return;
   }
   parts_.v2_gate->MayHaveKeys(to, [this, message = std::move(message)](bool with_v2_keys) mutable {
-    ports_.apply_executor->Post([this, with_v2_keys, message = std::move(message)]() mutable {
+    auto send = [this, with_v2_keys, message = std::move(message)]() mutable {
       if (stopped_ || parts_.shared->failed.load() || ports_.transport == nullptr) return;
       CopyApplied(with_v2_keys, [this, message = std::move(message)](StateCopy copy) mutable {
         message.snapshot = std::move(copy.snapshot);
         ports_.transport->SendSnapshot({.message = std::move(message), .database = std::move(copy.database)});
       });
-    });
+    };
+    if (with_v2_keys) return ports_.apply_executor->Post(std::move(send));
+    // The gate may have only just closed, and the snapshot has to cover the v2 requests that are in flight.
+    ports_.apply_executor->PostAfter(options_.election_timeout, std::move(send));
   });
 }
 
@@ -326,9 +334,9 @@ void ApplyLoop::CompactLogIfDue(raft::Term term) {
                             (applied > last_snapshot_ + options_.snapshot_count ||
                              bytes_since_snapshot_ >= options_.snapshot_bytes ||
                              parts_.shared->wants_snapshot.load(std::memory_order_relaxed));
-  // A replay of contested entries can give other data than this member has.
-  const bool hides_start =
-      parts_.state->store().compact_revision() > 0 || parts_.was_imported || has_contested_;
+  // A replay of contested entries can give other data than this member has, and v2 requests crash etcd 3.6.
+  const bool hides_start = parts_.state->store().compact_revision() > 0 || parts_.was_imported ||
+                           has_contested_ || parts_.state->v2().has_key_requests();
   const bool compaction_due = std::exchange(hides_start_, hides_start) != hides_start ||
                               applied >= last_compaction_ + kCompactIntervalEntries ||
                               bytes_since_compaction_ >= compact_interval_bytes_;

@@ -301,12 +301,14 @@ absl::Status CheckKnown(const raft::Entry& entry) {
       "log entry {} contains a request from a newer release (field {})", entry.index, view->kind));
 }
 
-absl::Status CheckProposal(const raft::Entry& entry) {
+absl::Status CheckProposal(const raft::Entry& entry,
+                           absl::FunctionRef<absl::Status(const v2store::RequestView&)> check_v2) {
   if (entry.type != raft::EntryType::kNormal) return CheckConfChange(entry);
   if (entry.data.empty()) return absl::OkStatus();
   const std::optional<EntryView> view = ParseEntry(entry.data.view());
   if (!view || view->kind == kV2Kind) {
-    return V2RequestOf(entry.data.view(), view) ? absl::OkStatus() : InvalidProposal("no request");
+    const std::optional<v2store::RequestView> request = V2RequestOf(entry.data.view(), view);
+    return request ? check_v2(*request) : InvalidProposal("no request");
   }
   if (!IsKnownKind(view->kind))
     return InvalidProposal(fmt::format("a request from a newer release (field {})", view->kind));

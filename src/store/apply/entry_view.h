@@ -7,6 +7,7 @@
 #include <string_view>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "base/ids.h"
 #include "consensus/raft/types.h"
@@ -71,7 +72,9 @@ std::optional<AuthFields> ParseAuthRequest(std::string_view body);
 /// Checks at startup that this release knows the entry's kind. Errors: FailedPrecondition, with the index.
 absl::Status CheckKnown(const raft::Entry& entry);
 /// Checks that every release can apply a forwarded proposal. Once in the Raft log, a bad entry would stop
-/// members. Errors: InvalidArgument.
-absl::Status CheckProposal(const raft::Entry& entry);
+/// members. `check_v2` decides about a well-formed v2 request. Errors: InvalidArgument, and those of
+/// `check_v2`.
+absl::Status CheckProposal(const raft::Entry& entry,
+                           absl::FunctionRef<absl::Status(const v2store::RequestView&)> check_v2);
 
 }  // namespace kvorum::apply

@@ -13,6 +13,10 @@ namespace {
 
 using ::testing::HasSubstr;
 
+absl::Status Check(const raft::Entry& entry) {
+  return CheckProposal(entry, [](const v2store::RequestView&) { return absl::OkStatus(); });
+}
+
 TEST(EntryView, RefusesProposalsThatWouldStopMembers) {
   const std::pair<raft::Entry, const char*> cases[] = {
       {NormalEntry("\x12\x03PU"), "no request"},
@@ -31,21 +35,20 @@ TEST(EntryView, RefusesProposalsThatWouldStopMembers) {
        "two different member IDs"},
   };
   for (const auto& [entry, why] : cases) {
-    EXPECT_THAT(std::string(CheckProposal(entry).message()), HasSubstr(why));
+    EXPECT_THAT(std::string(Check(entry).message()), HasSubstr(why));
   }
 }
 
 TEST(EntryView, LetsUsualProposalsPass) {
   etcdserverpb::PutRequest put;
   put.set_key("\xff");  // keys are bytes
-  EXPECT_TRUE(CheckProposal(RequestEntry(RequestKind::kPut, put.SerializeAsString())).ok());
-  EXPECT_TRUE(CheckProposal(RequestEntry(RequestKind::kClusterMemberAttrSet,
-                                         AttributesBody(MemberId(0x1234), "caf\xc3\xa9")))
-                  .ok());
-  EXPECT_TRUE(CheckProposal(NormalEntry(BuildLegacyPut("/0/version", "3.5.0", RequestId(1)).view())).ok());
+  EXPECT_TRUE(Check(RequestEntry(RequestKind::kPut, put.SerializeAsString())).ok());
   EXPECT_TRUE(
-      CheckProposal(ChangeEntry({.type = raft::ConfChangeType::kRemoveNode, .node_id = raft::NodeId(5)}))
+      Check(RequestEntry(RequestKind::kClusterMemberAttrSet, AttributesBody(MemberId(0x1234), "caf\xc3\xa9")))
           .ok());
+  EXPECT_TRUE(Check(NormalEntry(BuildLegacyPut("/0/version", "3.5.0", RequestId(1)).view())).ok());
+  EXPECT_TRUE(
+      Check(ChangeEntry({.type = raft::ConfChangeType::kRemoveNode, .node_id = raft::NodeId(5)})).ok());
 }
 
 }  // namespace

@@ -183,7 +183,10 @@ void V2Tree::FollowNormal(const raft::Entry& entry) {
 
 v2store::Result V2Tree::Apply(const v2store::RequestView& request) {
   const std::optional<V2MembershipPut> put = MembershipPutOf(request);
-  if (!put) return store_.Apply(request);
+  if (!put) {
+    has_key_requests_ = true;
+    return store_.Apply(request);
+  }
   if (!put->attributes_of) {
     if (cluster::ParseVersion(request.value)) SetVersion(request.value);
   } else if (const auto attributes = cluster::AttributesFromJson(request.value); attributes.ok()) {

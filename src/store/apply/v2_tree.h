@@ -49,6 +49,8 @@ class V2Tree {
   v2store::Result Apply(const v2store::RequestView& request);
 
   v2store::Store& store() const { return store_; }
+  /// Whether the entries that this tree has followed include a v2 request that is not about the membership.
+  bool has_key_requests() const { return has_key_requests_; }
 
  private:
   void FollowNormal(const raft::Entry& entry);
@@ -70,6 +72,7 @@ class V2Tree {
   /// The membership that the store shows, which a change is judged by: that of the database may be ahead.
   std::unique_ptr<cluster::Cluster> members_;
   raft::ConfState conf_state_;
+  bool has_key_requests_ = false;
 };
 
 }  // namespace kvorum::apply
