@@ -142,7 +142,7 @@ absl::StatusOr<Assembly::Options> AssemblyOptions(const config::Config& config) 
       .repair = RepairOptions(config),
       .keep_segments = config.max_wals,
       .archive_base_interval = config.archive_base_interval,
-      .archive_keep = config.archive_keep,
+      .archive_keep = config.archive_limit_given ? std::optional(config.archive_keep) : std::nullopt,
       .archive_keep_bytes = config.archive_keep_bytes,
       .archive_in_zstd = config.compression_requested,
       .archive_place = archive::ParseLocation(config.archive).value_or(archive::Location()).Text()};

@@ -50,7 +50,7 @@ class Node final : server::Platform {
     bool overloaded = false;  ///< see Plan
     Wire* wire = nullptr;     ///< how clients reach its APIs; null: it has none, and they call the member
     Vault* vault = nullptr;   ///< where it keeps an archive; null: nowhere
-    std::chrono::nanoseconds archive_keep{0};
+    std::optional<std::chrono::nanoseconds> archive_keep{};
     /// Stands between the member and its database; null: nothing does. For scripts.
     std::function<std::unique_ptr<backend::Backend>(backend::MemoryBackend*)> wrap_database;
   };

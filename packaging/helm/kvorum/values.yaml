@@ -46,7 +46,7 @@ auth:
 
 archive:
   url: ""                # s3://BUCKET/PREFIX, or a path below /archive with `volume`
-  keep: ""               # how far back the archive reaches, such as 30d. Empty: the archive grows forever
+  keep: ""               # how far back the archive reaches, such as 90d; 0s keeps everything. Empty: a new archive keeps 30 days
   credentialsSecret: ""  # its keys become variables, such as AWS_ACCESS_KEY_ID
   keySecret: ""          # its key `keys` encrypts the archive
   volume: {}             # one that all members share, such as {persistentVolumeClaim: {claimName: …}} with ReadWriteMany

@@ -171,8 +171,9 @@ struct Config {
   Duration archive_base_interval;
   Duration archive_keep;  ///< 0: everything
   uint64_t archive_keep_bytes = 0;
-  std::string audit_log;       ///< "off", "changes" or "all"
-  std::string audit_log_file;  ///< empty: audit.log in the data directory
+  bool archive_limit_given = false;  ///< either of these two; otherwise the archive's own default applies
+  std::string audit_log;             ///< "off", "changes" or "all"
+  std::string audit_log_file;        ///< empty: audit.log in the data directory
 
   // Monitoring and logging.
   bool enable_pprof;  ///< has no effect

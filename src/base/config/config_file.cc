@@ -361,7 +361,8 @@ class Reader {
            "nanoseconds; write it like 30d or 12h",
            {{"key", std::string(flag.file_key)}, {"line", fmt::format("{}", yaml.line)}},
            fmt::format("{} without a unit in line {}: write it like 30d or 12h", flag.file_key, yaml.line)});
-      return absl::OkStatus();
+      if (flag.name != "archive-keep") return absl::OkStatus();
+      value = Value(Duration(0));  // the default could delete what the number was meant to keep
     }
     file_.settings.emplace_back(&flag, *std::move(value));
     return absl::OkStatus();

@@ -408,7 +408,8 @@ FlagSection ArchiveSection() {
               {"archive-base-interval", Kind::kDuration, "24h0m0s", "archive-base-interval",
                &Config::archive_base_interval, "Time between base backups in the archive."},
               {"archive-keep", Kind::kDuration, "0s", "archive-keep", &Config::archive_keep,
-               "How far back the archive must reach. Older changes are deleted (0: keep everything)."},
+               "How far back the archive must reach. Older changes are deleted (0: keep everything). Without "
+               "this flag and --archive-keep-bytes, a new archive keeps 30 days."},
               {"archive-keep-bytes", Kind::kUint, "0", "archive-keep-bytes", &Config::archive_keep_bytes,
                "Maximum size of the archive in bytes. The oldest part is deleted first (0: no limit)."},
           }};

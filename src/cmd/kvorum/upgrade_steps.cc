@@ -156,6 +156,10 @@ class MemberSurvey {
                       "snapshot that is saved shortly before a compaction",
                       settings::Format(settings::kQuota, quota_bytes_)));
     }
+    if (!config_.archive.empty() && !config_.archive_limit_given) {
+      Add("this archive has no limit and keeps everything, but one at a new location keeps 30 days. Set "
+          "archive-keep to the period that you need, or to 0");
+    }
     if (!settings::QuotaRulesIn(settings).empty()) {
       Add("a full prefix now also refuses larger values. Before you upgrade, raise the limits that "
           "`kvorumctl quota list` shows as reached");

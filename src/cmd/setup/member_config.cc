@@ -18,12 +18,11 @@ namespace kvorum::setup {
 namespace {
 
 constexpr size_t kLargeClusterVoters = 5;
-constexpr const char* kArchiveKeep = "30d";
 constexpr std::string_view kCrlPath = "/etc/kvorum/crl.pem";
 
 constexpr std::string_view kConfigTemplate =
     R"(# The settings of all members; see `man kvorum.yaml`. `kvorumutl setup` created this file.
-# Edit the copy in the folder of `setup`, which changes only `join` and `archive`, and may add `archive-keep` and `crl-file`.
+# Edit the copy in the folder of `setup`, which changes only `join` and `archive`, and may add `crl-file`.
 data-dir: /var/lib/kvorum
 
 # The join secret authenticates and encrypts the traffic between members.
@@ -142,11 +141,6 @@ absl::Status MemberConfig::SetMachines(const std::vector<std::string>& machines)
 absl::Status MemberConfig::SetArchive(const std::string& archive) {
   if (archive == archive_) return absl::OkStatus();
   KVORUM_RETURN_IF_ERROR(Set("archive", archive));
-  // Only the first archive gets a limit, so that no existing history is deleted.
-  KVORUM_ASSIGN_OR_RETURN(const config::YamlValue::Map settings, SettingsIn(text_));
-  const auto is_limit = [](const config::YamlEntry& entry) { return entry.key.starts_with("archive-keep"); };
-  if (archive_.empty() && std::ranges::none_of(settings, is_limit))
-    KVORUM_RETURN_IF_ERROR(Set("archive-keep", kArchiveKeep));
   archive_ = archive;
   return absl::OkStatus();
 }

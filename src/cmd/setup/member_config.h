@@ -18,7 +18,6 @@ class MemberConfig {
 
   /// REQUIRES: `machines` is not empty
   absl::Status SetMachines(const std::vector<std::string>& machines);
-  /// With the first archive, also sets `archive-keep`, unless there is a limit.
   absl::Status SetArchive(const std::string& archive);
   /// Makes the members read the delivered CRL. Returns whether the setting was missing.
   absl::StatusOr<bool> AddCrlFile();

@@ -40,8 +40,7 @@ TEST(MemberConfig, ChangesOnlyItsOwnLine) {
   ASSERT_TRUE(config.ok());
   ASSERT_TRUE(config->SetMachines({"10.0.0.2"}).ok());
   ASSERT_TRUE(config->SetArchive("/a").ok());
-  EXPECT_EQ(config->text(),
-            "# join: a\r\njoin: \"10.0.0.2\"\nzone: b\narchive: \"/a\"\n\narchive-keep: \"30d\"\n");
+  EXPECT_EQ(config->text(), "# join: a\r\njoin: \"10.0.0.2\"\nzone: b\narchive: \"/a\"\n");
   config = MemberConfig::Parse("join: >\n  10.0.0.1\n# mine\nzone: b");
   ASSERT_TRUE(config.ok() && config->SetMachines({"10.0.0.2"}).ok());
   EXPECT_EQ(config->text(), "join: \"10.0.0.2\"\n# mine\nzone: b");

@@ -30,7 +30,7 @@ class Assembly {
     size_t keep_segments = 5;  ///< WAL segments; 0 means all
     // See archive::ArchiverOptions.
     std::chrono::nanoseconds archive_base_interval = std::chrono::hours(24);
-    std::chrono::nanoseconds archive_keep{0};
+    std::optional<std::chrono::nanoseconds> archive_keep;  ///< see ArchiverOptions
     uint64_t archive_keep_bytes = 0;
     bool archive_in_zstd = false;
     std::string archive_place{};  ///< in normalized form

@@ -179,5 +179,47 @@ TEST(ArchiveScenario, NeverGoesOnBehindAWriteThatWasRefused) {
   EXPECT_GT(writes, 3);
 }
 
+class DefaultRetentionScenario : public testing::Test {
+ protected:
+  /// Sets the clock, and then writes for more than the day during which a jump of the clock suspends pruning.
+  void WriteFromDay(int64_t day) {
+    for (int64_t minutes = 0; minutes < 26 * 60; minutes += 20) {
+      node_.clock().SetWallOffset((day * 24 * 60 + minutes) * 60 * kSecond);
+      scene_.Put(node_, "k", "v");
+      scene_.Let(6 * kSecond);
+    }
+  }
+  archive::Catalog Oldest() { return archive::ReadCatalogs(*vault_.NewTarget())->front(); }
+  uint64_t OldestBase() { return Oldest().bases.at(0).at.index; }
+
+  Vault vault_;
+  Scene scene_{{.members = 1, .vault = &vault_}};
+  Node& node_ = scene_.node(0);
+};
+
+TEST_F(DefaultRetentionScenario, ANewArchiveKeepsThirtyDays) {
+  WriteFromDay(0);
+  const uint64_t first = OldestBase();
+  const uint64_t last_of_first_day = Oldest().bases.back().at.index;
+  scene_.Restart(node_);
+  WriteFromDay(28);
+  EXPECT_EQ(OldestBase(), first);
+  WriteFromDay(31);
+  EXPECT_EQ(OldestBase(), last_of_first_day);
+}
+
+TEST_F(DefaultRetentionScenario, AnArchiveOfAnEarlierReleaseKeepsEverything) {
+  WriteFromDay(0);
+  const uint64_t first = OldestBase();
+  node_.Kill(false);
+  absl::StatusOr<archive::Timeline> timeline = archive::ReadTimeline(*vault_.NewTarget(), Oldest());
+  ASSERT_TRUE(timeline.ok());
+  timeline->head.clear_default_keep_ms();
+  ASSERT_TRUE(archive::WriteHead(*vault_.NewTarget(), *timeline).ok());
+  scene_.Start(node_);
+  WriteFromDay(31);
+  EXPECT_EQ(OldestBase(), first);
+}
+
 }  // namespace
 }  // namespace kvorum::sim

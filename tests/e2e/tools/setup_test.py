@@ -203,15 +203,6 @@ def test_join_may_be_a_list(admin, machines):
     assert admin.settings()["join"] == "10.0.0.1,10.0.0.2,10.0.0.3"
 
 
-def test_only_the_first_archive_gets_a_limit(admin):
-    admin.setup("--archive", "/srv/archive", "a")
-    assert admin.settings()["archive-keep"] == "30d"
-    config = admin.site / "kvorum.yaml"
-    config.write_text(re.sub("(?m)^archive-keep:.*", "", config.read_text()))
-    admin.setup("--archive", "/srv/other")
-    assert "archive-keep" not in admin.settings()
-
-
 def test_every_certificate_of_a_name_is_revoked(admin):
     def serial(stem):
         return admin.run("openssl", "x509", "-in", f"site/{stem}.pem", "-noout", "-serial").strip().removeprefix("serial=")

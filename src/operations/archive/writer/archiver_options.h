@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 #include <functional>
+#include <optional>
 #include <string>
 
 #include "absl/functional/any_invocable.h"
@@ -21,6 +22,8 @@ inline constexpr std::chrono::seconds kTurnInterval(1);
 /// How often the head is written and read while new entries arrive.
 inline constexpr std::chrono::seconds kHeadInterval(5);
 inline constexpr std::chrono::seconds kMaxTick(30);
+/// The default retention that a new archive records.
+inline constexpr std::chrono::days kDefaultKeep(30);
 
 inline int64_t Milliseconds(std::chrono::nanoseconds time) { return time / std::chrono::milliseconds(1); }
 
@@ -43,8 +46,9 @@ struct ArchiverOptions {
   size_t keep_segments = 5;                       ///< minimum WAL segments; 0: all
   DynamicLimit waiting_bytes = size_t{32} << 20;  ///< entries in memory; older ones are read from the WAL
   std::chrono::nanoseconds base_interval = std::chrono::hours(24);  ///< between base backups
-  std::chrono::nanoseconds keep{0};                                 ///< retention period; 0: forever
-  uint64_t keep_bytes = 0;                                          ///< size limit; 0: none
+  /// The retention period; 0: forever; absent: the default that the archive has recorded.
+  std::optional<std::chrono::nanoseconds> keep;
+  uint64_t keep_bytes = 0;  ///< size limit; 0: none
   std::function<Codec()> codec = [] { return Codec::kDeflate; };
 
   // Borrowed.

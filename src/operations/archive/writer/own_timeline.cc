@@ -123,7 +123,7 @@ void OwnTimeline::UpdateRange() {
 void OwnTimeline::Publish() {
   const kvorumpb::TimelineHead& head = timeline_.head;
   if (!head.has_from()) return state_.SetRange(std::nullopt);
-  const nanoseconds wanted = options_.keep > nanoseconds(0) ? options_.keep : kMinHistory;
+  const nanoseconds wanted = Keep() > nanoseconds(0) ? Keep() : kMinHistory;
   const bool is_cut_short = options_.keep_bytes > 0 && options_.keep_bytes <= head.cutting_limit_bytes() &&
                             head.from().unix_ms() > options_.now_ms() - Milliseconds(wanted);
   if (!state_.ExchangeCutShort(is_cut_short) && is_cut_short) {
@@ -301,6 +301,10 @@ absl::Status OwnTimeline::RunUpkeep(absl::FunctionRef<absl::Status()> check_not_
   return cleaned;
 }
 
+nanoseconds OwnTimeline::Keep() const {
+  return options_.keep.value_or(std::chrono::milliseconds(timeline_.head.default_keep_ms()));
+}
+
 bool OwnTimeline::IsTooLarge() const {
   return options_.keep_bytes > 0 &&
          timeline_.catalog.bytes() + upkeep_.earlier_bytes.value_or(0) > options_.keep_bytes;
@@ -310,7 +314,7 @@ absl::Status OwnTimeline::PruneAndMerge(Target& target) {
   const int64_t now_ms = options_.now_ms();
   const Retention retention{
       .now_ms = now_ms,
-      .keep_ms = now_ms < timeline_.head.hold_until_unix_ms() ? 0 : Milliseconds(options_.keep),
+      .keep_ms = now_ms < timeline_.head.hold_until_unix_ms() ? 0 : Milliseconds(Keep()),
       .keep_bytes = options_.keep_bytes,
       .silent_ms = options_.silent_ms()};
   KVORUM_ASSIGN_OR_RETURN(upkeep_.earlier_bytes, Prune(target, &timeline_, retention, *options_.logger));

@@ -64,6 +64,8 @@ class OwnTimeline {
  private:
   absl::Status DiscardForeignPieces(Timeline* timeline);
   absl::Status PruneAndMerge(Target& target);
+  /// The retention period in effect; 0: forever.
+  std::chrono::nanoseconds Keep() const;
   bool IsTooLarge() const;
   /// Whether the size limit needs a base backup before the scheduled one.
   bool WantsBaseToFit() const;

@@ -136,6 +136,7 @@ absl::StatusOr<Timeline> Survey::Fork() {
   Timeline next{.catalog = {.cluster = member_.cluster, .timeline = {}}, .head = {}};
   if (highest_) next.catalog.timeline.number = highest_->number + 1;
   next.head.set_origin(member_.origin.empty() ? newest_.head.origin() : member_.origin);
+  next.head.set_default_keep_ms(highest_ ? newest_.head.default_keep_ms() : Milliseconds(kDefaultKeep));
   if (!newest_match_) return next;
   kvorumpb::Parting& parting = *next.head.mutable_parting();
   parting.set_parent(newest_.catalog.timeline.Name());
