@@ -55,7 +55,6 @@ nav:
           - internals/etcd/metrics.md
           - internals/etcd/flags.md
           - internals/etcd/ctl.md
-          - internals/etcd/etcdctl-v2.md
           - internals/etcd/peer-protocol.md
           - internals/etcd/proxy-discovery.md
           - internals/etcd/raft.md
