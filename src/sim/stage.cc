@@ -65,6 +65,7 @@ Node& Stage::AddMachine(Node::Options options) {
                                       : plan_.retention.With(options.member.profile.retention);
   options.on_compact = [this](Node& node, int64_t revision) {
     Say("{} compacts to revision {} by itself", node.name(), revision);
+    truth_.CatchUp(node, revision);
     auto_compactions_.OnCompact(scheduler_.now(), node.id(), revision, node.running()->current_revision());
   };
   if (plan_.hash_check_every != 0) {

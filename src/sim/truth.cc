@@ -79,6 +79,18 @@ void Truth::Leave(Node& node) {
   followers_.erase(found);
 }
 
+void Truth::CatchUp(Node& node, int64_t revision) {
+  constexpr size_t kStepRecords = 1000;
+  const auto found = followers_.find(node.id().value());
+  if (found == followers_.end() || found->second->node != &node) return;
+  for (bool has_more = true; has_more && last() < revision;) {
+    const int64_t before = last();
+    has_more = member::Inspect::Store(*node.running()).watch_hub().CatchUpStep(kStepRecords);
+    Take(*found->second);
+    has_more = has_more || last() > before;
+  }
+}
+
 void Truth::Take(Follower& follower) {
   for (const mvcc::WatchBatch& batch : mvcc::testing::TakeWhole(*follower.stream, kTakeBytes)) {
     if (batch.compact_revision != 0) {

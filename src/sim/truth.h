@@ -23,6 +23,9 @@ class Truth {
   /// A process began at that node, or ended.
   void Follow(Node& node);
   void Leave(Node& node);
+  /// Reads the member's history up to `revision` now. A lagging watcher otherwise depends on the member's
+  /// background thread, which a fault can delay until after a compaction.
+  void CatchUp(Node& node, int64_t revision);
 
   const std::vector<Revision>& revisions() const { return ledger_.revisions(); }
   /// The last one known without a gap; 1: none.

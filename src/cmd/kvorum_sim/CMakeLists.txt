@@ -21,6 +21,8 @@ foreach(seeds 1-20 21-40)
 endforeach()
 # A member restarts at the index of its snapshot, while an initial member has not published its name.
 kvorum_add_test(sim.seed_8800308 COMMAND kvorum-sim --seed 8800308 TIMEOUT 600)
+# The only member compacts while a fault delays the thread that serves lagging watchers.
+kvorum_add_test(sim.seed_5001 COMMAND kvorum-sim --seed 5001 TIMEOUT 600)
 kvorum_add_test(sim.seeds_41-200 COMMAND kvorum-sim --seeds 41-200 PART sweeps TIMEOUT 1800 COST 60)
 
 # What a seed does is the same in every process, wherever its memory is.
