@@ -179,7 +179,7 @@ TEST(ArchiveScenario, NeverGoesOnBehindAWriteThatWasRefused) {
   EXPECT_GT(writes, 3);
 }
 
-class DefaultRetentionScenario : public testing::Test {
+class DefaultRetentionScenario : public ::testing::Test {
  protected:
   /// Sets the clock, and then writes for more than the day during which a jump of the clock suspends pruning.
   void WriteFromDay(int64_t day) {
