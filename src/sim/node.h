@@ -120,6 +120,8 @@ class Node final : server::Platform {
   void DamageNextValue(bool damage) { database_->DamageNextValue(damage); }
   /// Where it is to be found from now on.
   void SetPeerUrls(std::vector<std::string> urls);
+  /// --archive-keep of the next starts.
+  void SetArchiveKeep(std::optional<std::chrono::nanoseconds> keep) { options_.archive_keep = keep; }
   /// --force-new-cluster of the next starts.
   void SetForceNewCluster(bool force) { force_new_cluster_ = force; }
   /// Creates or deletes the file that says that a start has spent --force-new-cluster. REQUIRES: !up()

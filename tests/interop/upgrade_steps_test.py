@@ -108,10 +108,10 @@ def test_steps_for_users_and_secrets(released, tmp_path):
     member.client().put("key", "compressible " * 200)
     member.flags.append(f"--root-password-file={password}")
     restart(member, kvorum_release.program())
-    wait_for_steps(member, "unencrypted archive", "has no limit", LAST_STEP)
+    wait_for_steps(member, "unencrypted archive", "keeps 30 days", LAST_STEP)
     call(member, "auth/user/add", {"name": "open", "password": ""}, login(member, "root"))
     call(member, "auth/user/changepw", {"name": "root", "password": "changed"}, login(member, "root"))
-    wait_for_steps(member, "unencrypted archive", "has no limit", 'Give these users a password: "open"', "the quota (2GiB)", f"{password} does not have root's", LAST_STEP)
+    wait_for_steps(member, "unencrypted archive", "keeps 30 days", 'Give these users a password: "open"', "the quota (2GiB)", f"{password} does not have root's", LAST_STEP)
 
 
 def test_steps_for_settings_and_quotas(released, tmp_path):

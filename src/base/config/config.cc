@@ -499,7 +499,7 @@ absl::Status Build(const CommandLine& command_line, const Sources& sources, Load
     if (!given(name)) config.absent_settings.emplace_back(name);
   }
   config.compression_requested = config.compression && given("compression");
-  config.archive_limit_given = given("archive-keep") || config.archive_keep_bytes > 0;
+  config.archive_limit_given = given("archive-keep") || given("archive-keep-bytes");
   config.console_given = given("console");
   config.leave_for_etcd_given = given("leave-for-etcd");
   config.peer_urls_given = given("initial-advertise-peer-urls");

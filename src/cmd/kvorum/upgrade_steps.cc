@@ -31,11 +31,6 @@
 namespace kvorum::cmd {
 namespace {
 
-std::string DatabasePath(const config::Config& config) {
-  return fmt::format("{}/{}", bootstrap::LayoutOf(config.data_dir, config.wal_dir).backend_dir,
-                     backend::kDataFile);
-}
-
 /// The v2 store is not in the database, but follows from the newest snapshot and the WAL.
 absl::Status ReplayV2Store(const bootstrap::Options& options, const cluster::Cluster& members,
                            v2store::Store* store) {
@@ -157,7 +152,7 @@ class MemberSurvey {
                       settings::Format(settings::kQuota, quota_bytes_)));
     }
     if (!config_.archive.empty() && !config_.archive_limit_given) {
-      Add("this archive has no limit and keeps everything, but one at a new location keeps 30 days. Set "
+      Add("an archive that 1.1.0 began keeps everything, but one that this release begins keeps 30 days. Set "
           "archive-keep to the period that you need, or to 0");
     }
     if (!settings::QuotaRulesIn(settings).empty()) {
@@ -228,6 +223,11 @@ absl::StatusOr<std::vector<std::string>> SurveyInChild(const config::Config& con
 }
 
 }  // namespace
+
+std::string DatabasePath(const config::Config& config) {
+  return fmt::format("{}/{}", bootstrap::LayoutOf(config.data_dir, config.wal_dir).backend_dir,
+                     backend::kDataFile);
+}
 
 std::vector<std::string> FindProxySteps(const config::Config& config) {
   if (config.cert_file.empty() && config.client_cert_file.empty() && config.peer_cert_file.empty()) return {};

@@ -8,6 +8,8 @@
 
 namespace kvorum::cmd {
 
+std::string DatabasePath(const config::Config& config);
+
 // The steps of CHANGELOG.md that a machine needs for the upgrade from 1.1.0, each as one line.
 
 std::vector<std::string> FindProxySteps(const config::Config& config);

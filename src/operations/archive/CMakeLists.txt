@@ -11,6 +11,7 @@ kvorum_library(archive COLD
   USES base compression s3 raft wal backend mvcc lease auth cluster v2store apply member
   LIBS kvorum_proto isal zstd OpenSSL::Crypto
   TESTS archive_test.cc moments_test.cc format/encryption_test.cc reader/change_window_test.cc writer/recent_log_test.cc
+    writer/survey_test.cc
   TEST_LIBS kvorum_base_testing)
 
 kvorum_fuzzer(archive_fuzzer SRCS archive_fuzzer.cc LIBS kvorum_archive CORPUS corpus)

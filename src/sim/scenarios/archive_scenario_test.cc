@@ -208,6 +208,17 @@ TEST_F(DefaultRetentionScenario, ANewArchiveKeepsThirtyDays) {
   EXPECT_EQ(OldestBase(), last_of_first_day);
 }
 
+TEST_F(DefaultRetentionScenario, AForgottenSettingDeletesNothing) {
+  node_.SetArchiveKeep(std::chrono::days(365));
+  scene_.Restart(node_);
+  WriteFromDay(0);
+  const uint64_t first = OldestBase();
+  node_.SetArchiveKeep(std::nullopt);
+  scene_.Restart(node_);
+  WriteFromDay(31);
+  EXPECT_EQ(OldestBase(), first);
+}
+
 TEST_F(DefaultRetentionScenario, AnArchiveOfAnEarlierReleaseKeepsEverything) {
   WriteFromDay(0);
   const uint64_t first = OldestBase();

@@ -105,6 +105,7 @@ class EncryptedTarget final : public Target {
   }
   absl::Status Remove(const std::string& name) override { return inner_->Remove(name); }
   void GiveUpAfter(std::chrono::nanoseconds time) override { inner_->GiveUpAfter(time); }
+  Target& WithoutKeys() override { return *inner_; }
 
  private:
   const std::unique_ptr<Target> inner_;

@@ -31,6 +31,8 @@ class Target {
   virtual absl::Status Remove(const std::string& name) = 0;
   /// After `time`, calls that can be interrupted fail instead of waiting. Thread-safe.
   virtual void GiveUpAfter(std::chrono::nanoseconds /*time*/) {}
+  /// The storage beneath the encryption, for objects from before the archive's first key.
+  virtual Target& WithoutKeys() { return *this; }
 };
 
 /// The location of an archive, in normalized form.

@@ -173,6 +173,8 @@ absl::StatusOr<bool> OwnTimeline::WriteHead(const Confirmer::Answer& confirmed, 
   *head.mutable_to() = MessageOf(end_.at);
   *head.mutable_end() = MessageOf(end_.link);
   head.set_silent_ms(options_.silent_ms());
+  // A later start that lacks the setting by mistake must not delete what the setting has kept.
+  if (options_.keep) head.clear_default_keep_ms();
   head.set_is_closed(closes && end() == log_.last().index);
   if (confirmed.index != 0 && confirmed.index <= end()) head.set_complete_unix_ms(confirmed.unix_ms);
   if (head.is_closed()) head.set_complete_unix_ms(options_.now_ms());

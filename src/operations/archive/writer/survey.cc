@@ -132,11 +132,19 @@ size_t Survey::objects() const {
   return objects;
 }
 
+int64_t Survey::DefaultKeepMs() const {
+  if (!highest_) return Milliseconds(kDefaultKeep);
+  if (newest_match_) return newest_.head.default_keep_ms();
+  // The timeline was ignored, usually because the archive has just got its first key.
+  const auto head = ReadHead(target_->WithoutKeys(), {.cluster = member_.cluster, .timeline = *highest_});
+  return head.ok() && head->default_keep_ms() != 0 ? Milliseconds(kDefaultKeep) : 0;
+}
+
 absl::StatusOr<Timeline> Survey::Fork() {
   Timeline next{.catalog = {.cluster = member_.cluster, .timeline = {}}, .head = {}};
   if (highest_) next.catalog.timeline.number = highest_->number + 1;
   next.head.set_origin(member_.origin.empty() ? newest_.head.origin() : member_.origin);
-  next.head.set_default_keep_ms(highest_ ? newest_.head.default_keep_ms() : Milliseconds(kDefaultKeep));
+  next.head.set_default_keep_ms(DefaultKeepMs());
   if (!newest_match_) return next;
   kvorumpb::Parting& parting = *next.head.mutable_parting();
   parting.set_parent(newest_.catalog.timeline.Name());

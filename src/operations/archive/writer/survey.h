@@ -61,6 +61,8 @@ class Survey {
   absl::StatusOr<bool> Open(const Catalog& catalog);
   bool IsInactive(const Timeline& timeline) const;
   void RecordEndOfOlderTimelines();
+  /// The default retention of the next timeline; 0 unless the archive is new or known to have one.
+  int64_t DefaultKeepMs() const;
   absl::StatusOr<std::optional<Position>> LastCommon(const Catalog& catalog);
 
   Target* target_;

@@ -45,6 +45,7 @@ class RetryLimitTarget final : public Target {
     return inner_->Remove(name);
   }
   void GiveUpAfter(std::chrono::nanoseconds time) override { inner_->GiveUpAfter(time); }
+  Target& WithoutKeys() override { return inner_->WithoutKeys(); }
 
  private:
   static constexpr int kMaxFailures = 4;
