@@ -1,5 +1,7 @@
 #include "node/member/v2_gate.h"
 
+#include <algorithm>
+
 #include "fmt/format.h"
 #include "store/cluster/version.h"
 
@@ -21,8 +23,22 @@ V2Support SupportOf(const health::MemberHealth* member) {
   return member->is_kvorum ? V2Support::kApplies : V2Support::kUnknown;
 }
 
+/// If so, a request stays in the log until a new voter has started, and no snapshot can cover the request.
+bool QuorumNeedsUnknownVoter(const health::ClusterHealth& health) {
+  const auto is_unknown_voter = [](const health::MemberHealth& member) {
+    return member.votes() && !member.has_started() && SupportOf(&member) == V2Support::kUnknown;
+  };
+  const auto unknown = std::ranges::count_if(health.members, is_unknown_voter);
+  return unknown > 0 && 2 * unknown >= std::ranges::count_if(health.members, &health::MemberHealth::votes);
+}
+
 absl::Status JudgeV2(const health::ClusterHealth& health) {
   const std::optional<cluster::Version> version = cluster::ParseVersion(health.version);
+  const bool admits_etcd_without_v2 = version && *version >= kFirstWithoutV2;
+  if (admits_etcd_without_v2 && QuorumNeedsUnknownVoter(health)) {
+    return absl::FailedPreconditionError(
+        "etcdserver: the quorum needs a new member that has not started; start that member");
+  }
   for (const health::MemberHealth& member : health.members) {
     const V2Support support = SupportOf(&member);
     if (support == V2Support::kCrashes) {
@@ -30,7 +46,7 @@ absl::Status JudgeV2(const health::ClusterHealth& health) {
           fmt::format("etcdserver: member {} ({:x}, etcd {}) does not understand v2 requests", member.name,
                       member.id.value(), member.versions->server));
     }
-    if (support == V2Support::kUnknown && member.has_started() && version && *version >= kFirstWithoutV2) {
+    if (support == V2Support::kUnknown && member.has_started() && admits_etcd_without_v2) {
       return absl::FailedPreconditionError(
           fmt::format("etcdserver: member {} ({:x}) cannot be asked whether it understands v2 requests, "
                       "which etcd {} does not",

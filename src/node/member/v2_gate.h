@@ -12,8 +12,8 @@ namespace kvorum::member {
 
 /// Keeps requests of the v2 API out of the log while a member could not apply them: etcd 3.6 and later crash
 /// on one. That is a member that names such a release, or one that has started and cannot be asked while the
-/// cluster's version is 3.6 or later. A member that was added and has not started holds nothing up
-/// (docs/reference/v2.md). Thread-safe.
+/// cluster's version is 3.6 or later. A member that was added and has not started holds requests up only if
+/// the quorum needs that member (docs/reference/v2.md). Thread-safe.
 class V2Gate {
  public:
   /// Borrows both.

@@ -110,10 +110,12 @@ TEST_F(V2GateTest, WaitsForOneOfUnknownKindOnlyInANewEnoughCluster) {
   EXPECT_EQ(Check(), "");
 }
 
-TEST_F(V2GateTest, IsNotHeldUpByWhoHasNotStarted) {
+TEST_F(V2GateTest, WaitsForANewMemberOnlyIfTheQuorumNeedsThatMember) {
   health_.Start();
   cluster_.SetVersion("3.7.0", cluster::Cluster::Persist::kNo);
   Add(Member(2, ""));
+  EXPECT_EQ(Check(), "etcdserver: the quorum needs a new member that has not started; start that member");
+  Add(Member(3, "three", true));
   Pass(seconds(5));
   EXPECT_EQ(Check(), "");
   Says(2, "3.7.3");
