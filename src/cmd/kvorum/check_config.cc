@@ -177,7 +177,8 @@ class FileChecks {
     if (!is_valid) return;
     Ports();
     // A member with a WAL ignores the settings for its first start.
-    if (!is_proxy && !wal::Exists(PosixEnv(), config_.WalDirectory()).value_or(true)) FirstStart();
+    if (is_proxy || wal::Exists(PosixEnv(), config_.WalDirectory()).value_or(true)) return;
+    PosixEnv().Exists(DatabasePath(config_)).value_or(false) ? MissingWal() : FirstStart();
   }
 
  private:
@@ -231,8 +232,9 @@ class FileChecks {
     }
     // An expired certificate would be reported twice.
     if (!is_valid || is_proxy || findings_.errors() > errors_before) return;
+    // The member starts with such a fault, and the member list may have other peer URLs than the settings.
     for (const CertificateFault& fault : FindCertificateFaults(config_, tls))
-      fault.prevents_cluster ? findings_.Error(fault.text) : findings_.Warn(fault.text);
+      fault.prevents_cluster ? findings_.Mistake(fault.text) : findings_.Warn(fault.text);
   }
 
   absl::Status Archive() {
@@ -303,6 +305,13 @@ class FileChecks {
     if (!source.bucket.empty() || access(source.path.c_str(), R_OK) == 0) return absl::OkStatus();
     return absl::FailedPreconditionError(
         fmt::format("--restore-from: cannot read {}: {}", source.path, std::strerror(errno)));
+  }
+
+  /// Usually `wal-dir` has been changed, or its volume is not mounted. Only a member with peers can resync.
+  void MissingWal() {
+    const std::string text = fmt::format("{} has a database, but there is no WAL in {}: check --wal-dir",
+                                         config_.data_dir, config_.WalDirectory());
+    ExpectsPeers(config_) ? findings_.Mistake(text) : findings_.Error(text);
   }
 
   void FirstStart() {

@@ -4,6 +4,7 @@ import os
 import subprocess
 
 from adopt_test import install
+from certificates import Authority
 from control_group import UNSHARE, need_namespaces
 
 import cluster
@@ -27,7 +28,11 @@ def test_only_what_stops_the_member_is_an_error(tmp_path):
         return kvorum_in(tmp_path, "check-service", "etcd.service")
 
     with_file = "ExecStart=/bin/kvorum --config-file kvorum.yaml"
+    certificate, key = Authority(str(tmp_path)).make("peer", "IP:127.0.0.1")
+    moved = (f"ExecStart=/bin/kvorum --peer-cert-file {certificate} --peer-key-file {key} --listen-peer-urls https://127.0.0.1:2380 "
+             "--initial-advertise-peer-urls https://127.0.0.9:2380 --initial-cluster default=https://127.0.0.9:2380,b=https://127.0.0.2:2380")
     for lines, settings, status, text in [
+        (moved, "", 0, "warning: other members would refuse"),
         ("ExecStart=/bin/kvorum", "", 0, "No errors found"),
         (with_file, "snapshot-cuont: 5", 0, 'warning: unknown key "snapshot-cuont"'),
         (with_file, "archive: kvorum.yaml/archive", 0, "warning: archive: cannot write"),
