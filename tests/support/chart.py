@@ -145,11 +145,15 @@ class Release:
                 print(f"---- {pod}\n{self.kubernetes.logs(pod)[-2500:]}")
             raise
 
+    def replace_pods(self, pods, *more_to_delete):
+        """kubectl's own wait can miss a deletion if a new pod takes the name at once."""
+        before = self.uids()
+        kubectl("delete", "--wait=false", *more_to_delete, *(f"pod/{pod}" for pod in pods))
+        wait_until(lambda: all(self.uids().get(pod, before[pod]) != before[pod] for pod in pods), "there are new pods")
+
     def lose_volumes(self, *pods):
         """Simulates the loss of volumes together with their machines."""
-        before = self.uids()
-        kubectl("delete", "--now", "--wait=false", *(f"pvc/data-{pod}" for pod in pods), *(f"pod/{pod}" for pod in pods))
-        wait_until(lambda: all(self.uids().get(pod, before[pod]) != before[pod] for pod in pods), "there are new pods")
+        self.replace_pods(pods, "--now", *(f"pvc/data-{pod}" for pod in pods))
 
     @contextlib.contextmanager
     def pending(self, pod):

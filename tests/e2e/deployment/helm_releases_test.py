@@ -53,7 +53,7 @@ def test_a_release_keeps_its_secrets_and_moves_to_rendered_manifests():
             upgrade_with_old_values(release)
             release.roll_back(1)
             release.settles()
-            rendered = RenderedRelease(release.kubernetes, release.chart, *values)
+            rendered = RenderedRelease(release.kubernetes, release.chart, *values, "storage.size=13Gi")
             assert not rendered.upgrade() and not rendered.secrets_job()
             rendered.settles()
             assert 'job.batch "secrets-now" deleted' in run_from_manual("kubectl create job")

@@ -191,10 +191,10 @@ def test_a_release_recovers_from_quorum_loss():
 
         kubectl("delete", "--wait=false", "pvc/data-kvorum-0", "pvc/data-kvorum-2")
         assert not release.upgrade("extraArgs={--force-new-cluster}")
-        kubectl("delete", "pods", "--selector=app.kubernetes.io/name=kvorum")
+        release.replace_pods(release.pods())
         wait_until(lambda: release.ctl("put", "other", "forced", pod="kvorum-1"), "the chosen member serves")
         assert not helm("upgrade", "kvorum", release.chart, "--set-json", "extraArgs=[]")
-        kubectl("delete", "pods", "--selector=app.kubernetes.io/name=kvorum")
+        release.replace_pods(release.pods())
         assert release.settles() == 3
         assert {release.ctl("get", "--from-key", "key", pod=pod) for pod in release.pods()} == {"key\nkept\nother\nforced\n"}
 
