@@ -14,6 +14,8 @@ PACKAGES = {"etcd": "go.etcd.io/etcd/server/v3", "etcdctl": "go.etcd.io/etcd/etc
             "etcdutl": "go.etcd.io/etcd/etcdutl/v3", "benchmark": "go.etcd.io/etcd/v3/tools/benchmark"}
 RELEASES = {"3.5": "v3.5.35", "3.6": "v3.6.16", "3.7": "v3.7.3", "3.8": "v3.8.0-alpha.0"}
 NEWEST = "3.7"
+# The preview's own versions of these libraries do not compile together with Go 1.27.
+NEWER_MODULES = {"3.8": ("google.golang.org/grpc@v1.83.2", "golang.org/x/net@v0.61.0")}
 
 
 def go_program() -> str | None:
@@ -23,7 +25,7 @@ def go_program() -> str | None:
 def program(minor: str, name: str = "etcd") -> str:
     """The program's path. Errors: RuntimeError where it can't be built."""
     # The preview asks for an earlier release of the module that has its version.
-    return go_built(name, PACKAGES[name], RELEASES[minor], f"go.etcd.io/etcd/api/v3@{RELEASES[minor]}")
+    return go_built(name, PACKAGES[name], RELEASES[minor], f"go.etcd.io/etcd/api/v3@{RELEASES[minor]}", *NEWER_MODULES.get(minor, ()))
 
 
 def go_built(name: str, package: str, release: str, *modules: str) -> str:
