@@ -22,11 +22,11 @@ MANY = 200_000
 
 def flags_of(kind):
     """Snapshots often, with little of the log behind them; and a way back for this release of etcd."""
+    flags = ["--snapshot-count=1000"] + (["--enable-v2"] if HAS_V2 else [])
     if kind == "kvorum":
         limit = etcd_version().rpartition(".")[0]
-        return ["--snapshot-count=1000", "--snapshot-catchup-entries=500"] + (
-            [f"--cluster-version-limit={limit}"] if limit != "3.7" else [])
-    return ["--snapshot-count=1000"] + (["--enable-v2"] if HAS_V2 else [])
+        flags += ["--snapshot-catchup-entries=500"] + ([f"--cluster-version-limit={limit}"] if limit != "3.7" else [])
+    return flags
 
 
 def mixed(kinds, flags=()):
