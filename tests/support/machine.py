@@ -16,6 +16,8 @@ import sys
 import tempfile
 from collections.abc import Iterator, Sequence
 
+import cgroups
+
 CACHE = os.path.join(os.path.expanduser("~"), ".cache", "kvorum")
 MIRROR = "http://deb.debian.org/debian"
 SKIPPED = 77
@@ -131,9 +133,9 @@ def switched_network(numbers: Sequence[int]) -> Iterator[list[str]]:
 
 
 def run_script(system: str, script: str, files: str, network_flag: str = "--private-network", *, flags: Sequence[str] = (),
-               launcher: Sequence[str] = (), timeout_seconds: int = TIMEOUT_SECONDS) -> str:
+               timeout_seconds: int = TIMEOUT_SECONDS) -> str:
     """Runs a shell script as root in the system, and returns the output. `files` appears as /files, and `flags` are for
-    systemd-nspawn, whose command line begins with `launcher`. Fails if the script fails."""
+    systemd-nspawn. Fails if the script fails."""
     with tempfile.TemporaryDirectory(prefix="kvorum-machine-") as folder:
         for name, text in (("script", script), ("output", ""), ("unit", UNIT)):
             with open(os.path.join(folder, name), "w", encoding="utf-8") as file:
@@ -145,7 +147,9 @@ def run_script(system: str, script: str, files: str, network_flag: str = "--priv
                    f"--bind={folder}:/test", f"--bind-ro={files}:/files",
                    f"--bind-ro={folder}/unit:/etc/systemd/system/kvorum-test.service", "--boot",
                    "systemd.wants=kvorum-test.service", "systemd.show_status=false"]
-        done = subprocess.run([*launcher, *command], stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False)
+        # In one control group, each system's service would contain the processes of the other systems.
+        with cgroups.temporary(os.path.basename(folder), for_systemd=True) as group:
+            done = subprocess.run([*group.launcher(), *command], stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False)
         with open(os.path.join(folder, "output"), encoding="utf-8", errors="replace") as file:
             output = file.read()
         assert done.returncode == 0, f"exit status {done.returncode}\n{output[-8000:]}\n{done.stderr[-500:]}"

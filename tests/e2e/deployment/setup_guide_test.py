@@ -6,7 +6,6 @@ import shutil
 import tempfile
 from pathlib import Path
 
-import cgroups
 import daemons
 import documentation_test
 import documented_output
@@ -73,11 +72,8 @@ def on_machines(commands, numbers=(11, 12, 13)):
         (shared / "commands").write_text(FUNCTIONS + commands, encoding="utf-8")
 
         def boot(number, script, network, *flags):
-            # In one control group, each machine's service would contain the other machines' members.
-            with cgroups.temporary(f"machine{number}", for_systemd=True) as group:
-                return machine.run_script(system, f"{PRELUDE}{EVERY_MACHINE}number={number}\n{script}", files, network,
-                                          flags=[f"--bind={shared}:/shared", *flags], launcher=group.launcher(),
-                                          timeout_seconds=TIMEOUT_SECONDS)
+            return machine.run_script(system, f"{PRELUDE}{EVERY_MACHINE}number={number}\n{script}", files, network,
+                                      flags=[f"--bind={shared}:/shared", *flags], timeout_seconds=TIMEOUT_SECONDS)
 
         members = [pool.submit(boot, number, MEMBER, network, f"--bind={folder}/srv:/srv")
                    for number, network in zip(numbers, networks[1:], strict=True)]
@@ -205,7 +201,8 @@ def test_the_other_pages_work_in_the_same_shell():
     follow(as_read(sections("cluster.md", "Make a cluster") + sections("incidents.md", "Find a change", "Undo a mistake")
                    + sections("backup.md", "Take snapshots"))
            + archived(5) + as_read(sections("backup.md", "Keep an archive")) + check("kvorumctl put shop/7 garbage\n") + archived(6)
-           + as_read(sections("backup.md", "Point-in-time restore", "Restore at startup", "Rehearse a restore", "Recover individual keys"))
+           + as_read(sections("backup.md", "Point-in-time restore", "Restore at startup", "Rehearse a restore"))
+           + check("kvorumctl put shop/7 garbage\n") + as_read(sections("backup.md", "Recover individual keys"))
            + check("eventually kvorumctl status 10.0.0.11\nmake_writes\neventually is_clean\n"
                    "for key in pods/default/web pods/default/db minions/node1; do kvorumctl put /registry/$key v; done\n")
            + as_read(sections("space.md", "Set a quota") + sections("upgrade.md", "Rolling upgrade")
