@@ -47,10 +47,11 @@ def test_apt_keeps_etcd_while_the_adopted_data_is_on_a_volume():
     run_script("""
 mkdir /var/lib/etcd
 mount -t tmpfs volume /var/lib/etcd
-apt install etcd-server etcd-client ./kvorum_*.deb
+apt install etcd-server etcd-client
 chown etcd /var/lib/etcd
 systemctl restart etcd
 etcdctl put greeting hello
+apt install ./kvorum_*.deb
 kvorum adopt --yes | grep "keeps apt from removing etcd-server"
 if apt purge etcd-server > said; then exit 1; fi
 grep "the service etcd needs the package" said

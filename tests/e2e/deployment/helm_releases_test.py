@@ -54,7 +54,9 @@ def test_a_release_keeps_its_secrets_and_moves_to_rendered_manifests():
             release.roll_back(1)
             release.settles()
             rendered = RenderedRelease(release.kubernetes, release.chart, *values, "storage.size=13Gi")
-            assert not rendered.upgrade() and not rendered.secrets_job()
+            assert not rendered.upgrade()
+            # kubectl prunes only what it has applied, so Helm's finished job is still there.
+            assert not rendered.secrets_job(re.search(r"name: (kvorum-secrets-\w+)", rendered.manifests)[1])
             rendered.settles()
             assert 'job.batch "secrets-now" deleted' in run_from_manual("kubectl create job")
             assert secrets == [release.secret(name) for name in SECRETS]
