@@ -166,9 +166,9 @@ class Guest:
         self.run(f"""sed -E -i '/^({"|".join([*settings, *removed])}):/d' /etc/kvorum/kvorum.yaml
                      echo '{lines}' >> /etc/kvorum/kvorum.yaml; sync""")
 
-    def has_failed(self, result: str = "") -> bool:
-        """Whether systemd has reported a failure of the service, in any boot. `result` is systemd's name for the cause."""
-        return f"kvorum.service: Failed with result '{result}" in self.console()
+    def has_failed(self) -> bool:
+        """Whether systemd has reported a failure of the service, in any boot."""
+        return "kvorum.service: Failed with result" in self.console()
 
     def client(self) -> GuestClient:
         return GuestClient(self.address)

@@ -94,7 +94,8 @@ def judge_storm(guest):
         return asyncio.run(run_storm(guest))
     finally:
         guest.drain_journal()
-        if guest.has_failed("oom-kill"):
+        # The kernel reports the kill before the clients notice it, and systemd only afterwards.
+        if "Memory cgroup out of memory: Killed process" in guest.console():
             raise OutOfMemoryError(guest.name)
 
 
