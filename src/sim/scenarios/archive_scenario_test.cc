@@ -183,7 +183,7 @@ class DefaultRetentionScenario : public ::testing::Test {
  protected:
   /// Sets the clock, and then writes for more than the day during which a jump of the clock suspends pruning.
   void WriteFromDay(int64_t day) {
-    for (int64_t minutes = 0; minutes < 26 * 60; minutes += 20) {
+    for (int64_t minutes = 0; minutes < int64_t{26} * 60; minutes += 20) {
       node_.clock().SetWallOffset((day * 24 * 60 + minutes) * 60 * kSecond);
       scene_.Put(node_, "k", "v");
       scene_.Let(6 * kSecond);
