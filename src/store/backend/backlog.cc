@@ -107,6 +107,9 @@ void Backlog::Delete(Bucket bucket, std::string_view key) {
 }
 
 void Backlog::AfterWrites() {
+  const uint64_t compressed = active_->compressed_bytes();
+  compressed_bytes_.fetch_add(compressed - std::exchange(counted_compressed_bytes_, compressed),
+                              std::memory_order_relaxed);
   const uint64_t bytes = active_->bytes();
   const uint64_t buffered =
       buffered_bytes_.fetch_add(bytes - counted_bytes_, std::memory_order_relaxed) + bytes - counted_bytes_;
@@ -146,7 +149,7 @@ void Backlog::Rotate() {
   DatabaseState state = *state_;
   state.buffers.push_back(std::make_shared<WriteBuffer>(active_->last_key()));
   active_ = state.buffers.back().get();
-  counted_bytes_ = 0;
+  counted_bytes_ = counted_compressed_bytes_ = 0;
   Publish(std::move(state));
 }
 
@@ -282,7 +285,10 @@ void Backlog::Drop(const Buffers& batch) {
   sealed_.erase(sealed_.begin(), sealed_.begin() + std::ssize(batch));
   Publish(
       {.env = state_->env, .buffers = {state_->buffers.begin() + std::ssize(batch), state_->buffers.end()}});
-  for (const auto& buffer : batch) buffered_bytes_.fetch_sub(buffer->bytes(), std::memory_order_relaxed);
+  for (const auto& buffer : batch) {
+    buffered_bytes_.fetch_sub(buffer->bytes(), std::memory_order_relaxed);
+    compressed_bytes_.fetch_sub(buffer->compressed_bytes(), std::memory_order_relaxed);
+  }
   space_.SignalAll();
   std::vector<Done> waiters = TakeWaiters(batch);
   lock.Release();
@@ -318,7 +324,7 @@ std::shared_ptr<LmdbEnv> Backlog::SwitchContent(std::shared_ptr<LmdbEnv> env, st
   active->waiters = std::move(state.buffers.back()->waiters);
   active_ = active.get();
   state.buffers.back() = std::move(active);
-  counted_bytes_ = 0;
+  counted_bytes_ = counted_compressed_bytes_ = 0;
   Publish(std::move(state));
   SetApplied(position);
   return env;

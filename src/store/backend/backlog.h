@@ -61,6 +61,10 @@ class Backlog final : private ViewOwner {
   void SetUsesDictionaries(bool uses) { uses_dictionaries_.store(uses, std::memory_order_relaxed); }
   void SetCompression(bool is_on) { compresses_.store(is_on, std::memory_order_relaxed); }
   uint64_t bytes() const { return buffered_bytes_.load(std::memory_order_relaxed); }
+  /// An estimate of what the changes will add to the database.
+  uint64_t stored_bytes() const {
+    return compresses() ? compressed_bytes_.load(std::memory_order_relaxed) : bytes();
+  }
   std::shared_ptr<LmdbEnv> env() const ABSL_LOCKS_EXCLUDED(mutex_);
   absl::Status failure() const ABSL_LOCKS_EXCLUDED(mutex_);
   /// Runs `call` on the committer's thread, between two commits.
@@ -112,8 +116,9 @@ class Backlog final : private ViewOwner {
   WriteBuffer* active_ = nullptr;  ///< the last buffer of `state_`
   bool in_entry_ = false;
   OfferedValues offered_;
-  bool dirty_ = false;          ///< the committer knows that the active buffer has changes
-  uint64_t counted_bytes_ = 0;  ///< of the active buffer, in `buffered_bytes_`
+  bool dirty_ = false;                     ///< the committer knows that the active buffer has changes
+  uint64_t counted_bytes_ = 0;             ///< of the active buffer, in `buffered_bytes_`
+  uint64_t counted_compressed_bytes_ = 0;  ///< of the active buffer, in `compressed_bytes_`
   AppliedPosition last_position_;
 
   // Read by other threads without a lock.
@@ -125,6 +130,7 @@ class Backlog final : private ViewOwner {
   std::atomic<bool> waits_for_log_{false};  ///< LogReaches must wake the committer
   std::atomic<uint64_t> sequence_{0};
   std::atomic<uint64_t> buffered_bytes_{0};
+  std::atomic<uint64_t> compressed_bytes_{0};
   std::atomic<uint64_t> position_version_{0};  ///< odd while the position is being written
   std::atomic<uint64_t> applied_index_{0};
   std::atomic<uint64_t> applied_term_{0};

@@ -273,7 +273,7 @@ void Committer::TakeSizes(const Sizes& sizes) {
 }
 
 Sizes Committer::sizes() const {
-  const auto buffered = static_cast<int64_t>(backlog_.bytes());
+  const auto buffered = static_cast<int64_t>(backlog_.stored_bytes());
   const int64_t in_use = in_use_bytes_.load(std::memory_order_relaxed) + buffered;
   // The buffered records will fill free pages first.
   const int64_t reclaimable =

@@ -168,6 +168,22 @@ TEST_F(CompressedDatabase, KeepsOfferedFramesWhileItHasRoomForTheirDictionaries)
   }
 }
 
+// Otherwise a member that catches up would raise NOSPACE for data that fits into the quota.
+TEST_F(CompressedDatabase, CountsUncommittedValuesWithTheirFrames) {
+  constexpr int64_t kValues = 100;
+  backend_->LogReaches(0);  // holds back commits
+  int64_t frame_bytes = 0;
+  for (int64_t i = 0; i < kValues; ++i) frame_bytes += std::ssize(PutOffered(1));
+  EXPECT_GT(backend_->sizes().buffered_bytes, frame_bytes);
+  EXPECT_LT(backend_->sizes().buffered_bytes, frame_bytes + kValues * 500);
+  backend_->compression().SetEnabled(false);
+  EXPECT_GT(backend_->sizes().buffered_bytes, kValues * 3000);
+  backend_->compression().SetEnabled(true);
+  backend_->LogReaches(kValues);
+  EXPECT_EQ(AwaitStatus([this](auto done) { backend_->Commit(done); }), absl::OkStatus());
+  EXPECT_EQ(backend_->sizes().buffered_bytes, 0);
+}
+
 TEST_F(CompressedDatabase, MakesRoomWhenItIsFullOfDictionaries) {
   for (uint64_t i = 0; i <= Dictionaries::kMaxCount; ++i) PutOffered(i);
   const uint64_t file = backend_->compression().newest_dictionary().file;

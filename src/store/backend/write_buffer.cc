@@ -7,6 +7,7 @@
 
 #include "base/status.h"
 #include "store/backend/backend_format.h"
+#include "store/backend/compressed_record.h"
 
 namespace kvorum::backend {
 namespace {
@@ -140,6 +141,10 @@ void WriteBuffer::Put(Bucket bucket, std::string_view key, Bytes value, uint64_t
     const bool rises = key > last_key_;
     if (rises) last_key_ = key;
     if (rises && key.size() <= InlineKey::kMaxSize && (deleted_.empty() || key > highest_deleted_)) {
+      if (offered != nullptr) {
+        const size_t stored = std::max(offered->frame.size(), value.size() / CompressedRecord::kMaxRatio);
+        saved_bytes_ += offered->field_bytes - std::min(stored, offered->field_bytes);
+      }
       appended_.Append(key, std::move(value), std::move(offered));
       return;
     }

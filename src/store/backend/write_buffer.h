@@ -135,6 +135,8 @@ class WriteBuffer {
   uint64_t writes() const { return writes_; }
   /// About what it holds in memory.
   uint64_t bytes() const { return bytes_; }
+  /// As `bytes`, but a value that was offered with a frame counts with the size of that frame.
+  uint64_t compressed_bytes() const { return bytes_ - saved_bytes_; }
   bool unchanged() const { return writes_ == 0 && !position_; }
   const std::string& last_key() const { return last_key_; }
 
@@ -171,6 +173,7 @@ class WriteBuffer {
   std::optional<AppliedPosition> position_;
   uint64_t writes_ = 0;
   uint64_t bytes_ = 0;
+  uint64_t saved_bytes_ = 0;  ///< by the offered frames
 };
 
 }  // namespace kvorum::backend

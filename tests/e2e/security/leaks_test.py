@@ -157,7 +157,6 @@ def write_long_history(member):
 
 
 def database_bytes(member, token):
-    call(member, "maintenance/hash", {}, token)  # commits the database
     return int(call(member, "maintenance/status", {}, token)["dbSize"])
 
 
@@ -200,4 +199,5 @@ def test_a_member_that_catches_up_after_a_user_is_added_stays_within_the_quota(n
     assert ("replaced the database" in late.log()) == (source == "snapshot")
     root = login(late, "root")
     assert database_bytes(late, root) < HISTORY_QUOTA * 3 / 4
+    assert "database space exceeded" not in late.log()
     call(late, "kv/put", {"key": text64("after")}, root)
