@@ -191,6 +191,19 @@ class DefaultRetentionScenario : public ::testing::Test {
   }
   archive::Catalog Oldest() { return archive::ReadCatalogs(*vault_.NewTarget())->front(); }
   uint64_t OldestBase() { return Oldest().bases.at(0).at.index; }
+  /// Changes the head while the member is stopped.
+  void ExpectAllKeptAfter(void (*change)(kvorumpb::TimelineHead&)) {
+    WriteFromDay(0);
+    const uint64_t first = OldestBase();
+    node_.Kill(false);
+    absl::StatusOr<archive::Timeline> timeline = archive::ReadTimeline(*vault_.NewTarget(), Oldest());
+    ASSERT_TRUE(timeline.ok());
+    change(timeline->head);
+    ASSERT_TRUE(archive::WriteHead(*vault_.NewTarget(), *timeline).ok());
+    scene_.Start(node_);
+    WriteFromDay(31);
+    EXPECT_EQ(OldestBase(), first);
+  }
 
   Vault vault_;
   Scene scene_{{.members = 1, .vault = &vault_}};
@@ -220,16 +233,31 @@ TEST_F(DefaultRetentionScenario, AForgottenSettingDeletesNothing) {
 }
 
 TEST_F(DefaultRetentionScenario, AnArchiveOfAnEarlierReleaseKeepsEverything) {
-  WriteFromDay(0);
-  const uint64_t first = OldestBase();
-  node_.Kill(false);
-  absl::StatusOr<archive::Timeline> timeline = archive::ReadTimeline(*vault_.NewTarget(), Oldest());
-  ASSERT_TRUE(timeline.ok());
-  timeline->head.clear_default_keep_ms();
-  ASSERT_TRUE(archive::WriteHead(*vault_.NewTarget(), *timeline).ok());
-  scene_.Start(node_);
-  WriteFromDay(31);
-  EXPECT_EQ(OldestBase(), first);
+  ExpectAllKeptAfter([](kvorumpb::TimelineHead& head) { head.clear_default_keep_ms(); });
+}
+
+TEST_F(DefaultRetentionScenario, AnArchiveThatAnEarlierReleaseHasContinuedKeepsEverything) {
+  ExpectAllKeptAfter(
+      [](kvorumpb::TimelineHead& head) { head.set_complete_unix_ms(head.complete_unix_ms() + 1); });
+}
+
+TEST(ArchiveScenario, TheLimitOfAFollowerEndsTheDefaultRetention) {
+  Vault vault;
+  Scene scene({.members = 3, .vault = &vault});
+  const auto has_default = [&] {
+    const auto target = vault.NewTarget();
+    return archive::ReadHead(*target, archive::ReadCatalogs(*target)->front())->default_keep_ms() != 0;
+  };
+  Node& leader = scene.Leader();
+  Node& follower = scene.node(&leader == &scene.node(0) ? 1 : 0);
+  scene.Put(leader, "k", "v");
+  scene.Let(10 * kSecond);
+  ASSERT_TRUE(has_default());
+  follower.SetArchiveKeep(std::chrono::days(365));
+  scene.Restart(follower);
+  for (int step = 0; step < 10'000 && has_default(); ++step) scene.Let(kSecond);
+  EXPECT_FALSE(has_default());
+  EXPECT_EQ(&scene.Leader(), &leader);
 }
 
 }  // namespace

@@ -93,6 +93,30 @@ def test_a_forced_cluster_begins_a_timeline():
             assert "timeline 3" not in told
 
 
+def test_a_timeline_gets_no_default_retention_after_one_with_a_limit():
+    thirty_days = bytes.fromhex("68 80 90 fb d3 09")  # TimelineHead.default_keep_ms
+
+    with archiving(1) as (members, place):
+        (member,) = members.members
+        original, copy = f"{members.folder}/original", f"{members.folder}/copy"
+
+        def defaults_after(prefix, *flags):
+            start(member, *flags)
+            fill(member, prefix, 5)
+            member.terminate()
+            return [thirty_days in head.read_bytes() for head in sorted(Path(place).rglob("head"))]
+
+        defaults_after("both")
+        shutil.copytree(member.directory, copy)
+        assert defaults_after("original") == [True]
+        os.rename(member.directory, original)
+        os.rename(copy, member.directory)
+        assert defaults_after("copy", "--archive-keep=365d") == [True, False]
+        shutil.rmtree(member.directory)
+        os.rename(original, member.directory)
+        assert defaults_after("again") == [True, False, False]
+
+
 def test_a_snapshot_that_is_restored_with_the_same_ids_begins_a_timeline():
     with archiving(1) as (members, place):
         member = members.start().members[0]

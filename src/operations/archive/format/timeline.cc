@@ -79,6 +79,8 @@ absl::StatusOr<kvorumpb::TimelineHead> ReadHead(Target& target, const Catalog& c
   if (!message.ok() && !IsLost(message.status())) return message.status();
   kvorumpb::TimelineHead head;
   if (!message.ok() || !head.ParseFromString(*message)) head.Clear();
+  // 1.1.0 has written the head, and its members may have had any limit.
+  if (head.default_unix_ms() != head.complete_unix_ms()) head.clear_default_keep_ms();
   return head;
 }
 

@@ -39,6 +39,9 @@ uint64_t LogBytesPerBase(uint64_t base_bytes, uint64_t limit) {
   return std::max({limit - std::min(limit, base_bytes), base_bytes, kMinLogBytesPerBase});
 }
 
+/// An object of this name ends the default retention. No release lists or prunes the object.
+std::string NameOfLimitMark(const Catalog& catalog) { return catalog.folder() + "has-limit"; }
+
 }  // namespace
 
 // ---- The end of the timeline.
@@ -86,6 +89,10 @@ absl::Status OwnTimeline::DiscardForeignPieces(Timeline* timeline) {
 absl::StatusOr<OwnTimeline::Head> OwnTimeline::FollowHead() {
   KVORUM_ASSIGN_OR_RETURN(kvorumpb::TimelineHead head, ReadHead(target_, timeline_.catalog));
   if (!head.has_to()) return timeline_.stored_head.empty() ? Head::kNone : Head::kUnexpected;
+  // Only the writer changes the head, and the writer may lack this member's setting by mistake.
+  if (options_.keep && head.default_keep_ms() != 0 && !upkeep_.has_marked_limit)
+    upkeep_.has_marked_limit =
+        target_.Write(NameOfLimitMark(timeline_.catalog), "A member has a limit.\n").ok();
   const Tip end{.link = archive::LinkOf(head.end()), .at = PositionOf(head.to())};
   const bool is_new = end.link.index > end_.link.index && end.link.index <= log_.last().index;
   if (is_new && log_.Match(end.link) != HistoryMatch::kSame) return Head::kUnexpected;
@@ -178,6 +185,7 @@ absl::StatusOr<bool> OwnTimeline::WriteHead(const Confirmer::Answer& confirmed, 
   head.set_is_closed(closes && end() == log_.last().index);
   if (confirmed.index != 0 && confirmed.index <= end()) head.set_complete_unix_ms(confirmed.unix_ms);
   if (head.is_closed()) head.set_complete_unix_ms(options_.now_ms());
+  head.set_default_unix_ms(head.complete_unix_ms());
   UpdateRange();
   KVORUM_RETURN_IF_ERROR(archive::WriteHead(target_, timeline_));
   timeline_.stored_head = head.SerializeAsString();
@@ -313,6 +321,10 @@ bool OwnTimeline::IsTooLarge() const {
 }
 
 absl::Status OwnTimeline::PruneAndMerge(Target& target) {
+  if (timeline_.head.default_keep_ms() != 0) {
+    KVORUM_ASSIGN_OR_RETURN(const auto marks, target.List(NameOfLimitMark(timeline_.catalog)));
+    if (!marks.empty()) timeline_.head.clear_default_keep_ms();
+  }
   const int64_t now_ms = options_.now_ms();
   const Retention retention{
       .now_ms = now_ms,

@@ -89,6 +89,7 @@ class OwnTimeline {
     std::chrono::nanoseconds cleanup_backoff{0};  ///< back-off after the last failure
     MonotonicTime next_repair{};                  ///< earliest time for a backup that repairs corruption
     std::chrono::nanoseconds repair_backoff{0};   ///< back-off after that backup
+    bool has_marked_limit = false;                ///< the writer has been told that this member has a limit
   };
   void ResetUpkeep();
 

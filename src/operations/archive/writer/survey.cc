@@ -47,6 +47,7 @@ absl::StatusOr<bool> Survey::Open(const Catalog& catalog) {
     KVORUM_ASSIGN_OR_RETURN(timeline_, ReadTimeline(*target_, catalog));
     timeline_.EraseCorrupt();
     seen_ms_ = std::max(seen_ms_, timeline_.head.complete_unix_ms());
+    all_have_default_ &= timeline_.head.default_keep_ms() != 0;
     KVORUM_ASSIGN_OR_RETURN(const std::optional<Tip> end, ReadEnd(*target_, &timeline_));
     end_ = end.value_or(Tip());
     return end.has_value();
@@ -134,7 +135,8 @@ size_t Survey::objects() const {
 
 int64_t Survey::DefaultKeepMs() const {
   if (!highest_) return Milliseconds(kDefaultKeep);
-  if (newest_match_) return newest_.head.default_keep_ms();
+  if (!all_have_default_) return 0;
+  if (newest_match_) return Milliseconds(kDefaultKeep);
   // The timeline was ignored, usually because the archive has just got its first key.
   const auto head = ReadHead(target_->WithoutKeys(), {.cluster = member_.cluster, .timeline = *highest_});
   return head.ok() && head->default_keep_ms() != 0 ? Milliseconds(kDefaultKeep) : 0;

@@ -73,6 +73,7 @@ class Survey {
   std::optional<TimelineId> highest_;  ///< the timeline that a restore would choose
   size_t evaluated_ = 0;
   bool is_open_ = false;
+  bool all_have_default_ = true;  ///< each opened timeline has a default retention
   Timeline timeline_;
   Tip end_;
   Timeline newest_;                           ///< the newest readable timeline
