@@ -16,6 +16,13 @@ std::string WhyRefused(const http::TlsContext& verifier, const http::TlsContext&
       .why;
 }
 
+/// A single member works with any peer certificate.
+bool ExpectsPeers(const config::Config& config) {
+  const auto members = config::InitialCluster(config);
+  return !config.join.empty() || config.initial_cluster_state == "existing" || !members.ok() ||
+         members->size() != 1;
+}
+
 void CheckPeerCertificates(const config::Config& config, const server::SideTls& peers,
                            std::vector<CertificateFault>& faults) {
   if (peers.server == nullptr || peers.client == nullptr) return;
@@ -51,12 +58,6 @@ void CheckServerCertificate(const config::Config& config, const server::SideTls&
 }
 
 }  // namespace
-
-bool ExpectsPeers(const config::Config& config) {
-  const auto members = config::InitialCluster(config);
-  return !config.join.empty() || config.initial_cluster_state == "existing" || !members.ok() ||
-         members->size() != 1;
-}
 
 std::vector<CertificateFault> FindCertificateFaults(const config::Config& config,
                                                     const server::ProcessTls& tls) {

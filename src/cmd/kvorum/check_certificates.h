@@ -8,9 +8,6 @@
 
 namespace kvorum::cmd {
 
-/// False if the settings describe a single member, which works with any peer certificate.
-bool ExpectsPeers(const config::Config& config);
-
 struct CertificateFault {
   std::string text;
   bool prevents_cluster = false;

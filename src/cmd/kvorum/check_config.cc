@@ -178,7 +178,10 @@ class FileChecks {
     Ports();
     // A member with a WAL ignores the settings for its first start.
     if (is_proxy || wal::Exists(PosixEnv(), config_.WalDirectory()).value_or(true)) return;
-    PosixEnv().Exists(DatabasePath(config_)).value_or(false) ? MissingWal() : FirstStart();
+    if (!HasDatabase()) return FirstStart();
+    // Usually `wal-dir` has been changed, or its volume is not mounted.
+    findings_.Error(fmt::format("{} has a database, but there is no WAL in {}: check --wal-dir",
+                                config_.data_dir, config_.WalDirectory()));
   }
 
  private:
@@ -307,11 +310,11 @@ class FileChecks {
         fmt::format("--restore-from: cannot read {}: {}", source.path, std::strerror(errno)));
   }
 
-  /// Usually `wal-dir` has been changed, or its volume is not mounted. Only a member with peers can resync.
-  void MissingWal() {
-    const std::string text = fmt::format("{} has a database, but there is no WAL in {}: check --wal-dir",
-                                         config_.data_dir, config_.WalDirectory());
-    ExpectsPeers(config_) ? findings_.Mistake(text) : findings_.Error(text);
+  /// Kvorum's database, or etcd's.
+  bool HasDatabase() const {
+    const std::string etcds = bootstrap::LayoutOf(config_.data_dir, config_.wal_dir).snap_dir + "/db";
+    return PosixEnv().Exists(DatabasePath(config_)).value_or(false) ||
+           PosixEnv().Exists(etcds).value_or(false);
   }
 
   void FirstStart() {

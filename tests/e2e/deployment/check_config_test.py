@@ -196,6 +196,11 @@ def test_a_database_without_its_wal_is_an_error():
         assert_each_once(check(folder, "--data-dir=m1", "--wal-dir=not-mounted")[0], "there is no WAL in not-mounted")
 
 
+def test_a_database_of_etcd_without_its_wal_is_an_error(new_cluster, tmp_path):
+    (member,) = new_cluster(["etcd"]).start().members
+    assert_each_once(check(tmp_path, f"--data-dir={member.directory}", "--wal-dir=not-mounted")[0], "there is no WAL in not-mounted")
+
+
 def test_the_steps_of_an_upgrade_are_named(tmp_path):
     """tests/interop/upgrade_steps_test.py has each step, beside the running release."""
     with stored_files.unpacked("release-1.1.0") as folder:
