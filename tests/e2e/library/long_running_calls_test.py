@@ -193,7 +193,15 @@ def frozen_members(scene, check):
     for member in scene.members.members:
         member.signal(signal.SIGSTOP)
         check()
-        member.signal(signal.SIGCONT)
+        if member.kind == "etcd":
+            # An etcd leader that resumes revokes the leases that its successor has renewed in the meantime.
+            member.kill()
+            starts = member.log().count("ready to serve client requests")
+            member.start()
+            wait_until(lambda member=member, starts=starts: member.log().count("ready to serve client requests") > starts,
+                       "the member serves again")
+        else:
+            member.signal(signal.SIGCONT)
 
 
 def a_learner(_, check):
