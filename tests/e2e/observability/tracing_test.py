@@ -20,7 +20,7 @@ CALLER = "b7ad6b7169203331"
 
 
 def collector(port, folder):
-    process = Process([python_with("opentelemetry-proto==1.38.0", "grpcio==1.76.0"), f"{HERE}/../clients/collector.py", str(port)], folder)
+    process = Process([python_with("opentelemetry-proto==1.46.2", "grpcio==1.86.1"), f"{HERE}/../clients/collector.py", str(port)], folder)
     process.wait_for("{}")
     return process
 
