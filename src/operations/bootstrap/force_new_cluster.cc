@@ -47,6 +47,14 @@ raft::Entry EntryOf(ConfChangeType type, MemberId id, std::string_view context =
   return {.type = raft::EntryType::kConfChange, .data = Bytes::Copy(raft::Encode(change))};
 }
 
+/// Removes a member as autopilot does, so that its machine may join again under a new ID.
+raft::Entry ReplacementOf(MemberId id) {
+  const raft::ConfChangeV2 change{
+      .changes = {{.type = ConfChangeType::kRemoveNode, .node_id = raft::NodeId(id.value())}},
+      .context = Bytes::Copy(cluster::ToJson(cluster::Member{.id = id}))};
+  return {.type = raft::EntryType::kConfChangeV2, .data = Bytes::Copy(raft::Encode(change))};
+}
+
 /// The entries that leave only the local member; without terms and indexes.
 std::vector<raft::Entry> TakingOthersOut(const Cluster& cluster, const std::vector<std::string>& own_urls) {
   const MemberId id = cluster.local();
@@ -60,7 +68,11 @@ std::vector<raft::Entry> TakingOthersOut(const Cluster& cluster, const std::vect
     entries.push_back(EntryOf(ConfChangeType::kAddNode, id, cluster::ToJson(promotion)));
   }
   for (const cluster::Member& member : cluster.members()) {
-    if (member.id != id) entries.push_back(EntryOf(ConfChangeType::kRemoveNode, member.id));
+    if (member.id == id) continue;
+    // An empty machine that was just admitted would otherwise take its removal for an operator's decision.
+    const bool may_be_empty = member.is_kvorum && member.client_urls.empty();
+    entries.push_back(may_be_empty ? ReplacementOf(member.id)
+                                   : EntryOf(ConfChangeType::kRemoveNode, member.id));
   }
   if (!known || known->peer_urls.empty()) {
     const cluster::Member self{.id = id, .peer_urls = own_urls};

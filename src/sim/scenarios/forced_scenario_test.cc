@@ -352,6 +352,27 @@ TEST(ForcedScenarioWithJoin, AMemberOfTheForcedClusterStopsOldMembersWhileTheFor
   for (Node* node : old) EXPECT_TRUE(node->SavedRecord().is_forced_out || node->ready()) << node->name();
 }
 
+// A leader that has just lost its quorum may still log the admission of a machine.
+TEST(ForcedScenarioWithJoin, EmptyMachinesJoinWheneverTheyHaveAsked) {
+  for (Instant delay = 0; delay < 2 * kSecond; delay += 200 * kMillisecond) {
+    Recovery site(/*uses_join=*/true, 3);
+    Node& leader = site.scene.Leader();
+    std::vector<Node*> emptied = site.scene.nodes();
+    std::erase(emptied, &leader);
+    for (Node* node : emptied) {
+      node->Kill(/*power_cut=*/true);
+      node->Wipe();
+    }
+    site.scene.Let(delay);
+    Supervise(site.scene, emptied, 3 * kSecond);
+    leader.Kill(false);
+    leader.SetForceNewCluster(true);
+    site.scene.Start(leader);
+    Supervise(site.scene, emptied, 30 * kSecond);
+    for (Node* node : emptied) EXPECT_TRUE(node->ready()) << node->name() << " after " << delay;
+  }
+}
+
 TEST(ForcedScenarioWithJoin, AMemberThatWaitsToRejoinIsNoConflict) {
   for (const bool was_left_running : {false, true}) {
     Recovery site(/*uses_join=*/true, 3);
