@@ -2,7 +2,6 @@
 
 import json
 import random
-import statistics
 import subprocess
 import zlib
 from pathlib import Path
@@ -94,33 +93,40 @@ def stored_bytes(member, prefix, token):
 def test_no_size_confirms_a_guess_of_another_users_value(new_cluster):
     (member,) = new_cluster(["kvorum"], flags=["--bcrypt-cost=4", "--unsafe-no-fsync"]).start().members
     chosen = random.Random(1)
-    guesses = ["".join(chosen.choices("abcdefghijklmnopqrstuvwxyz0123456789", k=24)) for _ in range(6)]
+    # The database pads a value that a good dictionary makes very small. The padding would hide a short secret.
+    secret = "".join(chosen.choices("abcdefghijklmnopqrstuvwxyz0123456789", k=64))
+    prefixes = [f"ann/{number}/" for number in range(6)]
     client = member.client()
     for number in range(2000):
-        client.put(f"settings/{number}", settings(number, guesses[0]))
+        client.put(f"settings/{number}", settings(number, secret))
 
-    def written_bytes(number, token):
+    def written_bytes(prefix, guess, token):
+        """The mean of many writes, because the record of a write's commit index may follow the response."""
+        writes = 20
         before = metric(member, "etcd_disk_wal_write_bytes_total")
-        call(member, "kv/put", {"key": text64(f"ann/{number}/k"), "value": text64(settings(1, guesses[number]))}, token)
-        return metric(member, "etcd_disk_wal_write_bytes_total") - before
+        for _ in range(writes):
+            call(member, "kv/put", {"key": text64(prefix + "k"), "value": text64(settings(1, guess))}, token)
+        return (metric(member, "etcd_disk_wal_write_bytes_total") - before) / writes
 
     def advantage(token):
         """By how many bytes the right guess is smaller than the smallest wrong one: in the WAL, and in the database."""
-        # The WAL also has records of the commit index, which fall into one write or the next.
-        in_wal = [statistics.median(written_bytes(number, token) for _ in range(11)) for number in range(len(guesses))]
-        wait_until(lambda: stored_bytes(member, "ann/5/", token) < 1000, "the database has compressed the values")
-        stored = [stored_bytes(member, f"ann/{number}/", token) for number in range(len(guesses))]
+        # The wrong guesses are new each time, because a dictionary may have learned the earlier ones.
+        guesses = [secret, *("".join(chosen.sample(secret, len(secret))) for _ in prefixes[1:])]
+        in_wal = [written_bytes(prefix, guess, token) for prefix, guess in zip(prefixes, guesses, strict=True)]
+        wait_until(lambda: stored_bytes(member, prefixes[-1], token) < 1000, "the database has compressed the values")
+        stored = [stored_bytes(member, prefix, token) for prefix in prefixes]
         return min(in_wal[1:]) - in_wal[0], min(stored[1:]) - stored[0]
 
-    wait_until(lambda: min(advantage(None)) > 8, "the guess shows while dictionaries are in use")
+    noise = 16  # The WAL aligns its records to 8 bytes.
+    wait_until(lambda: min(advantage(None)) > 2 * noise, "the guess shows while dictionaries are in use")
     secure(member)
     root = login(member, "root")
-    assert max(advantage(root)) <= 8
-    sizes = [stored_bytes(member, f"ann/{number}/", root) for number in range(len(guesses))]
+    assert max(advantage(root)) <= noise
+    sizes = [stored_bytes(member, prefix, root) for prefix in prefixes]
     call(member, "maintenance/defragment", {}, root)
-    assert [stored_bytes(member, f"ann/{number}/", root) for number in range(len(guesses))] == sizes
-    assert max(advantage(root)) <= 8
-    assert stored_bytes(member, "ann/0/", login(member, "ann")) > len(settings(1, guesses[0])) > stored_bytes(member, "ann/0/", root)
+    assert [stored_bytes(member, prefix, root) for prefix in prefixes] == sizes
+    assert max(advantage(root)) <= noise
+    assert stored_bytes(member, "ann/0/", login(member, "ann")) > len(settings(1, secret)) > stored_bytes(member, "ann/0/", root)
     assert metric(member, "kvorum_database_keeps_dictionaries") == 0
 
 
