@@ -64,8 +64,10 @@ class Reader {
           fmt::format("{} has {} commands (ExecStart=), but there must be exactly one", files_.unit_path,
                       commands_.size()));
     }
-    for (const auto& [key, path] : unsupported_)
+    for (const auto& [key, path] : unsupported_) {
       files_.doubt.Update(Uncertain(path, key + "= is not supported"));
+      if (key != "PassEnvironment") files_.has_own_mounts = true;
+    }
     KVORUM_RETURN_IF_ERROR(SettleEnvironment());
     files_.command = commands_.front();
     if (const absl::Status expanded = ExpandCommand(); !expanded.ok())
@@ -113,7 +115,8 @@ class Reader {
       KVORUM_ASSIGN_OR_RETURN(const std::string pattern, ExpandSpecifiers(value));
       pattern.empty() ? environment_files_.clear() : environment_files_.push_back(pattern);
     } else if (key == "RootDirectory" || key == "RootImage" || key == "PassEnvironment" ||
-               (key == "BindPaths" && (value.empty() || value.contains(':')))) {
+               ((key == "BindPaths" || key == "BindReadOnlyPaths") &&
+                (value.empty() || value.contains(':')))) {
       // The service would see other files or variables than this process does.
       unsupported_[key] = path;
       if (value.empty()) unsupported_.erase(key);

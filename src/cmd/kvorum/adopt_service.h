@@ -18,6 +18,7 @@ struct ServiceFiles {
   std::string user;                            ///< empty: root
   bool has_dynamic_user = false;
   bool has_system_call_filter = false;
+  bool has_own_mounts = false;          ///< a path may lead to another file than in this process
   std::string working_directory = "/";  ///< the base of relative paths
   std::string command;                  ///< the value of ExecStart=
   std::string command_path;             ///< the file that has `command`

@@ -180,8 +180,10 @@ class FileChecks {
     if (is_proxy || wal::Exists(PosixEnv(), config_.WalDirectory()).value_or(true)) return;
     if (!HasDatabase()) return FirstStart();
     // Usually `wal-dir` has been changed, or its volume is not mounted.
-    findings_.Error(fmt::format("{} has a database, but there is no WAL in {}: check --wal-dir",
-                                config_.data_dir, config_.WalDirectory()));
+    findings_.Error(
+        fmt::format("{} has a database, but there is no WAL in {}: check --wal-dir. If the WAL is lost, "
+                    "start the member, which resyncs or explains what to do",
+                    config_.data_dir, config_.WalDirectory()));
   }
 
  private:

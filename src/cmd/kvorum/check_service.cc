@@ -30,7 +30,8 @@ constexpr std::string_view kCheckServiceUsage = R"(Usage:
   kvorum check-service NAME
 
 Runs --check-config with the settings and as the user of the systemd service NAME, which may be running.
-Fails only if the member would not start or could not serve. Changes nothing. Run this command as root.
+Fails only if the member would not start, could not serve, or has lost its WAL. Changes nothing.
+Run this command as root.
 )";
 
 /// Field `index` of the entry for `name`. A static program cannot use the system's name service itself.
@@ -84,7 +85,7 @@ absl::Status EnterService(const std::string& service, const ServiceFiles& files)
   return absl::OkStatus();
 }
 
-/// Errors: InvalidArgument if the member's settings are unknown; those of ReadServiceFiles.
+/// Errors: InvalidArgument if the member's settings or files are unknown; those of ReadServiceFiles.
 absl::StatusOr<ServiceFiles> ReadMemberService(const std::string& service) {
   char host[256] = {};
   gethostname(host, sizeof host - 1);
@@ -96,7 +97,7 @@ absl::StatusOr<ServiceFiles> ReadMemberService(const std::string& service) {
                                                                PosixEnv()));
   if (!files.doubt.ok()) {
     std::optional<RunningProcess> process = InspectService(service);
-    if (!process) return absl::InvalidArgumentError(files.doubt.message());
+    if (!process || files.has_own_mounts) return absl::InvalidArgumentError(files.doubt.message());
     files.arguments = std::move(process->arguments);
     files.environment = std::move(process->environment);
   }

@@ -1,6 +1,7 @@
 """`kvorum check-service` on the files of a service, without a running systemd."""
 
 import os
+import shlex
 import subprocess
 
 from adopt_test import install
@@ -9,14 +10,23 @@ from control_group import UNSHARE, need_namespaces
 
 import cluster
 
+# Runs Kvorum beside a process that looks like a member, and that systemctl reports. Only in the same user namespace can
+# Kvorum read that process's environment.
+BESIDE_A_SERVICE = f"""#!/bin/bash
+coproc {{ unset ETCD_MAX_WALS; exec -a kvorum cat; }}
+echo >&"${{COPROC[1]}}" && read -ru "${{COPROC[0]}}"
+printf '#!/bin/sh\\necho MainPID=%s\\n' "$COPROC_PID" > "${{0%/*}}/systemctl"
+{shlex.quote(cluster.KVORUM)} "$@"
+"""
 
-def kvorum_in(root, *words):
+
+def kvorum_in(root, *words, program=cluster.KVORUM):
     """The exit status and the output of the program, which sees the folders `etc` and `var/lib` of `root`."""
     need_namespaces()
     (root / "var/lib").mkdir(parents=True, exist_ok=True)
     (root / "etc/hosts").write_text("127.0.0.1 localhost\n")
     script = 'mount -t tmpfs none /run && mount --bind "$0/etc" /etc && mount --bind "$0/var/lib" /var/lib && exec "$@"'
-    done = subprocess.run([*UNSHARE, "sh", "-c", script, root, cluster.KVORUM, *words], capture_output=True, text=True, check=False,
+    done = subprocess.run([*UNSHARE, "sh", "-c", script, root, program, *words], capture_output=True, text=True, check=False,
                           env={"PATH": f"{root}/bin:{os.environ['PATH']}", "ETCD_MAX_WALS": "not of the service"}, timeout=cluster.PATIENCE)
     return done.returncode, done.stdout + done.stderr
 
@@ -44,6 +54,19 @@ def test_only_what_stops_the_member_is_an_error(tmp_path):
         result = check(lines, settings)
         assert result[0] == status and text in result[1], (lines, settings, result)
     assert kvorum_in(tmp_path, "check-service", "missing")[0] == 1
+
+
+def test_a_running_service_with_its_own_mounts_is_not_checked(tmp_path):
+    """The check would look for the WAL or a certificate in the wrong place."""
+    beside = tmp_path / "bin/beside"
+    beside.parent.mkdir()
+    beside.write_text(BESIDE_A_SERVICE)
+    beside.chmod(0o755)
+    for line, is_checked in [("PassEnvironment=HOME", True), ("BindPaths=/ssd:/wal", False), ("BindReadOnlyPaths=/pki:/etc/pki", False),
+                             ("RootDirectory=/jail", False), ("BindPaths=/ssd:/wal\nBindPaths=", True)]:
+        install(tmp_path, "3.7.1", f"WorkingDirectory={tmp_path}\nExecStart=/bin/kvorum\n{line}")
+        status, said = kvorum_in(tmp_path, "check-service", "etcd", program=beside)
+        assert status == 0 and ("No errors found" if is_checked else "was not checked") in said, (line, said)
 
 
 def test_an_adoption_by_the_last_release_needs_two_steps(tmp_path):
