@@ -28,6 +28,7 @@
 #include "cmd/kvorum/proxy_mode.h"
 #include "cmd/kvorum/startup_log.h"
 #include "cmd/kvorum/upgrade_steps.h"
+#include "consensus/wal/segments.h"
 #include "consensus/wal/wal.h"
 #include "node/health/problems.h"
 #include "operations/archive/format/encryption.h"
@@ -198,9 +199,7 @@ class FileChecks {
   void Folders() {
     findings_.Check(CheckWritableFolder("data-dir", config_.data_dir, IfMissing::kCreate));
     findings_.Check(CheckIsNoGardenerVolume(config_, PosixEnv()));
-    // A copy by another user often leaves only the inner folders unusable.
-    if (PosixEnv().Exists(config_.data_dir + "/member").value_or(false))
-      findings_.Check(CheckWritableFolder("data-dir", config_.data_dir + "/member", IfMissing::kFail));
+    findings_.Check(MemberFiles());
     if (!config_.wal_dir.empty())
       findings_.Check(CheckWritableFolder("wal-dir", config_.wal_dir, IfMissing::kCreate));
     for (const std::string& output : config_.log_outputs) {
@@ -217,6 +216,24 @@ class FileChecks {
                       "owner of {}, with sudo -u",
                       config_.data_dir));
     }
+  }
+
+  /// A copy or a tool's run by another user often leaves only the inner folders or files unusable.
+  absl::Status MemberFiles() const {
+    const auto exists = [](const std::string& path) { return PosixEnv().Exists(path).value_or(false); };
+    const bootstrap::Layout layout = bootstrap::LayoutOf(config_.data_dir, config_.wal_dir);
+    const std::string_view wal_flag = config_.wal_dir.empty() ? "data-dir" : "wal-dir";
+    for (const std::string& folder :
+         {layout.member_dir, layout.snap_dir, layout.backend_dir, layout.wal_dir}) {
+      if (!exists(folder)) continue;
+      KVORUM_RETURN_IF_ERROR(
+          CheckWritableFolder(folder == layout.wal_dir ? wal_flag : "data-dir", folder, IfMissing::kFail));
+    }
+    if (exists(DatabasePath(config_)))
+      KVORUM_RETURN_IF_ERROR(CheckWritableFile("data-dir", DatabasePath(config_), IfMissing::kFail));
+    const auto segments = wal::ListSegments(PosixEnv(), layout.wal_dir, NullLogger());
+    if (!segments.ok()) return absl::OkStatus();
+    return CheckWritableFile(wal_flag, wal::PathOf(layout.wal_dir, segments->back().name), IfMissing::kFail);
   }
 
   void Tls(bool is_proxy, bool is_valid) {

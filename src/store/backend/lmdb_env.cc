@@ -69,13 +69,14 @@ absl::StatusOr<MDB_env*> OpenEnv(const std::string& directory, uint64_t map_size
       (rc = mdb_env_set_mapsize(env, map_size_bytes)) != 0 ||
       (rc = mdb_env_open(env, directory.c_str(), flags | MDB_NOTLS, kFileMode)) != 0) {
     mdb_env_close(env);
+    const std::string path = (flags & MDB_NOSUBDIR) != 0 ? directory : DataPath(directory);
     if (rc == ENOMEM) {
       return absl::ResourceExhaustedError(
           fmt::format("open {}: the memory map needs {} GiB of address space (not RAM), and twice that while "
                       "the database is defragmented or replaced: raise `ulimit -v` or LimitAS=",
-                      DataPath(directory), map_size_bytes >> 30));
+                      path, map_size_bytes >> 30));
     }
-    return LmdbError(rc, "open", DataPath(directory));
+    return LmdbError(rc, "open", path);
   }
   // No other process shares the table of readers. Without a name, nothing can damage it.
   if ((flags & MDB_NOLOCK) == 0) ::unlink(fmt::format("{}/{}", directory, kLmdbLockFile).c_str());

@@ -18,10 +18,10 @@ from cluster import wait_until
 SECRET = "hunter2-hunter2-hunter2-hunter2-hunter2"
 
 
-def check(folder, *flags, **variables):
+def check(folder, *flags, launcher=(), **variables):
     """The error lines and the whole output. The exit status must agree with the lines."""
     before = sorted(Path(folder).rglob("*"))
-    done = subprocess.run([cluster.KVORUM, "--check-config", *flags], cwd=folder, env={"PATH": os.environ["PATH"], **variables},
+    done = subprocess.run([*launcher, cluster.KVORUM, "--check-config", *flags], cwd=folder, env={"PATH": os.environ["PATH"], **variables},
                           capture_output=True, text=True, timeout=cluster.PATIENCE, check=False)
     said = done.stdout + done.stderr
     errors = [line for line in said.splitlines() if line.startswith("error: ")]
@@ -194,6 +194,18 @@ def test_a_running_member_passes_and_names_what_it_ignores(new_cluster, tmp_path
 def test_a_database_without_its_wal_is_an_error():
     with stored_files.unpacked("release-1.1.0") as folder:
         assert_each_once(check(folder, "--data-dir=m1", "--wal-dir=not-mounted")[0], "there is no WAL in not-mounted")
+
+
+def test_a_file_that_the_member_cannot_write_is_an_error():
+    launcher = ("setpriv", "--bounding-set=-dac_override,-dac_read_search") if os.geteuid() == 0 else ()
+    with stored_files.unpacked("release-1.1.0") as folder:
+        member = Path(folder, "m1/member")
+        assert check(folder, "--data-dir=m1", launcher=launcher)[0] == []
+        for path in (member, member / "snap", member / "backend", member / "wal", member / "backend/data.mdb", max(member.glob("wal/*.wal"))):
+            mode = path.stat().st_mode
+            path.chmod(mode & ~0o222)
+            assert_each_once(check(folder, "--data-dir=m1", launcher=launcher)[0], f"cannot write to {path.relative_to(folder)}:")
+            path.chmod(mode)
 
 
 def test_a_database_of_etcd_without_its_wal_is_an_error(new_cluster, tmp_path):
