@@ -20,7 +20,8 @@ constexpr auto kPausedWatcherTime = std::chrono::seconds(3);
 }  // namespace
 
 void Compactor::Run() {
-  if (running_ || stopped_ || !store_->compacting()) return;
+  if (running_ || stopped_) return;
+  if (!store_->compacting()) return Finished();
   running_ = true;
   Hash();
 }
@@ -73,7 +74,6 @@ void Compactor::StepWhenDurable() {
 void Compactor::Resume() {
   paused_ = false;
   Run();
-  if (!running_) Finished();
 }
 
 void Compactor::Wait(int64_t revision, Done done) {
@@ -83,11 +83,13 @@ void Compactor::Wait(int64_t revision, Done done) {
 
 void Compactor::Finished() {
   auto reached = std::make_shared<std::vector<Done>>();  // shared with the backend's callback alone
-  const auto end = waiting_.upper_bound(store_->compact_revision());
+  const int64_t revision = store_->compact_revision();
+  const auto end = waiting_.upper_bound(revision);
   for (auto it = waiting_.begin(); it != end; ++it) reached->push_back(std::move(it->second));
   waiting_.erase(waiting_.begin(), end);
-  if (reached->empty()) return;
-  ports_.backend->Commit([reached](absl::Status status) {
+  if (reached->empty() && revision == removed_revision_->load()) return;
+  ports_.backend->Commit([removed = removed_revision_, revision, reached](absl::Status status) {
+    removed->store(revision);
     for (Done& done : *reached) done(status);
   });
 }

@@ -1,6 +1,8 @@
 #pragma once
 
+#include <atomic>
 #include <map>
+#include <memory>
 #include <optional>
 
 #include "absl/functional/any_invocable.h"
@@ -12,7 +14,7 @@
 namespace kvorum::member {
 
 /// Runs scheduled compactions in small steps between the entries that are applied, and tells those who wait
-/// for the end. Lives on the apply executor; nothing here is thread-safe.
+/// for the end. Lives on the apply executor; only `is_settled` is thread-safe.
 class Compactor {
  public:
   Compactor(mvcc::Store* store, const MemberOptions& options, const Ports& ports)
@@ -27,6 +29,8 @@ class Compactor {
   void Pause() { paused_ = true; }
   void Resume();
   void Stop(const absl::Status& status);
+  /// Whether the database's size no longer includes compacted history.
+  bool is_settled() const { return removed_revision_->load() >= store_->compact_revision(); }
 
  private:
   using Done = absl::AnyInvocable<void(absl::Status)>;
@@ -47,6 +51,8 @@ class Compactor {
   Executor::TimerId timer_ = 0;
   std::optional<Executor::TimerId> release_timer_;
   int steps_ = 0;
+  /// Of the last compaction that is finished and committed. Shared with the backend's callback.
+  const std::shared_ptr<std::atomic<int64_t>> removed_revision_ = std::make_shared<std::atomic<int64_t>>(-1);
   std::multimap<int64_t, Done> waiting_;  // by revision
 };
 

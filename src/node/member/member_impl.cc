@@ -377,8 +377,9 @@ Condition MemberImpl::condition() const {
 }
 
 void MemberImpl::RaiseNoSpace() {
-  // A member that is catching up may not know the cluster's quota yet.
-  if (!ready_.load() || !profile().affects_cluster()) return state_.quota().RaiseEnded();
+  // A member that is catching up may not know the cluster's quota yet, and may still hold compacted history.
+  if (!ready_.load() || !compactor_->is_settled() || !profile().affects_cluster())
+    return state_.quota().RaiseEnded();
   KVORUM_LOG(*ports_.logger, kWarn, "database space exceeded", {"quota-bytes", state_.quota().limit_bytes()},
              {"database-bytes", ports_.backend->sizes().in_use_bytes},
              {"file-bytes", ports_.backend->sizes().file_bytes});

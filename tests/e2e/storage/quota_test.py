@@ -64,6 +64,22 @@ def test_room_that_a_compaction_freed_is_used_and_the_quota_still_holds(new_clus
     assert int(member.status()["dbSize"]) < 10_600_000
 
 
+def test_a_member_whose_compactions_lag_raises_no_alarm(new_cluster):
+    """A member that catches up applies its log faster than it removes the compacted history."""
+    quota = 4_000_000
+    members = new_cluster(["kvorum"], flags=[*cluster.STABLE_LEADER, f"--quota-backend-bytes={quota}"]).start()
+    leader = members.leader()
+    slow = members.add("kvorum", learner=True, flags=["--compaction-batch-limit=1", "--compaction-sleep-interval=1h"])
+    wait_until(lambda: "ready to serve client requests" in slow.log(), "the member serves")
+    for _ in range(6):
+        for number in range(4):
+            leader.client().put(f"big/{number}", cluster.noise(250_000))
+        call(leader, "kv/compaction", {"revision": leader.client().revision(), "physical": True})
+    wait_until(lambda: int(slow.status()["dbSizeInUse"]) > 1.4 * quota, "the member has applied the writes")
+    assert "database space exceeded" not in slow.log() and not alarms(leader)
+    use_up_quota(leader)
+
+
 def test_a_compaction_hardly_grows_the_file(new_cluster):
     """The deleted records are spread over all pages, so one commit would copy the whole database."""
     (member,) = new_cluster(["kvorum"], flags=["--unsafe-no-fsync", "--quota-backend-bytes=19000000"]).start().members
