@@ -1,5 +1,6 @@
 #include "sim/admin.h"
 
+#include "absl/functional/function_ref.h"
 #include "gtest/gtest.h"
 #include "sim/run.h"
 
@@ -25,6 +26,14 @@ class Told {
   std::vector<std::string> lines_;
   const Result result_;
 };
+
+/// For rare events. Any change to the server's timing alters which seeds have them.
+bool InSomeRun(const Plan& plan, absl::FunctionRef<bool(const Told&)> has_happened) {
+  for (uint64_t seed = 1; seed <= 20; ++seed) {
+    if (has_happened(Told(seed, plan))) return true;
+  }
+  return false;
+}
 
 TEST(SimAdmin, ChangesTheMembershipWhileClientsWork) {
   Plan plan;
@@ -64,13 +73,12 @@ TEST(SimFaults, HarmedFilesAreSeenAtTheStartAndTheirMachinesReplaced) {
   plan.set_back_every = 2 * kSecond;
   plan.log_loss_every = 4 * kSecond;
   plan.faulty = 90 * kSecond;
-  const Told told(4, plan);
-  EXPECT_GT(told.Times("bits flip on"), 2u);
-  EXPECT_GT(told.Times("gets its database"), 0u);
-  const size_t lost = told.Times("loses its log");
-  EXPECT_GT(lost, 0u);
-  EXPECT_GT(told.Times("starts: "), lost);
-  EXPECT_EQ(told.Times("is taken away"), told.Times("is to join"));
+  EXPECT_TRUE(InSomeRun(plan, [](const Told& told) {
+    EXPECT_EQ(told.Times("is taken away"), told.Times("is to join"));
+    const size_t lost = told.Times("loses its log");
+    return told.Times("bits flip on") > 2 && told.Times("gets its database") > 0 && lost > 0 &&
+           told.Times("starts: ") > lost;
+  }));
 }
 
 TEST(SimFaults, TheClusterGoesUpAndDownWithItsMembers) {
@@ -78,9 +86,9 @@ TEST(SimFaults, TheClusterGoesUpAndDownWithItsMembers) {
   plan.clients = 3;
   plan.upgrade_every = kSecond / 2;
   plan.first_release = 0;
-  const Told told(2, plan);
-  EXPECT_GT(told.Times("m1 is to be of release 3.7.1"), 0u);
-  EXPECT_GT(told.Times("is asked to downgrade to"), 0u);
+  EXPECT_TRUE(InSomeRun(plan, [](const Told& told) {
+    return told.Times("m1 is to be of release 3.7.1") > 0 && told.Times("is asked to downgrade to") > 0;
+  }));
 }
 
 TEST(SimFaults, FullDisksJumpingClocksAndSlowThreadsBreakNothing) {
