@@ -86,7 +86,7 @@ class Site(contextlib.ExitStack):
         found = json.loads(said)["findings"] if said else None
         print([(one["code"], one["what"]) for one in found or []], flush=True)
         for one in found if found and self.is_packaged else ():
-            text = re.sub(r"`kvorum(ctl|utl| --check-config) [^`]*`", "", one["what"] + one["advice"])
+            text = re.sub(r"`kvorum(ctl|utl| --check-config) [^`]*`|--([a-z-]+) \(or `\2` in the configuration file\)", "", one["what"] + one["advice"])
             assert "set them as keys in" in text or not set(re.findall(r"--[a-z-]+", text)) - {"--endpoints"}, f"the members would ignore this flag: {one}"
         return found
 
@@ -361,13 +361,15 @@ def an_etcd_member_with_another_auth_revision(site):
     site.cluster.wait_ready(others)
 
 
-@row("unconfirmed", also="not-checked", stays=True)
+@row("unconfirmed", also="not-checked")
 def etcd_without_metrics(site):
     etcd = site.make("ekk")[0]
     etcd.flags.append(f"--advertise-client-urls={etcd.client_scheme}://127.0.0.1:{cluster.free_port()}")
-    site.start()
+    site.asked = site.start()[1:]
     yield
+    site.asked = None
     site.do("endpoint", "hashkv")
+    site.restart(etcd, f"--advertise-client-urls={etcd.client_scheme}://{etcd.endpoint}")
 
 
 @row("files-kept")
