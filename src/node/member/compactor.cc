@@ -20,9 +20,11 @@ constexpr auto kPausedWatcherTime = std::chrono::seconds(3);
 }  // namespace
 
 void Compactor::Run() {
-  if (running_ || stopped_) return;
-  if (!store_->compacting()) return Finished();
-  running_ = true;
+  if (stopped_ || !store_->compacting()) return;
+  // A member that catches up applies later writes long before it has removed the history. The leader still
+  // enforces the quota.
+  if (!shared_->is_leader()) quota_->AwaitCompaction(true);
+  if (std::exchange(running_, true)) return;
   Hash();
 }
 
@@ -74,6 +76,7 @@ void Compactor::StepWhenDurable() {
 void Compactor::Resume() {
   paused_ = false;
   Run();
+  if (!running_) Finished();
 }
 
 void Compactor::Wait(int64_t revision, Done done) {
@@ -81,15 +84,22 @@ void Compactor::Wait(int64_t revision, Done done) {
   if (!store_->compacting() && !paused_) Finished();
 }
 
+void Compactor::RestoreQuotaWhenDurable() {
+  ports_.backend->Commit([this, revision = store_->compact_revision()](const absl::Status&) {
+    ports_.apply_executor->Post([this, revision] {
+      if (!paused_ && revision == store_->compact_revision()) quota_->AwaitCompaction(false);
+    });
+  });
+}
+
 void Compactor::Finished() {
+  if (quota_->awaits_compaction() && !store_->compacting()) RestoreQuotaWhenDurable();
   auto reached = std::make_shared<std::vector<Done>>();  // shared with the backend's callback alone
-  const int64_t revision = store_->compact_revision();
-  const auto end = waiting_.upper_bound(revision);
+  const auto end = waiting_.upper_bound(store_->compact_revision());
   for (auto it = waiting_.begin(); it != end; ++it) reached->push_back(std::move(it->second));
   waiting_.erase(waiting_.begin(), end);
-  if (reached->empty() && revision == removed_revision_->load()) return;
-  ports_.backend->Commit([removed = removed_revision_, revision, reached](absl::Status status) {
-    removed->store(revision);
+  if (reached->empty()) return;
+  ports_.backend->Commit([reached](absl::Status status) {
     for (Done& done : *reached) done(status);
   });
 }

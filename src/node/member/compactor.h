@@ -1,24 +1,25 @@
 #pragma once
 
-#include <atomic>
 #include <map>
-#include <memory>
 #include <optional>
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "node/member/member.h"
 #include "node/member/ports.h"
+#include "node/member/shared_state.h"
+#include "store/apply/quota.h"
 #include "store/mvcc/store.h"
 
 namespace kvorum::member {
 
 /// Runs scheduled compactions in small steps between the entries that are applied, and tells those who wait
-/// for the end. Lives on the apply executor; only `is_settled` is thread-safe.
+/// for the end. Lives on the apply executor; nothing here is thread-safe.
 class Compactor {
  public:
-  Compactor(mvcc::Store* store, const MemberOptions& options, const Ports& ports)
-      : store_(store), options_(options), ports_(ports) {}
+  Compactor(mvcc::Store* store, apply::Quota* quota, const SharedState* shared, const MemberOptions& options,
+            const Ports& ports)
+      : store_(store), quota_(quota), shared_(shared), options_(options), ports_(ports) {}
 
   /// Goes on with what the store has scheduled.
   void Run();
@@ -29,8 +30,6 @@ class Compactor {
   void Pause() { paused_ = true; }
   void Resume();
   void Stop(const absl::Status& status);
-  /// Whether the database's size no longer includes compacted history.
-  bool is_settled() const { return removed_revision_->load() >= store_->compact_revision(); }
 
  private:
   using Done = absl::AnyInvocable<void(absl::Status)>;
@@ -41,8 +40,11 @@ class Compactor {
   void ReleasePausedWatchersLater();
   void StepWhenDurable();
   void Finished();
+  void RestoreQuotaWhenDurable();
 
   mvcc::Store* const store_;
+  apply::Quota* const quota_;
+  const SharedState* const shared_;
   const MemberOptions options_;
   const Ports ports_;
   bool running_ = false;
@@ -51,8 +53,6 @@ class Compactor {
   Executor::TimerId timer_ = 0;
   std::optional<Executor::TimerId> release_timer_;
   int steps_ = 0;
-  /// Of the last compaction that is finished and committed. Shared with the backend's callback.
-  const std::shared_ptr<std::atomic<int64_t>> removed_revision_ = std::make_shared<std::atomic<int64_t>>(-1);
   std::multimap<int64_t, Done> waiting_;  // by revision
 };
 

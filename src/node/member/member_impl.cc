@@ -159,7 +159,7 @@ absl::Status MemberImpl::OpenLoop(StartState start) {
   const uint64_t since_snapshot = is_whole ? recent.applied_bytes : options_.snapshot_bytes;
   AddPeers(start);
   v2_clock_.BeginBehind(start.log->LastIndex());
-  compactor_ = std::make_unique<Compactor>(&state_.store(), options_, ports_);
+  compactor_ = std::make_unique<Compactor>(&state_.store(), &state_.quota(), shared_.get(), options_, ports_);
   installer_ = std::make_unique<SnapshotInstaller>(
       SnapshotInstaller::Parts{
           .state = &state_, .compactor = compactor_.get(), .shared = shared_.get(), .metrics = &metrics_},
@@ -377,9 +377,8 @@ Condition MemberImpl::condition() const {
 }
 
 void MemberImpl::RaiseNoSpace() {
-  // A member that is catching up may not know the cluster's quota yet, and may still hold compacted history.
-  if (!ready_.load() || !compactor_->is_settled() || !profile().affects_cluster())
-    return state_.quota().RaiseEnded();
+  // A member that is catching up may not know the cluster's quota yet.
+  if (!ready_.load() || !profile().affects_cluster()) return state_.quota().RaiseEnded();
   KVORUM_LOG(*ports_.logger, kWarn, "database space exceeded", {"quota-bytes", state_.quota().limit_bytes()},
              {"database-bytes", ports_.backend->sizes().in_use_bytes},
              {"file-bytes", ports_.backend->sizes().file_bytes});

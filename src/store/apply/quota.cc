@@ -25,6 +25,7 @@ bool Quota::Fits(PlainBytes cost) {
                          sizes.file_bytes <= std::max(MaxFileBytes(limit), initial_file_bytes_));
   };
   if (fits(strict_limit) || fits(CurrentLimit())) return true;
+  if (awaits_compaction() && fits(Stretched(strict_limit))) return true;
   if (raising_.exchange(true, std::memory_order_acq_rel)) return false;
   const std::vector<Alarm> raised = alarms_->List(AlarmType::kNoSpace);
   const Alarm own{.member = local_, .type = AlarmType::kNoSpace};

@@ -33,6 +33,9 @@ class Quota {
   void SetLimit(int64_t limit_bytes) { limit_bytes_.store(limit_bytes, std::memory_order_relaxed); }
   /// Lets writes fit up to Stretched(limit) while space is being reclaimed.
   void Stretch(bool stretches) { stretches_.store(stretches, std::memory_order_relaxed); }
+  /// The same while this member's size includes compacted history that the leader may have removed already.
+  void AwaitCompaction(bool awaits) { awaits_compaction_.store(awaits, std::memory_order_relaxed); }
+  bool awaits_compaction() const { return awaits_compaction_.load(std::memory_order_relaxed); }
   static int64_t Stretched(int64_t limit_bytes) {
     return limit_bytes + std::max(limit_bytes / 2, int64_t{256} << 20);
   }
@@ -86,6 +89,7 @@ class Quota {
   const std::function<bool()> is_strict_;
   std::atomic<bool> raising_{false};
   std::atomic<bool> stretches_{false};
+  std::atomic<bool> awaits_compaction_{false};
   std::atomic<bool> is_left_to_etcd_{false};
 };
 

@@ -64,20 +64,31 @@ def test_room_that_a_compaction_freed_is_used_and_the_quota_still_holds(new_clus
     assert int(member.status()["dbSize"]) < 10_600_000
 
 
-def test_a_member_whose_compactions_lag_raises_no_alarm(new_cluster):
+def test_a_follower_whose_compactions_lag_accepts_writes_until_the_leader_is_full(new_cluster):
     """A member that catches up applies its log faster than it removes the compacted history."""
     quota = 4_000_000
-    members = new_cluster(["kvorum"], flags=[*cluster.STABLE_LEADER, f"--quota-backend-bytes={quota}"]).start()
+    members = new_cluster(["kvorum"] * 2, flags=[*cluster.STABLE_LEADER, f"--quota-backend-bytes={quota}"]).start()
     leader = members.leader()
-    slow = members.add("kvorum", learner=True, flags=["--compaction-batch-limit=1", "--compaction-sleep-interval=1h"])
+    slow = members.add("kvorum", flags=["--compaction-batch-limit=1", "--compaction-sleep-interval=1h"])
     wait_until(lambda: "ready to serve client requests" in slow.log(), "the member serves")
     for _ in range(6):
         for number in range(4):
-            leader.client().put(f"big/{number}", cluster.noise(250_000))
+            slow.client().put(f"big/{number}", cluster.noise(250_000))
         call(leader, "kv/compaction", {"revision": leader.client().revision(), "physical": True})
-    wait_until(lambda: int(slow.status()["dbSizeInUse"]) > 1.4 * quota, "the member has applied the writes")
-    assert "database space exceeded" not in slow.log() and not alarms(leader)
-    use_up_quota(leader)
+    assert int(slow.status()["dbSizeInUse"]) > 1.4 * quota
+    assert not alarms(leader)
+    use_up_quota(slow)
+    assert str(slow.id()) not in [alarm["memberID"] for alarm in alarms(leader)]
+    assert int(leader.status()["dbSizeInUse"]) < 1.5 * quota
+
+
+def test_a_follower_enforces_the_quota_again_after_its_compaction(new_cluster):
+    members = new_cluster(["kvorum"] * 3, flags=[*cluster.STABLE_LEADER, "--quota-backend-bytes=2000000"]).start()
+    follower = members.followers()[0]
+    follower.client().put("k", "v")
+    call(follower, "kv/compaction", {"revision": follower.client().revision(), "physical": True})
+    use_up_quota(follower)
+    assert str(follower.id()) in [alarm["memberID"] for alarm in alarms(follower)]
 
 
 def test_a_compaction_hardly_grows_the_file(new_cluster):
