@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/numbers.h"
@@ -64,10 +65,9 @@ class Reader {
           fmt::format("{} has {} commands (ExecStart=), but there must be exactly one", files_.unit_path,
                       commands_.size()));
     }
-    for (const auto& [key, path] : unsupported_) {
+    for (const auto& [key, path] : unsupported_)
       files_.doubt.Update(Uncertain(path, key + "= is not supported"));
-      if (key != "PassEnvironment") files_.has_own_mounts = true;
-    }
+    files_.has_own_mounts = !mount_keys_.empty();
     KVORUM_RETURN_IF_ERROR(SettleEnvironment());
     files_.command = commands_.front();
     if (const absl::Status expanded = ExpandCommand(); !expanded.ok())
@@ -91,6 +91,11 @@ class Reader {
 
   /// An empty value resets the setting.
   absl::Status ApplySetting(const std::string& path, const std::string& key, const std::string& value) {
+    const bool is_bind = key == "BindPaths" || key == "BindReadOnlyPaths";
+    const bool moves_files =
+        key == "RootDirectory" || key == "RootImage" || (is_bind && (value.empty() || value.contains(':')));
+    if (moves_files) mount_keys_.insert(key);
+    if (value.empty()) mount_keys_.erase(key);
     if (key == "ExecStart") {
       value.empty() ? commands_.clear() : commands_.push_back(value);
     } else if (key == "User") {
@@ -114,9 +119,7 @@ class Reader {
     } else if (key == "EnvironmentFile") {
       KVORUM_ASSIGN_OR_RETURN(const std::string pattern, ExpandSpecifiers(value));
       pattern.empty() ? environment_files_.clear() : environment_files_.push_back(pattern);
-    } else if (key == "RootDirectory" || key == "RootImage" || key == "PassEnvironment" ||
-               ((key == "BindPaths" || key == "BindReadOnlyPaths") &&
-                (value.empty() || value.contains(':')))) {
+    } else if (key == "PassEnvironment" || (moves_files && key != "BindReadOnlyPaths")) {
       // The service would see other files or variables than this process does.
       unsupported_[key] = path;
       if (value.empty()) unsupported_.erase(key);
@@ -269,6 +272,7 @@ class Reader {
   std::vector<std::string> state_directories_;
   bool has_credentials_ = false;
   std::vector<std::string> environment_files_;
+  std::set<std::string> mount_keys_;
   std::map<std::string, std::string> unsupported_;  // the file of each such key
   Variables variables_;
 };

@@ -105,7 +105,8 @@ ServiceGroups GroupsOf(const std::string& service) {
 
 std::optional<RunningProcess> InspectService(const std::string& service) {
   const std::string folder = "/proc/" + Show(service, "MainPID")["MainPID"];
-  RunningProcess process{ReadStrings(folder + "/cmdline"), ReadStrings(folder + "/environ")};
+  RunningProcess process{ReadStrings(folder + "/cmdline"), ReadStrings(folder + "/environ"),
+                         folder + "/root"};
   if (process.arguments.empty() || process.environment.empty()) return std::nullopt;
   return process;
 }

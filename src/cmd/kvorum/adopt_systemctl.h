@@ -36,6 +36,7 @@ ServiceGroups GroupsOf(const std::string& service);
 struct RunningProcess {
   std::vector<std::string> arguments;
   std::vector<std::string> environment;
+  std::string root;  ///< below this folder, paths lead to the files that the process sees
 };
 /// Null if the service is not running, or this user may not inspect the process.
 std::optional<RunningProcess> InspectService(const std::string& service);

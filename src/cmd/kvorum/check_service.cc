@@ -51,7 +51,13 @@ absl::StatusOr<uint32_t> LookUpId(const std::string& database, const std::string
   return absl::NotFoundError(fmt::format("{} has no ID for {}", database, name));
 }
 
-absl::Status BecomeServiceUser(const std::string& service, const std::string& user) {
+struct Account {
+  uid_t uid = 0;
+  gid_t gid = 0;
+  std::vector<gid_t> groups;
+};
+
+absl::StatusOr<Account> LookUpAccount(const std::string& service, const std::string& user) {
   constexpr size_t kPrimaryGroupField = 3;
   const ServiceGroups named = GroupsOf(service);
   KVORUM_ASSIGN_OR_RETURN(const uid_t uid, LookUpId("passwd", user));
@@ -65,18 +71,27 @@ absl::Status BecomeServiceUser(const std::string& service, const std::string& us
   for (const absl::string_view name : absl::StrSplit(names, absl::ByAnyChar(" \n"), absl::SkipEmpty())) {
     KVORUM_ASSIGN_OR_RETURN(groups.emplace_back(), LookUpId("group", std::string(name)));
   }
-  if (setgroups(groups.size(), groups.data()) == 0 && setgid(gid) == 0 && setuid(uid) == 0)
-    return absl::OkStatus();
-  return absl::ErrnoToStatus(errno, "cannot become the user " + user);
+  return Account{.uid = uid, .gid = gid, .groups = std::move(groups)};
 }
 
+struct MemberService : ServiceFiles {
+  std::string root{};  ///< see RunningProcess; empty if the service sees the same files as this process
+};
+
 /// Gives this process what systemd gives the service, except for the sandbox.
-absl::Status EnterService(const std::string& service, const ServiceFiles& files) {
+absl::Status EnterService(const std::string& service, const MemberService& files) {
+  std::optional<Account> account;
+  // A dynamic user reaches the data only through the service's own mounts.
+  if (geteuid() == 0 && !files.user.empty() && !files.has_dynamic_user) {
+    KVORUM_ASSIGN_OR_RETURN(account, LookUpAccount(service, files.user));
+  }
+  if (!files.root.empty() && chroot(files.root.c_str()) != 0)
+    return absl::ErrnoToStatus(errno, "cannot enter " + files.root);
   if (chdir(files.working_directory.c_str()) != 0)
     return absl::ErrnoToStatus(errno, "cannot enter " + files.working_directory);
-  // A dynamic user reaches the data only through the service's own mounts.
-  if (geteuid() == 0 && !files.user.empty() && !files.has_dynamic_user)
-    KVORUM_RETURN_IF_ERROR(BecomeServiceUser(service, files.user));
+  if (account && (setgroups(account->groups.size(), account->groups.data()) != 0 ||
+                  setgid(account->gid) != 0 || setuid(account->uid) != 0))
+    return absl::ErrnoToStatus(errno, "cannot become the user " + files.user);
   for (const std::string& variable : Environment()) unsetenv(variable.substr(0, variable.find('=')).c_str());
   for (const std::string& variable : files.environment) {
     const std::pair<std::string, std::string> parts = absl::StrSplit(variable, absl::MaxSplits('=', 1));
@@ -86,20 +101,28 @@ absl::Status EnterService(const std::string& service, const ServiceFiles& files)
 }
 
 /// Errors: InvalidArgument if the member's settings or files are unknown; those of ReadServiceFiles.
-absl::StatusOr<ServiceFiles> ReadMemberService(const std::string& service) {
+absl::StatusOr<MemberService> ReadMemberService(const std::string& service) {
   char host[256] = {};
   gethostname(host, sizeof host - 1);
-  KVORUM_ASSIGN_OR_RETURN(ServiceFiles files, ReadServiceFiles({.root = "",
-                                                                .name = service,
-                                                                .host_name = host,
-                                                                .ignored_drop_in = "",
-                                                                .loaded = AskSystemd(service)},
-                                                               PosixEnv()));
-  if (!files.doubt.ok()) {
+  KVORUM_ASSIGN_OR_RETURN(ServiceFiles read, ReadServiceFiles({.root = "",
+                                                               .name = service,
+                                                               .host_name = host,
+                                                               .ignored_drop_in = "",
+                                                               .loaded = AskSystemd(service)},
+                                                              PosixEnv()));
+  MemberService files{std::move(read)};
+  if (!files.doubt.ok() || files.has_own_mounts) {
     std::optional<RunningProcess> process = InspectService(service);
-    if (!process || files.has_own_mounts) return absl::InvalidArgumentError(files.doubt.message());
-    files.arguments = std::move(process->arguments);
-    files.environment = std::move(process->environment);
+    if (!process) {
+      return absl::InvalidArgumentError(files.has_own_mounts
+                                            ? "the service has its own mounts, and is not running"
+                                            : files.doubt.message());
+    }
+    if (files.has_own_mounts) files.root = std::move(process->root);
+    if (!files.doubt.ok()) {
+      files.arguments = std::move(process->arguments);
+      files.environment = std::move(process->environment);
+    }
   }
   const std::string program = std::filesystem::path(files.arguments.front()).filename();
   const bool has_subcommand = files.arguments.size() > 1 && !files.arguments[1].starts_with('-');
@@ -124,7 +147,7 @@ int RunCheckServiceCommand(const std::vector<std::string>& arguments) {
   if (flags->rest().size() != 1) return UsageError("name one service", kCheckServiceUsage);
   const std::string service(absl::StripSuffix(flags->rest()[0], ".service"));
 
-  const absl::StatusOr<ServiceFiles> files = ReadMemberService(service);
+  const absl::StatusOr<MemberService> files = ReadMemberService(service);
   if (absl::IsInvalidArgument(files.status())) {
     PrintError(fmt::format("warning: the service {} was not checked: {}\n", service,
                            std::string(files.status().message())));

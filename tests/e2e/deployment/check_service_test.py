@@ -2,18 +2,22 @@
 
 import os
 import shlex
+import shutil
 import subprocess
 
+import stored_files
 from adopt_test import install
 from certificates import Authority
 from control_group import UNSHARE, need_namespaces
 
 import cluster
 
-# Runs Kvorum beside a process that looks like a member, and that systemctl reports. Only in the same user namespace can
-# Kvorum read that process's environment.
+# Runs Kvorum beside a process that looks like a member, and that systemctl reports. That process alone sees the folder
+# `ssd` at `wal`. Only in the same user namespace can Kvorum inspect the process.
 BESIDE_A_SERVICE = f"""#!/bin/bash
-coproc {{ unset ETCD_MAX_WALS; exec -a kvorum cat; }}
+cd "${{0%/*}}/.."
+unset ETCD_MAX_WALS
+coproc {{ ETCD_DATA_DIR=m1 ETCD_WAL_DIR=wal exec unshare --mount bash -c 'mount --bind ssd wal && exec -a kvorum cat'; }}
 echo >&"${{COPROC[1]}}" && read -ru "${{COPROC[0]}}"
 printf '#!/bin/sh\\necho MainPID=%s\\n' "$COPROC_PID" > "${{0%/*}}/systemctl"
 {shlex.quote(cluster.KVORUM)} "$@"
@@ -56,17 +60,26 @@ def test_only_what_stops_the_member_is_an_error(tmp_path):
     assert kvorum_in(tmp_path, "check-service", "missing")[0] == 1
 
 
-def test_a_running_service_with_its_own_mounts_is_not_checked(tmp_path):
-    """The check would look for the WAL or a certificate in the wrong place."""
+def test_a_service_with_its_own_mounts_is_checked_on_its_own_files(tmp_path):
+    with stored_files.unpacked("release-1.1.0") as folder:
+        shutil.copytree(f"{folder}/m1", tmp_path / "m1")
+    (tmp_path / "m1/member/wal").rename(tmp_path / "ssd")
+    (tmp_path / "wal").mkdir()
     beside = tmp_path / "bin/beside"
     beside.parent.mkdir()
     beside.write_text(BESIDE_A_SERVICE)
     beside.chmod(0o755)
-    for line, is_checked in [("PassEnvironment=HOME", True), ("BindPaths=/ssd:/wal", False), ("BindReadOnlyPaths=/pki:/etc/pki", False),
-                             ("RootDirectory=/jail", False), ("BindPaths=/ssd:/wal\nBindPaths=", True)]:
-        install(tmp_path, "3.7.1", f"WorkingDirectory={tmp_path}\nExecStart=/bin/kvorum\n{line}")
-        status, said = kvorum_in(tmp_path, "check-service", "etcd", program=beside)
-        assert status == 0 and ("No errors found" if is_checked else "was not checked") in said, (line, said)
+    for lines, program, status, text in [
+        ("BindPaths=/ssd:/wal", beside, 0, "No errors found"),
+        ("BindReadOnlyPaths=/ssd:/wal", beside, 0, "No errors found"),
+        ("RootDirectory=/jail", beside, 0, "No errors found"),
+        ("BindReadOnlyPaths=/ssd:/wal\nEnvironment=ETCD_CLIENT_CERT_AUTH=true", beside, 1, "error: --client-cert-auth"),
+        ("BindPaths=/ssd:/wal\nBindPaths=", beside, 1, "there is no WAL"),
+        ("BindReadOnlyPaths=/ssd:/wal", cluster.KVORUM, 0, "was not checked"),
+    ]:
+        install(tmp_path, "3.7.1", f"WorkingDirectory={tmp_path}\nExecStart=/bin/kvorum --data-dir m1 --wal-dir wal\n{lines}")
+        result = kvorum_in(tmp_path, "check-service", "etcd", program=program)
+        assert result[0] == status and text in result[1], (lines, result)
 
 
 def test_an_adoption_by_the_last_release_needs_two_steps(tmp_path):
