@@ -18,6 +18,7 @@ from cluster import wait_until
 
 # With this interval, archive maintenance runs every second.
 QUICK = "--archive-base-interval=100s"
+THIRTY_DAYS = bytes.fromhex("68 80 90 fb d3 09")  # TimelineHead.default_keep_ms
 
 
 @contextlib.contextmanager
@@ -94,8 +95,6 @@ def test_a_forced_cluster_begins_a_timeline():
 
 
 def test_a_timeline_gets_no_default_retention_after_one_with_a_limit():
-    thirty_days = bytes.fromhex("68 80 90 fb d3 09")  # TimelineHead.default_keep_ms
-
     with archiving(1) as (members, place):
         (member,) = members.members
         original, copy = f"{members.folder}/original", f"{members.folder}/copy"
@@ -104,7 +103,7 @@ def test_a_timeline_gets_no_default_retention_after_one_with_a_limit():
             start(member, *flags)
             fill(member, prefix, 5)
             member.terminate()
-            return [thirty_days in head.read_bytes() for head in sorted(Path(place).rglob("head"))]
+            return [THIRTY_DAYS in head.read_bytes() for head in sorted(Path(place).rglob("head"))]
 
         defaults_after("both")
         shutil.copytree(member.directory, copy)
@@ -115,6 +114,23 @@ def test_a_timeline_gets_no_default_retention_after_one_with_a_limit():
         shutil.rmtree(member.directory)
         os.rename(original, member.directory)
         assert defaults_after("again") == [True, False, False]
+
+
+def test_the_limit_of_a_lost_follower_ends_the_default_retention_of_the_next_timeline():
+    with archiving(3) as (members, place):
+        leader = members.start().leader()
+        follower, other = members.followers()
+        fill(leader, "before", 5)
+        follower.terminate()
+        start(follower, "--archive-keep=365d")
+        wait_until(lambda: list(Path(place).rglob("has-limit")), "the follower has marked the timeline")
+        for member in (leader, follower, other):
+            member.kill()
+        start(leader, "--force-new-cluster")
+        fill(leader, "after", 5)
+        leader.terminate()
+        (_, head) = sorted(Path(place).rglob("head"))
+        assert THIRTY_DAYS not in head.read_bytes()
 
 
 def test_a_snapshot_that_is_restored_with_the_same_ids_begins_a_timeline():

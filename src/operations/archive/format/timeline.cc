@@ -84,6 +84,15 @@ absl::StatusOr<kvorumpb::TimelineHead> ReadHead(Target& target, const Catalog& c
   return head;
 }
 
+std::string NameOfLimitMark(const Catalog& catalog) { return catalog.folder() + "has-limit"; }
+
+absl::Status ApplyLimitMark(Target& target, const Catalog& catalog, kvorumpb::TimelineHead& head) {
+  if (head.default_keep_ms() == 0) return absl::OkStatus();
+  KVORUM_ASSIGN_OR_RETURN(const auto marks, target.List(NameOfLimitMark(catalog)));
+  if (!marks.empty()) head.clear_default_keep_ms();
+  return absl::OkStatus();
+}
+
 absl::Status WriteHead(Target& target, const Timeline& timeline) {
   return target.Write(NameOfHead(timeline.catalog), Pack(timeline.head.SerializeAsString(), ""));
 }

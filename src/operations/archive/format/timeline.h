@@ -37,6 +37,10 @@ struct Timeline {
 std::string NameOfHead(const Catalog& catalog);
 /// Returns an empty head if the object is missing or corrupt.
 absl::StatusOr<kvorumpb::TimelineHead> ReadHead(Target& target, const Catalog& catalog);
+/// An object of this name ends the default retention. No release lists or prunes the object.
+std::string NameOfLimitMark(const Catalog& catalog);
+/// Clears the default retention of `head` if the timeline has that object.
+absl::Status ApplyLimitMark(Target& target, const Catalog& catalog, kvorumpb::TimelineHead& head);
 absl::Status WriteHead(Target& target, const Timeline& timeline);
 absl::StatusOr<Timeline> ReadTimeline(Target& target, Catalog catalog);
 

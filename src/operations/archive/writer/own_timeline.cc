@@ -39,9 +39,6 @@ uint64_t LogBytesPerBase(uint64_t base_bytes, uint64_t limit) {
   return std::max({limit - std::min(limit, base_bytes), base_bytes, kMinLogBytesPerBase});
 }
 
-/// An object of this name ends the default retention. No release lists or prunes the object.
-std::string NameOfLimitMark(const Catalog& catalog) { return catalog.folder() + "has-limit"; }
-
 }  // namespace
 
 // ---- The end of the timeline.
@@ -321,10 +318,7 @@ bool OwnTimeline::IsTooLarge() const {
 }
 
 absl::Status OwnTimeline::PruneAndMerge(Target& target) {
-  if (timeline_.head.default_keep_ms() != 0) {
-    KVORUM_ASSIGN_OR_RETURN(const auto marks, target.List(NameOfLimitMark(timeline_.catalog)));
-    if (!marks.empty()) timeline_.head.clear_default_keep_ms();
-  }
+  KVORUM_RETURN_IF_ERROR(ApplyLimitMark(target, timeline_.catalog, timeline_.head));
   const int64_t now_ms = options_.now_ms();
   const Retention retention{
       .now_ms = now_ms,

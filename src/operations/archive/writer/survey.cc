@@ -47,6 +47,7 @@ absl::StatusOr<bool> Survey::Open(const Catalog& catalog) {
     KVORUM_ASSIGN_OR_RETURN(timeline_, ReadTimeline(*target_, catalog));
     timeline_.EraseCorrupt();
     seen_ms_ = std::max(seen_ms_, timeline_.head.complete_unix_ms());
+    KVORUM_RETURN_IF_ERROR(ApplyLimitMark(*target_, catalog, timeline_.head));
     all_have_default_ &= timeline_.head.default_keep_ms() != 0;
     KVORUM_ASSIGN_OR_RETURN(const std::optional<Tip> end, ReadEnd(*target_, &timeline_));
     end_ = end.value_or(Tip());
@@ -138,8 +139,10 @@ int64_t Survey::DefaultKeepMs() const {
   if (!all_have_default_) return 0;
   if (newest_match_) return Milliseconds(kDefaultKeep);
   // The timeline was ignored, usually because the archive has just got its first key.
-  const auto head = ReadHead(target_->WithoutKeys(), {.cluster = member_.cluster, .timeline = *highest_});
-  return head.ok() && head->default_keep_ms() != 0 ? Milliseconds(kDefaultKeep) : 0;
+  const Catalog catalog{.cluster = member_.cluster, .timeline = *highest_};
+  auto head = ReadHead(target_->WithoutKeys(), catalog);
+  const bool is_known = head.ok() && ApplyLimitMark(*target_, catalog, *head).ok();
+  return is_known && head->default_keep_ms() != 0 ? Milliseconds(kDefaultKeep) : 0;
 }
 
 absl::StatusOr<Timeline> Survey::Fork() {
