@@ -5,6 +5,7 @@
 
 #include <cerrno>
 #include <cstdlib>
+#include <cstring>
 #include <filesystem>
 #include <iostream>
 
@@ -79,14 +80,20 @@ struct MemberService : ServiceFiles {
 };
 
 /// Gives this process what systemd gives the service, except for the sandbox.
+/// Errors: InvalidArgument if the service's own mounts cannot be entered.
 absl::Status EnterService(const std::string& service, const MemberService& files) {
   std::optional<Account> account;
   // A dynamic user reaches the data only through the service's own mounts.
   if (geteuid() == 0 && !files.user.empty() && !files.has_dynamic_user) {
     KVORUM_ASSIGN_OR_RETURN(account, LookUpAccount(service, files.user));
   }
-  if (!files.root.empty() && chroot(files.root.c_str()) != 0)
-    return absl::ErrnoToStatus(errno, "cannot enter " + files.root);
+  if (!files.root.empty()) {
+    if (chroot(files.root.c_str()) != 0)
+      return absl::InvalidArgumentError(fmt::format("cannot enter {}: {}", files.root, std::strerror(errno)));
+    PrintError(
+        "warning: the check sees the mounts of the service's last start. If you have changed the unit or "
+        "replaced a mounted file since, restart the service first\n");
+  }
   if (chdir(files.working_directory.c_str()) != 0)
     return absl::ErrnoToStatus(errno, "cannot enter " + files.working_directory);
   if (account && (setgroups(account->groups.size(), account->groups.data()) != 0 ||
@@ -114,9 +121,9 @@ absl::StatusOr<MemberService> ReadMemberService(const std::string& service) {
   if (!files.doubt.ok() || files.has_own_mounts) {
     std::optional<RunningProcess> process = InspectService(service);
     if (!process) {
-      return absl::InvalidArgumentError(files.has_own_mounts
-                                            ? "the service has its own mounts, and is not running"
-                                            : files.doubt.message());
+      return absl::InvalidArgumentError(
+          files.has_own_mounts ? "the service has its own mounts, and no process that can be inspected"
+                               : files.doubt.message());
     }
     if (files.has_own_mounts) files.root = std::move(process->root);
     if (!files.doubt.ok()) {
@@ -148,18 +155,18 @@ int RunCheckServiceCommand(const std::vector<std::string>& arguments) {
   const std::string service(absl::StripSuffix(flags->rest()[0], ".service"));
 
   const absl::StatusOr<MemberService> files = ReadMemberService(service);
-  if (absl::IsInvalidArgument(files.status())) {
-    PrintError(fmt::format("warning: the service {} was not checked: {}\n", service,
-                           std::string(files.status().message())));
+  const auto skip_or_fail = [&](const absl::Status& status) {
+    if (!absl::IsInvalidArgument(status)) return ReportFailure(status);
+    PrintError(
+        fmt::format("warning: the service {} was not checked: {}\n", service, std::string(status.message())));
     return 0;
-  }
-  if (!files.ok()) return ReportFailure(files.status());
+  };
+  if (!files.ok()) return skip_or_fail(files.status());
   const absl::StatusOr<config::CommandLine> command_line =
       config::ParseCommandLine(std::span(files->arguments).subspan(1));
   if (!command_line.ok()) return ReportFailure(command_line.status());
   const std::vector<std::string> adoption_steps = FindAdoptionSteps();  // may need root
-  if (const absl::Status entered = EnterService(service, *files); !entered.ok())
-    return ReportFailure(entered);
+  if (const absl::Status entered = EnterService(service, *files); !entered.ok()) return skip_or_fail(entered);
   return CheckConfig(LoadConfig(*command_line, files->arguments.front()), FailsOn::kOutage, adoption_steps);
 }
 

@@ -69,7 +69,12 @@ def test_a_service_with_its_own_mounts_is_checked_on_its_own_files(tmp_path):
     beside.parent.mkdir()
     beside.write_text(BESIDE_A_SERVICE)
     beside.chmod(0o755)
+    restricted = tmp_path / "bin/restricted"
+    restricted.write_text(f'#!/bin/sh\nexec setpriv --bounding-set=-sys_chroot {beside} "$@"\n')
+    restricted.chmod(0o755)
     for lines, program, status, text in [
+        ("BindPaths=/ssd:/wal", restricted, 0, "was not checked: cannot enter"),
+        ("BindPaths=/ssd:/wal", beside, 0, "sees the mounts of the service's last start"),
         ("BindPaths=/ssd:/wal", beside, 0, "No errors found"),
         ("BindReadOnlyPaths=/ssd:/wal", beside, 0, "No errors found"),
         ("RootDirectory=/jail", beside, 0, "No errors found"),
