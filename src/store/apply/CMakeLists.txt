@@ -7,7 +7,7 @@ kvorum_library(apply
   USES base raft backend mvcc v2store lease auth cluster
   LIBS kvorum_proto
   TESTS control_entry_test.cc auth_requests_test.cc contested_test.cc corruption_test.cc entry_applier_test.cc entry_view_test.cc
-    history_holds_test.cc kv_test.cc quick_entry_test.cc read_cost_test.cc request_test.cc revision_times_test.cc
+    history_holds_test.cc kv_test.cc quick_entry_test.cc quota_test.cc read_cost_test.cc request_test.cc revision_times_test.cc
   TEST_LIBS kvorum_log_proto)
 kvorum_fuzzer(apply_request_fuzzer SRCS request_fuzzer.cc LIBS kvorum_apply CORPUS corpus/request)
 kvorum_fuzzer(apply_log_fuzzer SRCS log_fuzzer.cc LIBS kvorum_apply kvorum_auth kvorum_lease kvorum_mvcc CORPUS corpus/log)

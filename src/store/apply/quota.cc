@@ -10,7 +10,7 @@ Quota::Quota(int64_t limit_bytes, MemberId local, backend::Backend* backend, con
     : limit_bytes_(Effective(limit_bytes)),
       local_(local),
       backend_(backend),
-      initial_file_bytes_(backend->sizes().file_bytes),
+      tolerated_file_bytes_(backend->sizes().file_bytes),
       alarms_(alarms),
       raise_(std::move(raise)),
       is_strict_(std::move(is_strict)) {}
@@ -22,10 +22,10 @@ bool Quota::Fits(PlainBytes cost) {
   const backend::Sizes sizes = backend_->sizes();
   const auto fits = [&](int64_t limit) {
     return limit < 0 || (sizes.in_use_bytes + cost_bytes < limit &&
-                         sizes.file_bytes <= std::max(MaxFileBytes(limit), initial_file_bytes_));
+                         sizes.file_bytes <= std::max(MaxFileBytes(limit), tolerated_file_bytes_.load()));
   };
-  if (fits(strict_limit) || fits(CurrentLimit())) return true;
-  if (awaits_compaction() && fits(Stretched(strict_limit))) return true;
+  if (fits(strict_limit) || (awaits_compaction() && fits(Stretched(strict_limit))) || fits(CurrentLimit()))
+    return true;
   if (raising_.exchange(true, std::memory_order_acq_rel)) return false;
   const std::vector<Alarm> raised = alarms_->List(AlarmType::kNoSpace);
   const Alarm own{.member = local_, .type = AlarmType::kNoSpace};
@@ -35,6 +35,16 @@ bool Quota::Fits(PlainBytes cost) {
     raise_();
   }
   return false;
+}
+
+void Quota::AwaitCompaction(bool awaits) {
+  if (const int64_t limit = limit_bytes(); limit >= 0 && awaits_compaction() && !awaits) {
+    // Only the defragmentation that follows makes the file smaller.
+    const int64_t file_bytes = backend_->sizes().file_bytes;
+    tolerated_file_bytes_.store(
+        file_bytes > MaxFileBytes(limit) ? std::max(file_bytes, MaxFileBytes(Stretched(limit))) : 0);
+  }
+  awaits_compaction_.store(awaits);
 }
 
 bool Quota::NeedsDefragmentation() const {

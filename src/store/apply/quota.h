@@ -34,8 +34,8 @@ class Quota {
   /// Lets writes fit up to Stretched(limit) while space is being reclaimed.
   void Stretch(bool stretches) { stretches_.store(stretches, std::memory_order_relaxed); }
   /// The same while this member's size includes compacted history that the leader may have removed already.
-  void AwaitCompaction(bool awaits) { awaits_compaction_.store(awaits, std::memory_order_relaxed); }
-  bool awaits_compaction() const { return awaits_compaction_.load(std::memory_order_relaxed); }
+  void AwaitCompaction(bool awaits);
+  bool awaits_compaction() const { return awaits_compaction_.load(); }
   static int64_t Stretched(int64_t limit_bytes) {
     return limit_bytes + std::max(limit_bytes / 2, int64_t{256} << 20);
   }
@@ -83,7 +83,8 @@ class Quota {
   std::atomic<int64_t> limit_bytes_;
   const MemberId local_;
   backend::Backend* const backend_;
-  const int64_t initial_file_bytes_;  // a file that was over its limit at startup only must not grow
+  /// Exceeds the file's limit if the file was over that limit at startup, or at the end of AwaitCompaction.
+  std::atomic<int64_t> tolerated_file_bytes_;
   const AlarmStore* const alarms_;
   const std::function<void()> raise_;
   const std::function<bool()> is_strict_;

@@ -91,6 +91,18 @@ def test_a_follower_enforces_the_quota_again_after_its_compaction(new_cluster):
     assert str(follower.id()) in [alarm["memberID"] for alarm in alarms(follower)]
 
 
+def test_a_sole_voter_that_resumes_a_compaction_enforces_the_quota(new_cluster):
+    members = new_cluster(["kvorum"], flags=["--quota-backend-bytes=2000000", "--compaction-batch-limit=1", "--compaction-sleep-interval=1h"])
+    (member,) = members.start().members
+    for _ in range(5):
+        member.client().put("k", "v")
+    call(member, "kv/compaction", {"revision": member.client().revision()})
+    member.terminate()
+    members.start()
+    use_up_quota(member)
+    assert int(member.status()["dbSizeInUse"]) < 2_600_000
+
+
 def test_a_compaction_hardly_grows_the_file(new_cluster):
     """The deleted records are spread over all pages, so one commit would copy the whole database."""
     (member,) = new_cluster(["kvorum"], flags=["--unsafe-no-fsync", "--quota-backend-bytes=19000000"]).start().members

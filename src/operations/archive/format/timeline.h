@@ -37,7 +37,7 @@ struct Timeline {
 std::string NameOfHead(const Catalog& catalog);
 /// Returns an empty head if the object is missing or corrupt.
 absl::StatusOr<kvorumpb::TimelineHead> ReadHead(Target& target, const Catalog& catalog);
-/// An object of this name ends the default retention. No release lists or prunes the object.
+/// An object of this name ends the default retention. No release prunes the object.
 std::string NameOfLimitMark(const Catalog& catalog);
 /// Clears the default retention of `head` if the timeline has that object.
 absl::Status ApplyLimitMark(Target& target, const Catalog& catalog, kvorumpb::TimelineHead& head);
