@@ -44,6 +44,7 @@
 #include "server/root_account.h"
 #include "server/routes.h"
 #include "server/settings.h"
+#include "store/backend/backend_format.h"
 #include "store/backend/lmdb_version.h"
 
 namespace kvorum::cmd {
@@ -139,6 +140,12 @@ absl::Status CheckWritableFile(std::string_view flag, const std::string& path,
   return access(path.c_str(), W_OK) == 0 ? absl::OkStatus() : PathError(flag, path, errno);
 }
 
+absl::Status CheckReadableIfPresent(const std::string& path) {
+  if (access(path.c_str(), R_OK) == 0 || errno != EACCES) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      fmt::format("--data-dir: cannot read {}: {}", path, std::strerror(EACCES)));
+}
+
 /// Whether two listeners cannot both be bound. A wildcard covers IPv4 and IPv6.
 bool Overlap(const config::Url& a, const config::Url& b) {
   const auto address = [](const config::Url& url) {
@@ -229,8 +236,19 @@ class FileChecks {
       KVORUM_RETURN_IF_ERROR(
           CheckWritableFolder(folder == layout.wal_dir ? wal_flag : "data-dir", folder, IfMissing::kFail));
     }
-    if (exists(DatabasePath(config_)))
-      KVORUM_RETURN_IF_ERROR(CheckWritableFile("data-dir", DatabasePath(config_), IfMissing::kFail));
+    const auto in_backend = [&](std::string_view name) {
+      return fmt::format("{}/{}", layout.backend_dir, name);
+    };
+    for (const std::string& file :
+         {DatabasePath(config_), layout.member_dir + "/kvorum.lock", in_backend(backend::kOwnerLockFile),
+          in_backend(backend::kLmdbLockFile)}) {
+      if (exists(file)) KVORUM_RETURN_IF_ERROR(CheckWritableFile("data-dir", file, IfMissing::kFail));
+    }
+    KVORUM_RETURN_IF_ERROR(CheckReadableIfPresent(layout.member_dir + "/identity"));
+    auto snapshots = PosixEnv().ListDirectory(layout.snap_dir).value_or(std::vector<std::string>());
+    std::erase_if(snapshots, [](const std::string& name) { return !name.ends_with(".snap"); });
+    if (!snapshots.empty())
+      KVORUM_RETURN_IF_ERROR(CheckReadableIfPresent(layout.snap_dir + "/" + std::ranges::max(snapshots)));
     const auto segments = wal::ListSegments(PosixEnv(), layout.wal_dir, NullLogger());
     if (!segments.ok()) return absl::OkStatus();
     return CheckWritableFile(wal_flag, wal::PathOf(layout.wal_dir, segments->back().name), IfMissing::kFail);

@@ -196,16 +196,27 @@ def test_a_database_without_its_wal_is_an_error():
         assert_each_once(check(folder, "--data-dir=m1", "--wal-dir=not-mounted")[0], "there is no WAL in not-mounted")
 
 
-def test_a_file_that_the_member_cannot_write_is_an_error():
+def test_a_file_that_the_member_cannot_use_is_an_error(new_cluster, tmp_path):
     launcher = ("setpriv", "--bounding-set=-dac_override,-dac_read_search") if os.geteuid() == 0 else ()
-    with stored_files.unpacked("release-1.1.0") as folder:
-        member = Path(folder, "m1/member")
-        assert check(folder, "--data-dir=m1", launcher=launcher)[0] == []
-        for path in (member, member / "snap", member / "backend", member / "wal", member / "backend/data.mdb", max(member.glob("wal/*.wal"))):
-            mode = path.stat().st_mode
-            path.chmod(mode & ~0o222)
-            assert_each_once(check(folder, "--data-dir=m1", launcher=launcher)[0], f"cannot write to {path.relative_to(folder)}:")
-            path.chmod(mode)
+    (member,) = new_cluster(["kvorum"], flags=["--snapshot-count=1"]).start().members
+    folder = Path(member.directory, "member")
+    wait_until(lambda: member.client().put("k", "v") and list(folder.glob("snap/*.snap")), "the member has saved a snapshot")
+    member.terminate()
+    (folder / "backend/lock.mdb").touch()
+
+    def errors_without(permissions, path):
+        mode = path.stat().st_mode
+        path.chmod(mode & ~permissions)
+        errors, _ = check(tmp_path, f"--data-dir={member.directory}", launcher=launcher)
+        path.chmod(mode)
+        return errors
+
+    assert errors_without(0, folder) == []
+    for name in (".", "snap", "backend", "wal", "kvorum.lock", "backend/data.mdb", "backend/lock", "backend/lock.mdb", max(folder.glob("wal/*.wal"))):
+        assert_each_once(errors_without(0o222, folder / name), f"cannot write to {folder / name}:")
+    for path in (folder / "identity", max(folder.glob("snap/*.snap"))):
+        assert errors_without(0o222, path) == []
+        assert_each_once(errors_without(0o444, path), f"cannot read {path}:")
 
 
 def test_a_database_of_etcd_without_its_wal_is_an_error(new_cluster, tmp_path):
