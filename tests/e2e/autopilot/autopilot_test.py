@@ -451,7 +451,7 @@ def test_history_never_fills_the_quota():
         wait_until(is_full, "live data fills it")
         assert (len(live) + 30) * 50_100 > QUOTA * 0.99
         fleet.says("live data takes")
-        assert metric(fleet.leader(), "kvorum_live_data_bytes") >= QUOTA
+        wait_until(lambda: metric(fleet.leader(), "kvorum_live_data_bytes") >= QUOTA, "the metric shows the last measurement")
         fleet.says("writes are refused")
         # An alarm whose member is dead is cleared, too.
         dead = fleet.followers()[0]
