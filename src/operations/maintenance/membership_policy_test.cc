@@ -204,7 +204,9 @@ TEST(Tracker, ACrashLoopCountsHoweverQuicklyTheMemberIsBack) {
   EXPECT_EQ(unhealthy(3, 2), std::nullopt);
   unhealthy(4, 4);
   EXPECT_EQ(unhealthy(5, 4), 4s);
-  EXPECT_EQ(unhealthy(15, 4), std::nullopt);
+  // The member may have started again 0.9 s after the reported start.
+  EXPECT_EQ(unhealthy(15, 4), 14s);
+  EXPECT_EQ(unhealthy(16, 4), std::nullopt);
 }
 
 TEST(Tracker, ALearnerThatLoadsItsDataIsNotSilent) {

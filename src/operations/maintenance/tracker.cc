@@ -8,6 +8,8 @@ namespace kvorum::maintenance {
 
 /// This many restarts without a recovery count as a crash loop, however quickly the member returns.
 constexpr int kCrashLoop = 3;
+/// Reports have the start time in whole seconds, so a second start within that second goes unnoticed.
+constexpr std::chrono::seconds kStartResolution(1);
 
 bool Tracker::KeepsUp(const health::MemberHealth& member, Since& since) const {
   if (!member.is_healthy() || !member.report || member.report->is_starting ||
@@ -40,7 +42,8 @@ Tracks Tracker::Update(const health::ClusterHealth& health, MonotonicTime now) {
     const Track::Span healthy = follow(since.healthy, member.is_healthy() && !has_restarted);
     // Only a recent report proves that the member has not restarted again.
     if (healthy >= recovery_ &&
-        (since.restarts == 0 || (member.report && member.asked_at - *since.healthy >= recovery_))) {
+        (since.restarts == 0 ||
+         (member.report && member.asked_at - *since.healthy >= recovery_ + kStartResolution))) {
       since.unhealthy.reset();
       since.restarts = 0;
     }
