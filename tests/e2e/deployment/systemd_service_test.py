@@ -27,8 +27,8 @@ pytestmark = pytest.mark.part("features")
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 UNIT = ROOT / "packaging/debian/kvorum.service"
-# `kvorum adopt` and the code of `kvorumutl defrag` make these calls. An administrator runs them, not the service.
-ADMIN_CALLS = {"setgid", "setgroups", "setuid", "lchown", "capget", "capset"}
+# `kvorum adopt`, `kvorum check-service` and the code of `kvorumutl defrag` make these calls. An administrator runs them, not the service.
+ADMIN_CALLS = {"chroot", "setgid", "setgroups", "setuid", "lchown", "capget", "capset"}
 # C library functions that only share their names with system calls of other architectures.
 NO_CALLS = {"gethostname", "syscall"}
 VALUES = {f"/large/{i:03}": noise(60_000) for i in range(200)}
