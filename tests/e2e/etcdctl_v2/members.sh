@@ -1,6 +1,7 @@
 # The members, and how they are. The last one leaves the cluster without a majority.
 run etcdctl member list
-run etcdctl cluster-health
+# etcd reports itself as unhealthy while a sync of its disk takes more than a second.
+run sh -c 'until etcdctl cluster-health >health; do :; done; cat health'
 id=$(etcdctl member list | cut -d : -f 1)
 peer=$(etcdctl member list | sed 's/.*peerURLs=\([^ ]*\).*/\1/')
 run etcdctl member update "$id" "$peer"
