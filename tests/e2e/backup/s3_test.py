@@ -5,6 +5,7 @@ import contextlib
 import datetime
 import hashlib
 import json
+import os
 import re
 import shutil
 import tempfile
@@ -267,6 +268,32 @@ def test_a_join_does_not_hold_up_the_log_or_a_stop():
         member.client().put("k", "last")
         member.terminate()
         assert run("kvorumutl", "get", PLACE, "k", **bucket.variables()).startswith("last") and "may not be archived" not in member.log()
+
+
+def test_a_write_during_a_slow_cleanup_counts_for_the_size_limit():
+    bucket, limit, has_written = Bucket(), 2_700_000, threading.Event()
+    with archiving(bucket, f"--archive-keep-bytes={limit}") as member:
+        def grow_log(size):
+            """The branch is not taken, so the base backups stay small. Each MiB of log causes another one."""
+            unused = {"request_put": {"key": cluster.text64("large"), "value": base64.b64encode(os.urandom(size)).decode()}}
+            member.client().call("kv/txn", {"failure": [unused]})
+
+        def write_during_the_merge(request):
+            if request.kind == "DELETE" and "/log/" in request.key and not has_written.is_set():
+                grow_log(800_000)
+                has_written.set()
+                threading.Event().wait(1.5)  # the member archives its log between slow requests
+
+        put(bucket, member)
+        grow_log(1_100_000)
+        cluster.wait_until(lambda: sum(name.endswith("/info") for name in bucket.objects.copy()) == 2, "the second base backup")
+        put(bucket, member)
+        put(bucket, member)
+        bucket.before = write_during_the_merge
+        grow_log(1_100_000)
+        assert has_written.wait(cluster.PATIENCE), "no cleanup has followed the third base backup"
+        put(bucket, member)
+        cluster.wait_until(lambda: sum(map(len, bucket.objects.copy().values())) <= limit, "the archive is within its limit")
 
 
 def test_what_is_not_supported_is_named():

@@ -39,6 +39,15 @@ uint64_t LogBytesPerBase(uint64_t base_bytes, uint64_t limit) {
   return std::max({limit - std::min(limit, base_bytes), base_bytes, kMinLogBytesPerBase});
 }
 
+/// The size of the pieces that end after the entry `index`.
+uint64_t LogBytesAfter(const Catalog& catalog, uint64_t index) {
+  uint64_t bytes = 0;
+  for (const LogPiece& piece : catalog.log) {
+    if (piece.last.index > index) bytes += piece.bytes;
+  }
+  return bytes;
+}
+
 }  // namespace
 
 // ---- The end of the timeline.
@@ -208,11 +217,8 @@ bool OwnTimeline::WantsBaseToFit() const {
   // mistake. The operator therefore gets the whole interval.
   if (limit == 0 || (catalog.bases.size() == 1 && upkeep_.earlier_bytes != 0)) return false;
   const BaseBackup& newest = catalog.bases.back();
-  uint64_t log_bytes = 0;
-  for (const LogPiece& piece : catalog.log) {
-    if (piece.last.index > std::max(newest.at.index, upkeep_.written_base)) log_bytes += piece.bytes;
-  }
-  return log_bytes >= LogBytesPerBase(newest.bytes, limit);
+  return LogBytesAfter(catalog, std::max(newest.at.index, upkeep_.written_base)) >=
+         LogBytesPerBase(newest.bytes, limit);
 }
 
 Link OwnTimeline::LinkOf(const member::StateCopy& copy) {
@@ -297,8 +303,10 @@ absl::Status OwnTimeline::RunUpkeep(absl::FunctionRef<absl::Status()> check_not_
   timeline_.NoteTime(options_.now_ms(), timeline_.LastWritten());
   const bool is_due = now >= upkeep_.next_cleanup || (!upkeep_.was_too_large && IsTooLarge());
   if (!is_due || !timeline_.RestorableFrom(end())) return absl::OkStatus();
+  const uint64_t end_before = end();
   absl::Status cleaned = PruneAndMerge(target);
-  upkeep_.was_too_large = IsTooLarge();
+  // The pruning may not have counted the log that was written meanwhile.
+  upkeep_.was_too_large = IsTooLarge(LogBytesAfter(timeline_.catalog, end_before));
   // Back off after a failure, so that storage that forbids deletion still receives the log.
   upkeep_.cleanup_backoff = cleaned.ok() ? nanoseconds(0)
                                          : std::clamp<nanoseconds>(2 * upkeep_.cleanup_backoff,
@@ -312,9 +320,9 @@ nanoseconds OwnTimeline::Keep() const {
   return options_.keep.value_or(std::chrono::milliseconds(timeline_.head.default_keep_ms()));
 }
 
-bool OwnTimeline::IsTooLarge() const {
+bool OwnTimeline::IsTooLarge(uint64_t ignored_bytes) const {
   return options_.keep_bytes > 0 &&
-         timeline_.catalog.bytes() + upkeep_.earlier_bytes.value_or(0) > options_.keep_bytes;
+         timeline_.catalog.bytes() - ignored_bytes + upkeep_.earlier_bytes.value_or(0) > options_.keep_bytes;
 }
 
 absl::Status OwnTimeline::PruneAndMerge(Target& target) {

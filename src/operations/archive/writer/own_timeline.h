@@ -66,7 +66,7 @@ class OwnTimeline {
   absl::Status PruneAndMerge(Target& target);
   /// The retention period in effect; 0: forever.
   std::chrono::nanoseconds Keep() const;
-  bool IsTooLarge() const;
+  bool IsTooLarge(uint64_t ignored_bytes = 0) const;
   /// Whether the size limit needs a base backup before the scheduled one.
   bool WantsBaseToFit() const;
   void MoveEnd(const Tip& end);
@@ -84,7 +84,7 @@ class OwnTimeline {
     MonotonicTime next_scrub{};
     MonotonicTime next_cleanup{};
     std::optional<uint64_t> earlier_bytes{};  ///< of earlier timelines, at the last pruning
-    bool was_too_large = false;               ///< after the last cleanup
+    bool was_too_large = false;               ///< the last cleanup could not reach the limit
     uint64_t written_base = 0;  ///< this member's last base backup, even if that turned out corrupt
     std::chrono::nanoseconds cleanup_backoff{0};  ///< back-off after the last failure
     MonotonicTime next_repair{};                  ///< earliest time for a backup that repairs corruption
