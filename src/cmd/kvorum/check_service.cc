@@ -91,14 +91,17 @@ absl::Status EnterService(const std::string& service, const MemberService& files
     if (chroot(files.root.c_str()) != 0)
       return absl::InvalidArgumentError(fmt::format("cannot enter {}: {}", files.root, std::strerror(errno)));
     PrintError(
-        "warning: the check sees the mounts of the service's last start. If you have changed the unit or "
-        "replaced a mounted file since, restart the service first\n");
+        "warning: the check sees the mounts of the service's last start. Later changes to the unit or to "
+        "mounted files may be missed\n");
   }
-  if (chdir(files.working_directory.c_str()) != 0)
-    return absl::ErrnoToStatus(errno, "cannot enter " + files.working_directory);
+  // ErrnoToStatus would report some errors as InvalidArgument.
+  const auto failure = [](const std::string& what) {
+    return absl::FailedPreconditionError(fmt::format("{}: {}", what, std::strerror(errno)));
+  };
+  if (chdir(files.working_directory.c_str()) != 0) return failure("cannot enter " + files.working_directory);
   if (account && (setgroups(account->groups.size(), account->groups.data()) != 0 ||
                   setgid(account->gid) != 0 || setuid(account->uid) != 0))
-    return absl::ErrnoToStatus(errno, "cannot become the user " + files.user);
+    return failure("cannot become the user " + files.user);
   for (const std::string& variable : Environment()) unsetenv(variable.substr(0, variable.find('=')).c_str());
   for (const std::string& variable : files.environment) {
     const std::pair<std::string, std::string> parts = absl::StrSplit(variable, absl::MaxSplits('=', 1));

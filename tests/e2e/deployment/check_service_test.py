@@ -54,6 +54,7 @@ def test_only_what_stops_the_member_is_an_error(tmp_path):
         ("Environment=ETCD_CLIENT_CERT_AUTH=true\nExecStart=/bin/kvorum", "", 1, "error: --client-cert-auth"),
         ("ExecStart=/bin/kvorum --unknown", "", 1, "error: flag provided but not defined"),
         ("ExecStart=/bin/wrapper --unknown", "", 0, "was not checked"),
+        (f"WorkingDirectory=/{'x' * 300}\nExecStart=/bin/kvorum", "", 1, "error: cannot enter"),
     ]:
         result = check(lines, settings)
         assert result[0] == status and text in result[1], (lines, settings, result)
