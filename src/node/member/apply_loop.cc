@@ -228,7 +228,8 @@ void ApplyLoop::OnFirstOfTerm(raft::Term term) {
   loop_->OnTermApplied(term);
   entry_start_ = ports_.clock->Now();
   if (!parts_.shared->is_leader() || parts_.shared->term.load() != term.value()) return;
-  parts_.state->quota().AwaitCompaction(false);
+  // No other member would enforce the quota.
+  if (parts_.state->conf_state().voters.size() == 1) parts_.state->quota().AwaitCompaction(false);
   parts_.state->lessor().Promote(options_.election_timeout);
   // OnLeadershipLost may have run just before Promote.
   if (!parts_.shared->is_leader()) parts_.state->lessor().Demote();

@@ -21,9 +21,10 @@ constexpr auto kPausedWatcherTime = std::chrono::seconds(3);
 
 void Compactor::Run() {
   if (stopped_ || !store_->compacting()) return;
-  // A member that catches up applies later writes long before it has removed the history. The leader still
-  // enforces the quota.
-  if (!shared_->is_leader()) quota_->AwaitCompaction(true);
+  // A member that catches up applies later writes long before it has removed the history, even if it has been
+  // elected meanwhile. The member that led at this compaction still enforces the quota.
+  if (!shared_->is_leader() || shared_->applied_leader_term.load() != shared_->term.load())
+    quota_->AwaitCompaction(true);
   if (std::exchange(running_, true)) return;
   Hash();
 }

@@ -1,3 +1,5 @@
+#include <random>
+
 #include "fmt/format.h"
 #include "gtest/gtest.h"
 #include "node/member/inspect.h"
@@ -102,6 +104,51 @@ TEST(CompactionScenario, ATransactionThatReadsWhatWasCompactedFailsOnAllMembers)
   }
   scene.Settle();
   for (Node* node : scene.nodes()) EXPECT_EQ(node->member()->current_revision(), 9);
+}
+
+TEST(CompactionScenario, AMemberThatIsElectedWhileItCatchesUpRaisesNoFalseAlarm) {
+  std::mt19937 random(1);
+  const auto noise = [&random] {
+    std::string value(10'000, 0);
+    for (char& byte : value) byte = static_cast<char>(random());
+    return value;
+  };
+  for (const bool has_applied : {true, false}) {
+    SCOPED_TRACE(has_applied ? "elected after applying its backlog" : "elected before applying its backlog");
+    Scene::Options options = SlowCompactions(3);
+    options.member.compaction_sleep_interval = std::chrono::milliseconds(100);
+    options.member.quota_bytes = 300'000;
+    Scene scene(options);
+    Node& leader = scene.Leader();
+    Node& behind = scene.Other(leader);
+    scene.CutOff(behind);
+    for (int round = 0; round < 8; ++round) {
+      for (int i = 0; i < 10; ++i) scene.Put(leader, "k", noise());
+      ASSERT_TRUE(scene.Compact(leader, leader.member()->current_revision()).ok());
+      scene.Let(3 * kSecond);
+    }
+    behind.HangApply(!has_applied);
+    scene.network().HealAll();
+    ASSERT_TRUE(scene.Until([&] { return behind.member()->status().leader == leader.id(); }));
+    if (has_applied) scene.Settle();
+    leader.member()->membership().StepDownFor(behind.id());
+    ASSERT_TRUE(scene.Until([&] { return behind.member()->status().is_leader; }));
+    behind.HangApply(false);
+    scene.Settle();
+
+    const auto put = [&] {
+      etcdserverpb::PutRequest request;
+      request.set_key("k");
+      request.set_value(noise());
+      return scene.Ask(behind, request).ok();
+    };
+    EXPECT_TRUE(put());
+    EXPECT_TRUE(behind.member()->alarms().empty());
+    int accepted = 0;
+    while (accepted < 100 && put()) ++accepted;
+    EXPECT_GT(accepted, 20);
+    EXPECT_LT(accepted, 35) << "the other members enforce the quota";
+  }
 }
 
 }  // namespace
