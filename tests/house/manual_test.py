@@ -81,6 +81,9 @@ class InstalledManual(unittest.TestCase):
                 for code in choice.split("|"):
                     self.assertIn(f"`{code}`", section, f'"{heading}" does not cover what the alert reports')
 
+    def test_the_chart_has_the_current_alerts(self):
+        self.assertEqual(read("packaging/helm/kvorum/files/alerts.yml"), read("monitoring/alerts.yml"))
+
     def test_each_problem_code_has_one_heading(self):
         codes = re.findall(r'X\(k\w+, "(.*?)"', read("src/node/health/problem.h"))
         self.assertGreater(len(codes), 30)

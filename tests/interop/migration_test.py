@@ -30,8 +30,8 @@ REFUSED, FAILED, ANSWERED = range(3)
 REFUSAL = re.compile("permission denied|user name is empty|invalid auth token|unknown (method|service)|Not Found")
 
 
-def cell(release, *arguments, part="etcd"):
-    marks = [pytest.mark.part(part), *([pytest.mark.etcd(release)] if release != DEBIAN_RELEASE else [])]
+def cell(release, *arguments):
+    marks = [pytest.mark.part("etcd"), *([pytest.mark.etcd(release)] if release != DEBIAN_RELEASE else [])]
     return pytest.param(release, *arguments, id="_".join((release, *arguments)), marks=marks)
 
 
@@ -155,8 +155,7 @@ def running_go_client(members):
 
 @pytest.mark.busy
 @pytest.mark.time_limit(900)
-@pytest.mark.parametrize(("release", "method"), [cell(release, method, part="ci" if (release, method) == (DEBIAN_RELEASE, "in_place") else "etcd")
-                                                 for release in RELEASES for method in ("in_place", "member_by_member")])
+@pytest.mark.parametrize(("release", "method"), [cell(release, method) for release in RELEASES for method in ("in_place", "member_by_member")])
 def test_clients_work_throughout(new_cluster, release, method):
     use_etcdctl_of(release)
     members = new_cluster(cluster_class=Migration).bootstrap()

@@ -49,11 +49,6 @@ def test_the_archive_can_be_limited():
     assert '"--archive-keep=30d"' in render("--set=archive.url=s3://b,archive.keep=30d")
 
 
-@pytest.mark.part("ci")
-def test_the_chart_has_the_current_alerts():
-    assert (CHART / "files/alerts.yml").read_bytes() == (CHART.parents[2] / "monitoring/alerts.yml").read_bytes()
-
-
 def test_the_alerts_fire_for_the_job_of_the_pod_monitor(tmp_path):
     text = render("--set=monitoring.podMonitor=true,monitoring.prometheusRule=true,fullnameOverride=store")
     (rule,) = [one for one in objects_in(text) if one["kind"] == "PrometheusRule"]
