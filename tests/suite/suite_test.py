@@ -219,6 +219,7 @@ class Folders(unittest.TestCase):
             done = subprocess.run([self.root / ".ci/run"], capture_output=True, text=True, check=False)
             return done.returncode, done.stdout.replace("--ci", "").split()
 
+        self.write("scripts/build", "#!/bin/sh\nexit 1\n")  # only the stages decide the result
         stages = list(tiers.STAGES)
         self.assertEqual(run_ci("true"), (0, ["--prepare", *stages[:2], "quick", *stages[2:]]))
         self.assertEqual(run_ci("[ $# -gt 0 ]"), (1, ["--prepare", *stages[:2], "quick"]))
