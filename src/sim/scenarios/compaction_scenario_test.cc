@@ -1,5 +1,4 @@
-#include <random>
-
+#include "base/random.h"
 #include "fmt/format.h"
 #include "gtest/gtest.h"
 #include "node/member/inspect.h"
@@ -107,10 +106,10 @@ TEST(CompactionScenario, ATransactionThatReadsWhatWasCompactedFailsOnAllMembers)
 }
 
 TEST(CompactionScenario, AMemberThatIsElectedWhileItCatchesUpRaisesNoFalseAlarm) {
-  std::mt19937 random(1);
+  Random random(1);
   const auto noise = [&random] {
     std::string value(10'000, 0);
-    for (char& byte : value) byte = static_cast<char>(random());
+    for (char& byte : value) byte = static_cast<char>(random.Next());
     return value;
   };
   for (const bool has_applied : {true, false}) {
