@@ -33,7 +33,7 @@ var (
 	rowKeptAfterDelete    = documented("One transaction deletes all keys from some key onwards, then puts one of them with `ignore_value` or `ignore_lease`")
 	rowHeaders            = documented("Response headers")
 
-	rowChangedTwice   = documented("Watch from the compacted revision, in which a key changed twice")
+	rowChangedTwice   = documented("Compaction at a revision that changed a key twice")
 	rowWatchHeader    = documented("Header revision of a response with past events")
 	rowWatchProgress  = documented("Progress request while a watch is catching up")
 	rowWatchResponses = documented("Size of a response with past events")
