@@ -82,7 +82,7 @@ class InstalledManual(unittest.TestCase):
                     self.assertIn(f"`{code}`", section, f'"{heading}" does not cover what the alert reports')
 
     def test_the_chart_has_the_current_alerts(self):
-        self.assertEqual(read("packaging/helm/kvorum/files/alerts.yml"), read("monitoring/alerts.yml"))
+        self.assertEqual((ROOT / "packaging/helm/kvorum/files/alerts.yml").read_bytes(), (ROOT / "monitoring/alerts.yml").read_bytes())
 
     def test_each_problem_code_has_one_heading(self):
         codes = re.findall(r'X\(k\w+, "(.*?)"', read("src/node/health/problem.h"))
