@@ -3,7 +3,7 @@
 import signal
 
 import pytest
-from patroni_test import DEBIAN_PYTHON, IS_LEADER, configured_patroni, started_patroni
+from patroni_node import DEBIAN_PYTHON, IS_LEADER, configured_patroni, started_patroni
 from shadows import Shadow
 
 import cluster

@@ -5,94 +5,10 @@ import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "support"))
 from cluster import *  # pylint: disable=wildcard-import,unused-wildcard-import,wrong-import-position
-from dnsmasq import Dns, host, srv  # pylint: disable=wrong-import-position
+from dns_clusters import cluster_of, hosts, lives_by, services, works
+from dnsmasq import Dns, srv
 
 KVORUM3 = ("kvorum", "kvorum", "kvorum")
-
-
-class Named(Member):
-    """A member that is known to the others by a name that only the DNS server knows."""
-
-    @property
-    def peer_url(self):
-        return f"http://{self.name}.d.test:{self.advertised_port}"
-
-    def start_by(self, dns, *flags, own_url=None):
-        client = f"http://{self.endpoint}"
-        argv = [self.program, "--name", self.name, "--data-dir", self.directory, "--listen-client-urls", client,
-                "--advertise-client-urls", client, "--listen-peer-urls", f"http://127.0.0.1:{self.listen_port}",
-                "--initial-advertise-peer-urls", own_url or self.peer_url, "--discovery-srv", "d.test",
-                *self.flags, *flags]
-        if self.kind == "kvorum":
-            argv += ["--dns-server", dns.address]
-        else:  # asks the servers of resolv.conf, at port 53: it gets one of its own
-            resolv = self.directory + ".resolv"
-            with open(resolv, "w") as file:
-                file.write(f"nameserver {dns.host}\n")
-            argv = ["unshare", "--mount", "sh", "-c", 'mount --bind "$0" /etc/resolv.conf && exec "$@"', resolv,
-                    *argv, "--logger=zap", "--log-outputs=stderr"]
-        with open(self.log_path, "ab") as log:
-            self.process = subprocess.Popen(argv, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
-
-    def failure(self):
-        """Why it did not start: the one line that says so."""
-        assert self.wait() == 1, self.log()
-        (line,) = [line for line in self.log().splitlines() if '"level":"fatal"' in line]
-        return json.loads(line)["error"]
-
-    def refuses(self, dns, *flags, own_url=None):
-        """Its failure; it may be started again."""
-        self.start_by(dns, *flags, own_url=own_url)
-        error = self.failure()
-        os.remove(self.log_path)
-        shutil.rmtree(self.directory, ignore_errors=True)
-        return error
-
-
-def cluster_of(kinds):
-    cluster = Cluster([])
-    for number, kind in enumerate(kinds):
-        name = f"m{number + 1}"
-        cluster.members.append(Named(kind, name, os.path.join(cluster.folder, name), client_host_port=free_port()))
-    return cluster
-
-
-def hosts(cluster):
-    return [host(f"{m.name}.d.test") for m in cluster.members]
-
-
-def services(cluster, service="etcd-server"):
-    return [srv(service, "d.test", f"{m.name}.d.test", m.listen_port, number, 7)
-            for number, m in enumerate(cluster.members)]
-
-
-def works(cluster):
-    cluster.wait_ready()
-    for member in cluster.members:
-        member.client().put(f"from {member.name}", member.name)
-    cluster.check_same()
-    listed = cluster.members_listed()
-    assert sorted(m["name"] for m in listed) == sorted(m.name for m in cluster.members), listed
-    assert sorted(m["peerURLs"][0] for m in listed) == sorted(m.peer_url for m in cluster.members), listed
-
-
-def lives_by(kinds, port=None):
-    """Bootstrap, then restarts without the service's records, and with none but the names."""
-    with cluster_of(kinds) as cluster, Dns(hosts(cluster) + services(cluster), port) as dns:
-        for member in cluster.members:
-            member.start_by(dns)
-        works(cluster)
-        leader = cluster.leader()
-        leader.kill()
-        cluster.leader()
-        leader.start_by(dns)
-        works(cluster)
-        dns.set(hosts(cluster))
-        for member in cluster.members:
-            member.kill()
-        for member in cluster.members:
-            member.start_by(dns)
-        works(cluster)
 
 
 def three_members_find_each_other():

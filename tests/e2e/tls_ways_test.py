@@ -5,92 +5,13 @@ import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "support"))
 from cluster import *  # pylint: disable=wildcard-import,unused-wildcard-import,wrong-import-position
-from certificates import Authority  # pylint: disable=wrong-import-position
-from dnsmasq import Dns, host, srv  # pylint: disable=wrong-import-position
+from dns_clusters import NamedCluster, finds_by_records
+from dnsmasq import Dns
 from grpc_proxy import GrpcProxy  # pylint: disable=wrong-import-position
 from proxy import Proxy  # pylint: disable=wrong-import-position
-from secure import SecureCluster, SecureMember  # pylint: disable=wrong-import-position
+from secure import SecureCluster
 
 KVORUM3 = ("kvorum", "kvorum", "kvorum")
-
-
-class Named(SecureMember):
-    """Known to the others by a name that only the DNS server knows. For clients it has no TLS."""
-
-    client_scheme = "http"
-    dns = None
-
-    def client(self):
-        return Client(self.client_port)
-
-    @property
-    def peer_url(self):
-        return f"https://{self.name}.d.test:{self.advertised_port}"
-
-    def find(self, *flags, environment=()):
-        """Starts by the domain's records."""
-        client = f"http://{self.endpoint}"
-        argv = [self.program, "--name", self.name, "--data-dir", self.directory, "--listen-client-urls", client,
-                "--advertise-client-urls", client, "--listen-peer-urls", f"https://127.0.0.1:{self.listen_port}",
-                "--initial-advertise-peer-urls", self.peer_url, "--discovery-srv", "d.test", *self.flags, *flags]
-        if self.kind == "kvorum":
-            argv += ["--dns-server", self.dns.address]
-        else:  # asks the servers of resolv.conf, at port 53: it gets one of its own
-            resolv = self.directory + ".resolv"
-            with open(resolv, "w") as file:
-                file.write(f"nameserver {self.dns.host}\n")
-            argv = ["unshare", "--mount", "sh", "-c", 'mount --bind "$0" /etc/resolv.conf && exec "$@"', resolv,
-                    *argv, "--logger=zap", "--log-outputs=stderr"]
-        with open(self.log_path, "ab") as log:
-            self.process = subprocess.Popen(argv, stdin=subprocess.DEVNULL, stdout=log, stderr=log,
-                                            env=dict(os.environ, **dict(environment)))
-
-
-class NamedCluster(SecureCluster):
-    member_class = Named
-
-    def records(self):
-        return [host(f"{m.name}.d.test") for m in self.members] + [
-            srv("etcd-server-ssl", "d.test", f"{m.name}.d.test", m.listen_port) for m in self.members]
-
-    def works(self):
-        self.wait_ready()
-        for member in self.members:
-            member.client().put(f"from {member.name}", member.name)
-        self.check_same()
-        listed = self.members_listed()
-        assert sorted(m["peerURLs"][0] for m in listed) == sorted(m.peer_url for m in self.members), listed
-
-
-def finds_by_records(kinds, port=None):
-    """Three members by _etcd-server-ssl._tcp records, each with a certificate of its name alone; restarts."""
-    peer_tls = ("--peer-client-cert-auth", "--peer-trusted-ca-file={folder}/ca.pem")
-    with NamedCluster(kinds, (), peer_tls) as cluster, Dns(cluster.records(), port) as dns:
-        for member in cluster.members:
-            cert, key = cluster.authority.make(f"of-{member.name}", f"DNS:{member.name}.d.test")
-            member.flags += [f"--peer-cert-file={cert}", f"--peer-key-file={key}"]
-            member.dns = dns
-            member.find()
-        cluster.works()
-        assert any('"msg":"got bootstrap from DNS for etcd-server","node":"' in m.log() and "=https://" in m.log()
-                   for m in cluster.members if m.kind == "kvorum")
-        leader = cluster.leader()
-        leader.kill()
-        cluster.leader()
-        leader.find()
-        cluster.works()
-        # A member with a name that is not its address's is refused.
-        member = next(m for m in cluster.members if m.kind == "kvorum")
-        url = f"https://127.0.0.1:{member.listen_port}/members"
-        cluster.authority.make("elsewhere", "DNS:elsewhere.d.test")
-        dns.set(cluster.records() + [host("elsewhere.d.test", "127.0.0.9")])
-        assert "peerURLs" not in cluster.curl(url, "-k", certificate="elsewhere")
-        wait_until(lambda: 'does not match any of DNSNames [\\"elsewhere.d.test\\"]' in member.log(), "it is refused")
-        assert "peerURLs" in cluster.curl(url, "-k", "--interface", "127.0.0.9", certificate="elsewhere")
-        # One with a wildcard is known by the name of its address.
-        cluster.authority.make("any", "DNS:*.d.test")
-        assert "peerURLs" in cluster.curl(url, "-k", "--interface", "127.0.0.9", certificate="any")
-        assert "peerURLs" not in cluster.curl(url, "-k", certificate="any")
 
 
 def members_find_each_other_by_secure_records():

@@ -164,7 +164,15 @@ def header_rule(path, text):
         yield 1, "a header without a guard is banned, use #pragma once"
 
 
-TEXT_RULES = STYLE_RULES + PURE_RULES + [length_rule, layout_rule, header_rule]
+def import_rule(path, text):
+    if not path.endswith(".py"):
+        return
+    for number, line in enumerate(text.split("\n"), 1):
+        if re.match(r"\s*(from [\w.]+_test import\b|import ([\w. ]+, *)*[\w.]+_test\b(?!\.))", line):
+            yield number, "an import from a test file is banned, use a module of tests/support"
+
+
+TEXT_RULES = STYLE_RULES + PURE_RULES + [length_rule, layout_rule, header_rule, import_rule]
 
 
 def check_layers(root):

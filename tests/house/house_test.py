@@ -73,6 +73,14 @@ class StyleRules(unittest.TestCase):
         self.assertEqual(len(problems("src/wal/x.h", "int x;\n")), 1)
         self.assert_banned("src/wal/x.h", "using namespace std;\n#pragma once", "using namespace")
 
+    def test_test_files_are_not_imported(self):
+        for code in ["from a_test import b", "from a_test import *", "import a_test", "    import os, a_test as a"]:
+            with self.subTest(code=code):
+                self.assert_banned("tests/e2e/x_test.py", code, "tests/support")
+        for code in ["from a import b_test", "import a_tests", "import a  # as in b_test"]:
+            with self.subTest(code=code):
+                self.assert_fine("tests/e2e/x_test.py", code)
+
     def test_lengths(self):
         self.assertEqual(problems("src/wal/x.cc", "x\n" * house.MAX_SOURCE_LINES), [])
         self.assertEqual(len(problems("src/wal/x.cc", "x\n" * (house.MAX_SOURCE_LINES + 1))), 1)

@@ -7,8 +7,11 @@ not start where a domain has records of plain members alone.
 import os
 import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "e2e"))
-from dns_test import *  # pylint: disable=wildcard-import,unused-wildcard-import,wrong-import-position
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "support"))
+from dns_clusters import cluster_of, hosts, lives_by, services
+from dnsmasq import Dns
+
+from cluster import run_tests, wait_until
 
 SKIPPED = 77
 DNS_PORT = 53

@@ -4,10 +4,16 @@ Debian's etcd, unless KVORUM_TEST_ETCD_RELEASE names a release of etcd_release.p
 """
 
 import os
+import re
+import shutil
+import subprocess
 import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "e2e"))
-from tls_ways_test import *  # pylint: disable=wildcard-import,unused-wildcard-import,wrong-import-position
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "support"))
+from dns_clusters import finds_by_records
+from secure import SecureCluster
+
+from cluster import ETCD, PATIENCE, Load, run_tests, wait_until
 
 SKIPPED = 77
 DNS_PORT = 53

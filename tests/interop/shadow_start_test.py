@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 from shadows import SHADOW, Shadow, falsify
-from storage_helpers import small_disk
+from storage import small_disk
 from tool import run
 
 import cluster

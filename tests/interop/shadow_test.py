@@ -9,7 +9,7 @@ from pathlib import Path
 import etcd_release
 import pytest
 from shadows import SHADOW, Production, Shadow, Traffic, falsify, run_kvorumctl
-from storage_helpers import small_disk
+from storage import small_disk
 from tool import KVORUMCTL, run
 
 import cluster

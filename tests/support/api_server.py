@@ -17,6 +17,8 @@ WIDGET_DEFINITION = {"metadata": {"name": "widgets.example.com"}, "spec": {
     "group": "example.com", "scope": "Namespaced", "names": {"plural": "widgets", "kind": "Widget"},
     "versions": [{"name": "v1", "served": True, "storage": True,
                   "schema": {"openAPIV3Schema": {"type": "object", "x-kubernetes-preserve-unknown-fields": True}}}]}}
+MAPS = "/api/v1/namespaces/default/configmaps"
+LEASES = "/apis/coordination.k8s.io/v1/namespaces/default/leases"
 
 
 class Api:
@@ -51,3 +53,12 @@ def api_server(members, compaction_interval):
     with Process(command, members.folder):
         wait_until(lambda: api.serves("/readyz") and api.serves("/api/v1/namespaces/default"), "the API server is ready", TIMEOUT_SECONDS)
         yield api
+
+
+def renew_lease(api, stop):
+    """Returns the number of renewals. A renewal that fails is not repeated, but fails the test."""
+    lease, renewals = api.call("POST", LEASES, {"metadata": {"name": "node"}}), 0
+    while not stop.wait(0.05):
+        renewals += 1
+        lease = api.call("PUT", f"{LEASES}/node", lease | {"spec": {"leaseTransitions": renewals}})
+    return renewals

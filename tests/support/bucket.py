@@ -1,6 +1,8 @@
 """A bucket in memory on 127.0.0.1, which a test can make fail."""
 
+import datetime
 import http.server
+import json
 import os
 import ssl
 import threading
@@ -88,3 +90,30 @@ class Bucket:
 
 def error(status, code):
     return status, f"<Error><Code>{code}</Code><Message>{code}</Message></Error>"
+
+
+def keys(name, seconds=3600):
+    end = datetime.datetime.now(datetime.UTC) + datetime.timedelta(seconds=seconds)
+    return {"AccessKeyId": name, "SecretAccessKey": "s:s", "SessionToken": "t", "Token": "t", "Expiration": end.isoformat()}
+
+
+def signer(request):
+    return request.headers.get("Authorization", "").partition("Credential=")[2].partition("/")[0]
+
+
+def agents(request):
+    """Mocks of STS, a container's agent and the metadata service, which validate their requests."""
+    if request.key == "/sts/":
+        form = dict(urllib.parse.parse_qsl(request.body.decode()))
+        by_web = form["Action"] == "AssumeRoleWithWebIdentity" and form["WebIdentityToken"] == "a+token"
+        if form["RoleArn"] != "arn:a/b" or not (by_web or signer(request) == "static"):
+            return error(403, "AccessDenied")
+        fields = "".join(f"<{name}>{value}</{name}>" for name, value in keys("web" if by_web else "role").items())
+        return 200, f"<Response><Result><Credentials>{fields}</Credentials></Result></Response>"
+    if request.key == "/agent" and request.headers["Authorization"] == "a+token":
+        return 200, json.dumps(keys("container"))
+    if request.key == "/latest/api/token" and request.kind == "PUT":
+        return 200, "session"
+    if request.key.startswith("/latest/meta-data/") and request.headers["X-aws-ec2-metadata-token"] == "session":
+        return 200, json.dumps(keys("instance")) if request.key.endswith("/a-role") else "a-role"
+    return None

@@ -6,6 +6,7 @@ import contextlib
 import http.client
 import itertools
 import json
+import os
 import re
 import ssl
 import subprocess
@@ -15,7 +16,8 @@ import urllib.request
 from pathlib import Path
 
 from containers import run
-from kubernetes import program
+from installation import packages
+from kubernetes import FOLDER, Kubernetes, program
 
 import cluster
 
@@ -287,3 +289,16 @@ class Witness:
         client, acknowledged = Client(self.release), set(self.acknowledged)
         answer = wait_until(lambda: client.call("kv/range", key=cluster.text64("witness/"), range_end=cluster.text64("witness0")), "a read works")
         assert not (lost := acknowledged - {one["key"] for one in answer.get("kvs", [])}), f"{len(lost)} writes are lost"
+
+
+def chart():
+    return next(Path(packages()).glob("kvorum-*.tgz"))
+
+
+def release_on(folder, *values, more_images=(), kind=Release):
+    images = [next(Path(packages()).glob("kvorum-etcd-*.image.tar")), *more_images]
+    return kind(Kubernetes(folder, 3, images), chart(), *values)
+
+
+def shell(commands):
+    return run("bash", "-ec", "cd $KVORUM_TEST_FOLDER\n" + commands, PATH=f"{FOLDER}/bin:{os.environ['PATH']}")

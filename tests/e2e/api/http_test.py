@@ -11,10 +11,10 @@ import subprocess
 
 import pytest
 from calls import request
-from gateway_test import Gateway
 from grpc_proxy import GrpcProxy
 from hostile import ACK, PING, SETTINGS, frame, message
 from secure import SecureCluster
+from tcp_gateway import Gateway
 
 from cluster import PATIENCE, STABLE_LEADER, Cluster, Member, text64, wait_until
 from proxy import Proxy

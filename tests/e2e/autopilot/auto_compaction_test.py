@@ -2,8 +2,8 @@
 
 import time
 
-from autopilot_test import Fleet
 from calls import metric
+from fleet import Fleet
 from tool import alone
 
 import cluster

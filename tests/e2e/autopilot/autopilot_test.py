@@ -5,98 +5,23 @@ import json
 import re
 import shutil
 import signal
-import threading
 from pathlib import Path
 
 import dnsmasq
 import pytest
 from calls import metric, request
 from certificates import Authority
-from tool import Process, Tool, alone
+from fleet import Fleet, logs, wipe, writing
+from tool import Process, alone
 
 import cluster
 from cluster import wait_until
 
 pytestmark = pytest.mark.part("features")
 
-# The election timeout is the default, because autopilot waits for multiples of that timeout.
-QUICK = ["--promote-after=500ms"]
-
-
-class Fleet(cluster.Cluster):
-    """Every machine has the same --join, which names the initial members."""
-
-    def __init__(self, size=3, flags=()):
-        super().__init__(["kvorum"] * size, [*QUICK, *flags])
-        self.join = ",".join(member.peer_url for member in self.members)
-
-    def boot(self, *members, wait=True):
-        for member in members or self.members:
-            member.start(found_by=["--join", self.join])
-        if wait:
-            self.wait_ready(members)
-        return self
-
-    def grow(self, *flags):
-        self.boot(self.new_member("kvorum", flags=flags))
-        return self.members[-1]
-
-    def tool(self, *members):
-        return Tool(list(members) or [member for member in self.members if member.alive()], self.folder)
-
-    def status(self):
-        said = self.tool().run("status", "-w", "json", status=None)
-        return json.loads(said.splitlines()[0]) if said.startswith("{") else {"members": [], "summary": said}
-
-    def roles(self):
-        return sorted((one["name"], one["role"].replace("leader", "voter")) for one in self.status()["members"])
-
-    def settles(self, **roles):
-        wanted = sorted(({member.name: "voter" for member in self.members} | roles).items())
-        wait_until(lambda: self.roles() == wanted, f"the members are {wanted}")
-
-    def says(self, text):
-        wait_until(lambda: text in self.status()["summary"], f"the status says {text!r}")
-
-
-def wipe(member):
-    member.kill()
-    shutil.rmtree(member.directory)
-    Path(member.log_path).unlink()
-
-
-def logs(member, text):
-    wait_until(lambda: text in member.log(), f"{member.name} logs {text!r}")
-
 
 def move(member):
     member.listen_port = member.advertised_port = cluster.free_port()
-
-
-@contextlib.contextmanager
-def writing(member, written):
-    """Writes are not retried."""
-    stop, errors = threading.Event(), []
-
-    def write():
-        client = member.client()
-        try:
-            while not stop.is_set():
-                key = f"k/{member.name}/{len(written)}"
-                client.put(key, "v", timeout=30)
-                written.append(key)
-                assert client.get(key, timeout=30) == "v"
-        except (AssertionError, cluster.Refused, *cluster.LOST) as error:
-            errors.append(error)
-
-    thread = threading.Thread(target=write)
-    thread.start()
-    try:
-        yield
-    finally:
-        stop.set()
-        thread.join()
-    assert not errors, errors
 
 
 @pytest.mark.part("ci")

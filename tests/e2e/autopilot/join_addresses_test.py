@@ -5,8 +5,8 @@ from pathlib import Path
 
 import dnsmasq
 import pytest
-from autopilot_test import Fleet, logs
 from containers import Network, isolated, run
+from fleet import Fleet, logs
 
 import cluster
 from cluster import wait_until

@@ -9,30 +9,12 @@ import subprocess
 from pathlib import Path
 
 import dnsmasq
-from autopilot_test import Fleet, logs, wipe
-from calls import request
 from certificates import Authority
+from fleet import SECRET, Fleet, logs, plain_status, wipe, with_secret
 from tool import alone
 
 import cluster
 from cluster import wait_until
-
-SECRET = "0123456789abcdef0123456789abcdef"
-
-
-def with_secret(fleet, *lines):
-    Path(fleet.folder, "secret").write_text("\n".join(lines or [SECRET]), encoding="ascii")
-    if "--join-secret-file" not in fleet.flags:
-        for flags in (fleet.flags, *(member.flags for member in fleet.members)):
-            flags += ["--join-secret-file", f"{fleet.folder}/secret"]
-    return fleet
-
-
-def plain_status(member):
-    try:
-        return request(member.listen_port, "GET", "/members")[0]
-    except ConnectionResetError:  # a member closes its plain connections when it begins to require TLS
-        return None
 
 
 def restart_in_turn(fleet):

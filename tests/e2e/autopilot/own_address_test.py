@@ -3,7 +3,7 @@
 import shutil
 
 import pytest
-from autopilot_test import Fleet
+from fleet import Fleet
 
 import cluster
 from cluster import wait_until

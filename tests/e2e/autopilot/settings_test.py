@@ -3,9 +3,8 @@
 import json
 import re
 
-from autopilot_test import Fleet
 from calls import metric
-from join_test import plain_status, with_secret
+from fleet import Fleet, plain_status, with_secret
 from tool import alone
 
 import cluster

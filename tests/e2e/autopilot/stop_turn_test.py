@@ -3,8 +3,8 @@
 import concurrent.futures
 
 import pytest
-from autopilot_test import Fleet
 from calls import request
+from fleet import Fleet
 
 from cluster import wait_until
 

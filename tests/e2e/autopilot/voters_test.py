@@ -4,8 +4,8 @@ import signal
 import time
 
 import pytest
-from autopilot_test import Fleet, wipe
 from calls import metric, request
+from fleet import Fleet, wipe
 
 from cluster import wait_until
 

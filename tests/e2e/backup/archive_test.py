@@ -9,43 +9,10 @@ from typing import Any
 
 import pytest
 import v2
+from archives import archived, hash_at, restored, run
 from conda_packages import conda_program
 
 import cluster
-
-FOLDER = os.path.dirname(cluster.KVORUM)
-
-
-def run(program: str, *arguments: str, status: int = 0, **variables: str) -> str:
-    done = subprocess.run([os.path.join(FOLDER, program), *arguments], capture_output=True, text=True, timeout=120,
-                          check=False, env=dict(os.environ, **variables))
-    assert done.returncode == status, f"{program} {arguments} ends with {done.returncode}: {done.stdout}{done.stderr}"
-    return done.stdout + done.stderr
-
-
-def archived(place: str, revision: int, **variables: str) -> None:
-    """Waits until the archive reaches the revision."""
-    def reaches() -> bool:
-        done = subprocess.run([os.path.join(FOLDER, "kvorumutl"), "list", place], capture_output=True, text=True,
-                              check=False, env=dict(os.environ, **variables))
-        found = re.search(r"log up to .* revision (\d+)", done.stdout)
-        return found is not None and int(found[1]) >= revision
-
-    cluster.wait_until(reaches, f"the archive has revision {revision}")
-
-
-def hash_at(client: Any, revision: int) -> int:
-    return int(client.call("maintenance/hashkv", {"revision": str(revision)}, timeout=60)["hash"])
-
-
-def restored(source: str, directory: str, *point: str, **variables: str) -> cluster.Member:
-    """A running single-member cluster, restored from `source` with its revisions and history."""
-    member = cluster.Member("kvorum", "new", directory)
-    run("kvorumutl", "restore", source, *point, "--bump-revision=0", "--data-dir", directory, "--name", "new", "--initial-cluster",
-        f"new={member.peer_url}", "--initial-advertise-peer-urls", member.peer_url, **variables)
-    member.start()
-    cluster.wait_until(member.serves, "the restored cluster serves")
-    return member
 
 
 def test_a_deleted_prefix_comes_back_both_ways(new_cluster) -> None:

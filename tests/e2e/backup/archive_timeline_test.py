@@ -10,57 +10,23 @@ import signal
 import subprocess
 from pathlib import Path
 
-from archive_test import FOLDER, run
+from archives import (
+    FOLDER,
+    QUICK,
+    archiving,
+    await_base_backup,
+    failing,
+    fill,
+    run,
+    start,
+    start_empty,
+)
 from calls import metric
 
 import cluster
 from cluster import wait_until
 
-# With this interval, archive maintenance runs every second.
-QUICK = "--archive-base-interval=100s"
 THIRTY_DAYS = bytes.fromhex("68 80 90 fb d3 09")  # TimelineHead.default_keep_ms
-
-
-@contextlib.contextmanager
-def archiving(count, *flags):
-    with cluster.Cluster(["kvorum"] * count) as members:
-        place = f"{members.folder}/archive"
-        for member in members.members:
-            member.flags += [f"--archive={place}", *(flag.format(folder=members.folder) for flag in flags)]
-        yield members, place
-
-
-def fill(member, prefix, count):
-    """Returns once the writes are archived."""
-    for i in range(count):
-        member.client().put(f"{prefix}{i}", prefix)
-    applied = int(member.status()["raftAppliedIndex"])
-    wait_until(lambda: metric(member, "kvorum_archive_position") >= applied and not failing(member), "it is archived")
-    return member.client().revision()
-
-
-def await_base_backup(member):
-    """Returns `member` once the first base backup exists. No earlier point can be restored."""
-    fill(member, "", 0)
-    return member
-
-
-def failing(member):
-    return metric(member, "kvorum_archive_failing") == 1
-
-
-def start(member, *flags):
-    member.start(extra=flags)
-    wait_until(member.serves, "it serves")
-
-
-def start_empty(member, *flags):
-    """Only a start without the archive bootstraps a new cluster beside the old one's archive."""
-    member.kill()
-    shutil.rmtree(member.directory)
-    start(member, "--archive=")
-    member.terminate()
-    start(member, *flags)
 
 
 def exported(place, *flags):

@@ -8,8 +8,7 @@ import subprocess
 import time
 from pathlib import Path
 
-from archive_test import restored, run
-from archive_timeline_test import archiving, await_base_backup, fill, start_empty
+from archives import archiving, await_base_backup, fill, restored, run, start_empty
 from calls import metric
 
 import cluster

@@ -9,7 +9,7 @@ import random
 from pathlib import Path
 
 import v2
-from archive_test import hash_at, restored, run
+from archives import hash_at, restored, run
 from calls import metric
 
 import cluster

@@ -6,8 +6,8 @@ import subprocess
 from pathlib import Path
 
 import pytest
-from archive_test import FOLDER, archived, restored, run
-from autopilot_test import Fleet
+from archives import FOLDER, archived, restored, run
+from fleet import Fleet
 from tool import Tool, alone
 
 import cluster

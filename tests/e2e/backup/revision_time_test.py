@@ -1,19 +1,11 @@
 """A revision's timestamp comes from the leader's clock, is the same on every member and in every backup, and is never guessed."""
 
 import re
-import time
 
-from archive_test import archived, restored, run
+from archives import archived, passing_second, restored, run
 
 import cluster
 from cluster import wait_until
-
-
-def passing_second() -> str:
-    """A second in which nothing is written."""
-    second = int(time.time()) + 1
-    wait_until(lambda: time.time() >= second + 1, "it has passed")
-    return time.strftime("%F %T UTC", time.gmtime(second))
 
 
 def revision_at(member, moment, status=0):

@@ -5,7 +5,7 @@ import time
 from pathlib import Path
 
 import pytest
-from autopilot_test import Fleet
+from fleet import Fleet
 from tool import alone
 
 import cluster

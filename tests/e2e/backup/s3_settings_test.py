@@ -13,11 +13,10 @@ import threading
 from pathlib import Path
 
 import pytest
-from archive_test import FOLDER
-from bucket import Bucket
+from archives import FOLDER
+from bucket import Bucket, agents, keys
 from certificates import Authority
 from python_packages import python_with
-from s3_test import agents, keys
 
 pytestmark = [pytest.mark.part("clients"), pytest.mark.busy]
 

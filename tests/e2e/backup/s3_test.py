@@ -2,7 +2,6 @@
 
 import base64
 import contextlib
-import datetime
 import hashlib
 import json
 import os
@@ -10,12 +9,10 @@ import re
 import shutil
 import tempfile
 import threading
-import urllib.parse
 from pathlib import Path
 
-from archive_test import archived, run
-from archive_timeline_test import start
-from bucket import Bucket, error
+from archives import archived, run, start
+from bucket import Bucket, agents, error, keys, signer
 from certificates import Authority
 
 import cluster
@@ -39,33 +36,6 @@ def put(bucket, member):
     name = re.compile(rf"-{revision:016x}-[0-9a-f]{{16}}(/info)?$")
     cluster.wait_until(lambda: any(map(name.search, bucket.objects.copy())), f"the bucket has revision {revision}")
     return revision
-
-
-def keys(name, seconds=3600):
-    end = datetime.datetime.now(datetime.UTC) + datetime.timedelta(seconds=seconds)
-    return {"AccessKeyId": name, "SecretAccessKey": "s:s", "SessionToken": "t", "Token": "t", "Expiration": end.isoformat()}
-
-
-def signer(request):
-    return request.headers.get("Authorization", "").partition("Credential=")[2].partition("/")[0]
-
-
-def agents(request):
-    """Mocks of STS, a container's agent and the metadata service, which validate their requests."""
-    if request.key == "/sts/":
-        form = dict(urllib.parse.parse_qsl(request.body.decode()))
-        by_web = form["Action"] == "AssumeRoleWithWebIdentity" and form["WebIdentityToken"] == "a+token"
-        if form["RoleArn"] != "arn:a/b" or not (by_web or signer(request) == "static"):
-            return error(403, "AccessDenied")
-        fields = "".join(f"<{name}>{value}</{name}>" for name, value in keys("web" if by_web else "role").items())
-        return 200, f"<Response><Result><Credentials>{fields}</Credentials></Result></Response>"
-    if request.key == "/agent" and request.headers["Authorization"] == "a+token":
-        return 200, json.dumps(keys("container"))
-    if request.key == "/latest/api/token" and request.kind == "PUT":
-        return 200, "session"
-    if request.key.startswith("/latest/meta-data/") and request.headers["X-aws-ec2-metadata-token"] == "session":
-        return 200, json.dumps(keys("instance")) if request.key.endswith("/a-role") else "a-role"
-    return None
 
 
 def test_credentials_come_from_each_source():

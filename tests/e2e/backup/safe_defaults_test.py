@@ -7,9 +7,9 @@ from pathlib import Path
 
 import etcd_release
 import pytest
-from autopilot_test import logs
 from calls import call, login, refusal, request, secure
-from storage_helpers import BIN, ctl, restore, restore_all
+from fleet import logs
+from storage import BIN, ctl, restore, restore_all
 
 import cluster
 from cluster import text64, wait_until

@@ -8,9 +8,8 @@ import subprocess
 from pathlib import Path
 
 import pytest
-from archive_test import archived, run
+from archives import archived, passing_second, run
 from calls import fields, grpc, request, secure
-from revision_time_test import passing_second
 from stored_files import ran_in_own_network
 from tool import Tool
 

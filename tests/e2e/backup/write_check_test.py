@@ -5,7 +5,7 @@ import os
 import re
 import threading
 
-from archive_timeline_test import QUICK, archiving, await_base_backup, failing
+from archives import QUICK, archiving, await_base_backup, failing
 from bucket import Bucket, error
 from calls import metric
 from tool import Tool

@@ -4,7 +4,7 @@ import subprocess
 from pathlib import Path
 
 import pytest
-from install_test import run_script
+from installation import run_script
 
 import cluster
 

@@ -7,7 +7,7 @@ import shutil
 
 import machine
 import pytest
-from install_test import PRELUDE, bare_system, packages, run_script
+from installation import PRELUDE, bare_system, packages, run_script
 
 pytestmark = [pytest.mark.part("containers-packages"), pytest.mark.no_tsan, pytest.mark.needs("bare_system")]
 

@@ -6,7 +6,7 @@ import shutil
 import subprocess
 
 import stored_files
-from adopt_test import install
+from adoption import install
 from certificates import Authority
 from control_group import UNSHARE, need_namespaces
 

@@ -13,8 +13,15 @@ import random
 import subprocess
 
 import pytest
-from chart import Client, Release, RenderedRelease, Witness, kubectl, wait_until
-from helm_test import release_on
+from chart import (
+    Client,
+    Release,
+    RenderedRelease,
+    Witness,
+    kubectl,
+    release_on,
+    wait_until,
+)
 from kubernetes import program, with_nodes
 
 import cluster

@@ -5,9 +5,8 @@ from pathlib import Path
 
 import kvorum_release
 import pytest
-from chart import RenderedRelease, Witness, helm, kubectl
+from chart import RenderedRelease, Witness, helm, kubectl, release_on, shell
 from containers import run
-from helm_test import release_on, shell
 from kubernetes import with_nodes
 from node import image_of
 

@@ -5,9 +5,8 @@ from pathlib import Path
 
 import pytest
 from certificates import Authority
-from chart import RenderedRelease, Witness, kubectl, wait_until
+from chart import RenderedRelease, Witness, kubectl, release_on, wait_until
 from containers import run
-from helm_test import release_on
 from kubernetes import with_nodes
 
 pytestmark = [

@@ -7,10 +7,18 @@ import signal
 from pathlib import Path
 
 import pytest
-from chart import SERVICE, Release, RenderedRelease, Witness, helm, kubectl, wait_until
+from chart import (
+    SERVICE,
+    RenderedRelease,
+    Witness,
+    helm,
+    kubectl,
+    release_on,
+    shell,
+    wait_until,
+)
 from containers import run
-from install_test import packages
-from kubernetes import FOLDER, Kubernetes, program, with_nodes
+from kubernetes import program, with_nodes
 
 import cluster
 
@@ -21,19 +29,6 @@ pytestmark = [
     pytest.mark.needs("bare_system", "kubernetes"),
     pytest.mark.no_tsan,
 ]
-
-
-def chart():
-    return next(Path(packages()).glob("kvorum-*.tgz"))
-
-
-def release_on(folder, *values, more_images=(), kind=Release):
-    images = [next(Path(packages()).glob("kvorum-etcd-*.image.tar")), *more_images]
-    return kind(Kubernetes(folder, 3, images), chart(), *values)
-
-
-def shell(commands):
-    return run("bash", "-ec", "cd $KVORUM_TEST_FOLDER\n" + commands, PATH=f"{FOLDER}/bin:{os.environ['PATH']}")
 
 
 def test_a_new_user_follows_the_notes_and_the_refusals():

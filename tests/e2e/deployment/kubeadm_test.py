@@ -12,7 +12,7 @@ from pathlib import Path
 import etcd_release
 import pytest
 from containers import HOST, Container, Image, Network, isolated, run
-from install_test import packages
+from installation import packages
 from kubernetes import VERSION, program, with_nodes
 from node import Node as RealNode
 from node import image_of

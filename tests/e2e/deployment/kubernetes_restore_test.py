@@ -3,10 +3,9 @@
 from pathlib import Path
 
 import pytest
-from api_server import TIMEOUT_SECONDS, Api
+from api_server import MAPS, TIMEOUT_SECONDS, Api
 from kubernetes import api_server_flags, program
-from kubernetes_space_test import MAPS
-from storage_helpers import ctl, restore_all
+from storage import ctl, restore_all
 from tool import Process
 
 import cluster

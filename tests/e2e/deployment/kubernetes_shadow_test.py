@@ -7,9 +7,8 @@ import threading
 from pathlib import Path
 
 import pytest
-from api_server import TIMEOUT_SECONDS, Api
+from api_server import MAPS, TIMEOUT_SECONDS, Api, renew_lease
 from kubernetes import api_server_flags, program
-from kubernetes_space_test import MAPS, renew_lease
 from shadows import Shadow
 from tool import Process
 

@@ -8,7 +8,7 @@ import re
 import threading
 
 import pytest
-from api_server import TIMEOUT_SECONDS, WIDGET_DEFINITION, api_server
+from api_server import MAPS, TIMEOUT_SECONDS, WIDGET_DEFINITION, api_server, renew_lease
 from tool import Tool
 
 import cluster
@@ -21,19 +21,8 @@ QUOTA = 16 << 20
 PREFIX_QUOTA = QUOTA // 4
 OBJECT_BYTES = 400_000
 WIDGET_BYTES = 50_000
-MAPS = "/api/v1/namespaces/default/configmaps"
 ACCOUNTS = "/api/v1/namespaces/default/serviceaccounts"
-LEASES = "/apis/coordination.k8s.io/v1/namespaces/default/leases"
 WIDGETS = "/apis/example.com/v1/namespaces/default/widgets"
-
-
-def renew_lease(api, stop):
-    """Returns the number of renewals. A renewal that fails is not repeated, but fails the test."""
-    lease, renewals = api.call("POST", LEASES, {"metadata": {"name": "node"}}), 0
-    while not stop.wait(0.05):
-        renewals += 1
-        lease = api.call("PUT", f"{LEASES}/node", lease | {"spec": {"leaseTransitions": renewals}})
-    return renewals
 
 
 def flood(api):

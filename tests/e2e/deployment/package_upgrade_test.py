@@ -5,7 +5,7 @@ import shutil
 import kvorum_release
 import machine
 import pytest
-from install_test import PRELUDE, bare_system, packages
+from installation import PRELUDE, bare_system, packages
 
 pytestmark = [pytest.mark.part("containers-packages"), pytest.mark.no_tsan, pytest.mark.needs("bare_system"),
               pytest.mark.time_limit(1800)]  # the first run builds the release

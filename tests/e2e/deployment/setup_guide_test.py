@@ -7,11 +7,11 @@ import tempfile
 from pathlib import Path
 
 import daemons
-import documentation_test
+import documented_commands
 import documented_output
 import machine
 import pytest
-from install_test import PRELUDE, ROOT, bare_system, packages
+from installation import PRELUDE, ROOT, bare_system, packages
 
 TIMEOUT_SECONDS = 540
 pytestmark = [pytest.mark.part("containers-packages"), pytest.mark.no_tsan, pytest.mark.needs("bare_system"), pytest.mark.busy,
@@ -104,7 +104,7 @@ def check(commands):
 
 
 def follow(text, numbers):
-    output = on_machines(documentation_test.commands(text), numbers)
+    output = on_machines(documented_commands.commands(text), numbers)
     # ssh forwards stdout and stderr independently, so a log line can follow a value that has no newline.
     missing = documented_output.first_missing(documented_output.lines_of(text), output.replace('{"level":', '\n{"level":'))
     assert not missing, f"not printed: {missing}\n{output}"
@@ -168,8 +168,8 @@ processes | cmp - processes
 
 def test_the_guide_gives_a_secure_monitored_cluster_with_a_backup():
     guide = as_read(sections("cluster.md", "Make a cluster"))
-    commands = [line for _, _, block in documentation_test.blocks(guide) for line in block.splitlines()]
-    assert guide.count("```\n") == 2 * len(documentation_test.blocks(guide)) + guide.count("```output"), "a block is not run"
+    commands = [line for _, _, block in documented_commands.blocks(guide) for line in block.splitlines()]
+    assert guide.count("```\n") == 2 * len(documented_commands.blocks(guide)) + guide.count("```output"), "a block is not run"
     assert len(commands) <= 10
     output = follow(guide + check(RESULT) + as_read(sections("security.md", "Add an application")) + check(START_LOAD)
                     + sections("security.md", "Renew certificates") + check(END_LOAD)

@@ -14,7 +14,7 @@ import pytest
 from bucket import Bucket
 from certificates import Authority
 from conda_packages import conda_program
-from install_test import packages
+from installation import packages
 from tool import run
 
 import cluster

@@ -7,10 +7,10 @@ import subprocess
 import tempfile
 
 import pytest
-from adopt_test import adopt, install
+from adoption import adopt, install
 from control_group import UNSHARE, limited, need_namespaces
-from disk_reads_test import NO_SCRUB, bytes_read, database, drop_from_memory
 from secure import SecureCluster
+from storage import NO_SCRUB, bytes_read, database, drop_from_memory
 
 from cluster import (
     KVORUM,

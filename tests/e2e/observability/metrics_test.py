@@ -16,8 +16,8 @@ from pathlib import Path
 import pytest
 from calls import call, grpc, request, secure
 from certificates import Authority
-from disk_stall_test import can_hang, hanging
-from hash_checks_test import falsify, start_as_kvorum, started_with_a_key
+from hash_mismatch import falsify, start_as_kvorum, started_with_a_key
+from storage import can_hang, hanging
 from tool import Tool
 
 import cluster

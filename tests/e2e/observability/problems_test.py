@@ -8,9 +8,8 @@ import urllib.request
 from pathlib import Path
 
 import pytest
-from autopilot_test import Fleet, wipe, writing
 from calls import metric, request, secure
-from join_test import with_secret
+from fleet import Fleet, wipe, with_secret, writing
 
 import cluster
 from cluster import wait_until

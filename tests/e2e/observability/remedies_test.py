@@ -18,15 +18,14 @@ import threading
 from pathlib import Path
 
 import pytest
-from autopilot_test import Fleet, wipe
 from bucket import Bucket
 from calls import secure
 from certificates import Authority
-from hash_checks_test import falsify, start_as_kvorum, started_with_a_key
-from join_test import with_secret
-from leaks_test import fill_with_similar_values
+from compressible import fill_with_similar_values
+from fleet import Fleet, wipe, with_secret
+from hash_mismatch import falsify, start_as_kvorum, started_with_a_key
 from packaged import packaged
-from storage_helpers import await_repair, small_disk
+from storage import await_repair, small_disk
 from tool import KVORUMCTL
 
 import cluster

@@ -5,8 +5,8 @@ import re
 import signal
 
 import pytest
-from autopilot_test import Fleet, wipe
 from calls import metric
+from fleet import Fleet, wipe
 from tool import alone
 
 import cluster

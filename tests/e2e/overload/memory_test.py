@@ -13,12 +13,11 @@ import re
 import resource
 import socket
 import subprocess
-import threading
 from pathlib import Path
 
 import pytest
 from calls import call, metric, refusal, request
-from control_group import limited
+from memory_limit import LIMIT, limited_member, measured
 from secure import SecureCluster
 
 import cluster
@@ -27,7 +26,6 @@ from cluster import text64
 pytestmark = [pytest.mark.part("overload"), pytest.mark.time_limit(900)]
 
 ROOT = Path(__file__).resolve().parents[3]
-LIMIT = 512 << 20
 PROTOS = {path: path.read_text() for path in (ROOT / "proto").glob("*.proto")}
 METHODS = {f"{service}/{method}": (path, re.search(r"package (.*);", text)[1], message)
            for path, text in PROTOS.items() for service, body in re.findall(r"^service (\w+) {(.*?)^}", text, re.MULTILINE | re.DOTALL)
@@ -112,41 +110,10 @@ def ask(words, body, enough_bytes=0):
         return "" if curl.wait() == 0 and not enough_bytes and re.search(r"HTTP/1.1 20|grpc-status: 0", said) else said
 
 
-@contextlib.contextmanager
-def measured(member, what, failures=(), max_bytes=LIMIT):
-    done, peak = threading.Event(), 0
-
-    def sample():
-        nonlocal peak
-        while not done.wait(0.005):
-            peak = max(peak, int(re.search(r"RssAnon:\s+(\d+)", Path(f"/proc/{member.process.pid}/status").read_text())[1]) << 10)
-
-    with concurrent.futures.ThreadPoolExecutor() as pool:
-        sampling = pool.submit(sample)
-        try:
-            yield
-        finally:
-            done.set()
-    sampling.result()
-    print(f"{peak >> 20:4} MiB, {len(failures)} failed: {what:.150}", flush=True)
-    assert peak < max_bytes
-    assert not failures or (peak >= LIMIT // 2 and metric(member, "kvorum_requests_refused_total") > 0), failures[0]
-
-
 def storm(member, what, clients, one_call, counts=bool, max_bytes=LIMIT):
     failures = []
     with measured(member, what, failures, max_bytes), concurrent.futures.ThreadPoolExecutor(clients) as pool:
         failures += filter(counts, pool.map(lambda _: one_call(), range(clients)))
-
-
-@contextlib.contextmanager
-def limited_member(kind=cluster.Cluster, limit=LIMIT):
-    # The request timeout grows with the election timeout, and twenty scans of all keys take long on a slow machine.
-    with kind(["kvorum"], flags=["--election-timeout=30000", "--max-txn-ops=2000", "--unsafe-no-fsync", "--enable-v2"]) as running:
-        (member,) = running.members
-        member.program = limited(running.folder, [member.program], limit)
-        running.start()
-        yield member
 
 
 def fill(member, keys, value_bytes, lease=LEASE):

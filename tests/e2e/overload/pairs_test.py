@@ -6,7 +6,7 @@ from pathlib import Path
 import go_client
 import pytest
 from calls import metric
-from memory_test import limited_member, measured
+from memory_limit import limited_member, measured
 
 import cluster
 

@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 from calls import call, login, metric, refusal, secure
+from compressible import fill_with_similar_values
 from tool import Tool, run
 
 import cluster
@@ -128,15 +129,6 @@ def test_no_size_confirms_a_guess_of_another_users_value(new_cluster):
     assert max(advantage(root)) <= noise
     assert stored_bytes(member, "ann/0/", login(member, "ann")) > len(settings(1, secret)) > stored_bytes(member, "ann/0/", root)
     assert metric(member, "kvorum_database_keeps_dictionaries") == 0
-
-
-def fill_with_similar_values(member):
-    """Writes 6 MB that only a dictionary can compress."""
-    chosen = random.Random(1)
-    common = "".join(chosen.choices([chr(code) for code in range(40, 90)], k=4000))
-    client = member.client()
-    for number in range(1500):
-        client.put(f"similar/{number}", f"{number} {common} {'-' * 400}")
 
 
 def test_dictionaries_stay_until_the_quota_has_room_without_them(new_cluster):

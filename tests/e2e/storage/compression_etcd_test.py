@@ -5,7 +5,7 @@ import subprocess
 import etcd_release
 import pytest
 from calls import metric
-from compression_test import (
+from compressible import (
     KVORUMUTL,
     QUICK,
     await_compressed_wal,

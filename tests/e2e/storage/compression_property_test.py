@@ -14,8 +14,8 @@ from pathlib import Path
 import etcd_release
 import pytest
 from calls import call, metric
-from compression_test import KVORUMUTL, exported
-from storage_helpers import file_of
+from compressible import KVORUMUTL, exported
+from storage import file_of
 from tool import Tool
 
 import cluster

@@ -4,51 +4,31 @@ import contextlib
 import itertools
 import json
 import os
-import random
 import re
 import subprocess
 from pathlib import Path
 
 import pytest
 from calls import call, metric, request
+from compressible import (
+    KEYS,
+    KVORUMUTL,
+    LINES,
+    QUICK,
+    VERSIONS,
+    await_compressed_wal,
+    check_content,
+    exported,
+    fill,
+    restart,
+    size,
+    value_of,
+    wal_growth,
+)
 from tool import Tool
 
 import cluster
 from cluster import plain, text64, wait_until
-
-KVORUMUTL = os.path.join(os.path.dirname(cluster.KVORUM), "kvorumutl")
-QUICK = ["--unsafe-no-fsync", "--snapshot-count=100", "--snapshot-catchup-entries=10"]
-LINES = [f"field-{random.Random(i).getrandbits(64):x}: " for i in range(300)]
-KEYS, VERSIONS = 200, 3
-
-
-def value_of(key, version):
-    """About 8 KB, which a dictionary shrinks far more than the value alone could."""
-    chance = random.Random(f"{key}/{version}")
-    return "".join(f"{line}{chance.random() if i % 40 == 0 else i}\n" for i, line in enumerate(LINES))
-
-
-def fill(member):
-    """The number of bytes written."""
-    client = member.client()
-    values = [(f"pod/{key:03}", value_of(key, version)) for version in range(VERSIONS) for key in range(KEYS)]
-    for key, value in values:
-        client.put(key, value)
-    return sum(len(value) for _, value in values)
-
-
-def check_content(member):
-    assert member.client().prefix("pod/") == {f"pod/{key:03}": value_of(key, VERSIONS - 1) for key in range(KEYS)}
-
-
-def size(member):
-    return int(member.status()["dbSizeInUse"])
-
-
-def restart(members, member, program=cluster.KVORUM, extra=()):
-    member.program = program
-    member.start(members.initial_cluster(), extra=extra)
-    members.wait_ready([member])
 
 
 def test_every_way_of_reading_gives_plain_bytes(new_cluster):
@@ -88,22 +68,6 @@ def test_every_way_of_reading_gives_plain_bytes(new_cluster):
     for source in (f"{members.folder}/backup.db", member.directory, restored):
         got = subprocess.run([KVORUMUTL, "get", source, "pod/007"], capture_output=True, text=True, check=True).stdout
         assert value_of(7, 2) in got
-
-
-def wal_growth(members, through):
-    """For each member, the share of the values' bytes that its WAL takes."""
-    def written():
-        return [metric(member, "etcd_disk_wal_write_bytes_total") for member in members.members]
-
-    members.check_same()
-    before, value_bytes = written(), fill(through)
-    members.check_same()
-    return [(now - then) / value_bytes for now, then in zip(written(), before, strict=True)]
-
-
-def await_compressed_wal(members, through):
-    """A WAL changes its format one commit after the first compressed value."""
-    wait_until(lambda: max(wal_growth(members, through)) < 0.5, "every WAL is compressed")
 
 
 def test_a_new_cluster_compresses_everything_until_it_is_turned_off(new_cluster):
@@ -259,11 +223,6 @@ def test_compressing_what_fills_the_quota_clears_the_alarm(new_cluster):
     wait_until(lambda: "Finished" in tool.run("defrag", status=None), "it is defragmented")
     wait_until(lambda: not tool.run("alarm", "list"), "the alarm is cleared")
     assert member.client().put("k", "v")
-
-
-def exported(*source):
-    lines = subprocess.run([KVORUMUTL, "export", *source], capture_output=True, text=True, check=True).stdout.splitlines()
-    return {record["key"]: record["value"] for record in map(json.loads, lines)}
 
 
 def test_an_archive_goes_on_with_it(new_cluster):

@@ -12,7 +12,7 @@ from pathlib import Path
 
 import pytest
 from calls import call, metric
-from storage_helpers import (
+from storage import (
     REPAIRS,
     await_repair,
     ctl,

@@ -8,13 +8,13 @@ import ctypes
 import json
 import mmap
 import os
-import pathlib
 import random
 import subprocess
 from collections.abc import Iterator
 
 import pytest
 from control_group import limited
+from storage import NO_SCRUB, bytes_read, database, drop_from_memory
 
 from cluster import (
     KVORUM,
@@ -29,7 +29,6 @@ from cluster import (
 pytestmark = [pytest.mark.part("features"), pytest.mark.asan]
 
 MEMORY_BYTES = 16 << 20
-NO_SCRUB = "--scrub-interval=0"  # pages that a scrub has mapped cannot be dropped from the cache
 
 # Values larger than the I/O thread reads at once, and some that are stored inline with their keys.
 _random = random.Random(1)
@@ -40,21 +39,6 @@ LARGE = [key for key, value in VALUES.items() if len(value) == LARGE_BYTES]
 
 def below(prefix: str) -> dict[str, str]:
     return {key: value for key, value in VALUES.items() if key.startswith(prefix)}
-
-
-def database(member: Member) -> pathlib.Path:
-    return next(pathlib.Path(member.directory).rglob("data.mdb"))
-
-
-def drop_from_memory(member: Member) -> None:
-    with open(database(member), "rb") as file:
-        os.fsync(file.fileno())
-        os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
-
-
-def bytes_read(process: int | str) -> int:
-    lines = pathlib.Path(f"/proc/{process}/io").read_text().splitlines()
-    return int(dict(line.split(": ") for line in lines)["read_bytes"])
 
 
 @contextlib.contextmanager

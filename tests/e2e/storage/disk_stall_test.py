@@ -4,27 +4,13 @@ import contextlib
 import json
 import signal
 import socket
-from pathlib import Path
 
 from calls import call, fields, grpc, metric
-from storage_helpers import ctl, fill, page
+from storage import can_hang, ctl, fill, hanging, page
 from tool import Tool
 
 import cluster
 from cluster import LOST, Refused, wait_until
-
-
-def can_hang(members):
-    for member in members.members:
-        member.environment = {"LD_PRELOAD": cluster.SLOW_DISK, "KVORUM_HANG_FILE": member.directory + ".hang"}
-    return members
-
-
-@contextlib.contextmanager
-def hanging(member):
-    Path(member.directory + ".hang").touch()
-    yield
-    Path(member.directory + ".hang").unlink()
 
 
 def test_a_leader_whose_disk_hangs_hands_over_and_says_why():

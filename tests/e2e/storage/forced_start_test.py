@@ -9,39 +9,24 @@ from pathlib import Path
 
 import etcd_release
 import pytest
-from autopilot_test import Fleet, logs
-from history_test import await_history, history_of
-from storage_helpers import BIN, await_repair, ctl, gauge, restore, restore_all
+from fleet import Fleet, logs
+from histories import (
+    FORCE,
+    await_history,
+    await_identity_files,
+    decoded_identity,
+    force_after_outage,
+    history_of,
+    is_forced_out,
+    recover_twice,
+    refusal_of,
+)
+from storage import BIN, await_repair, ctl, gauge, restore, restore_all
 
 import cluster
 from cluster import wait_until
 
-FORCE = "--force-new-cluster"
 ETCDS_DIRECTORIES = ("snap", "wal")
-
-
-def await_identity_files(members):
-    """The history ID and the peers are saved in the background."""
-    value = await_history(members)[0]
-    for member in members:
-        wanted = [value, *(other.peer_url for other in members)]
-        path = Path(member.directory, "member/identity")
-        wait_until(lambda path=path, wanted=wanted: all(text.encode() in path.read_bytes() for text in wanted), f"{path} is saved")
-
-
-def force_after_outage(members, survivor, found_by=None):
-    await_identity_files(members.members)
-    for member in members.members:
-        member.kill()
-    survivor.start(extra=[FORCE], found_by=found_by)
-    members.wait_ready([survivor])
-    assert "recent writes may be missing" in survivor.log()
-    survivor.client().put("k", "forced")
-
-
-def is_forced_out(member):
-    """The status is 0, so that a supervisor does not restart the member."""
-    return member.wait() == 0 and "which has removed this member" in cluster.tail(member.log_path, 3)
 
 
 def add_again(members, member, through):
@@ -75,12 +60,6 @@ def test_the_old_majority_stays_out_until_it_is_added_again(new_cluster):
     for member in old:
         add_again(members, member, survivor)
         assert member.client().get("k") == "forced"
-
-
-def refusal_of(member, found_by=None):
-    member.start(extra=[FORCE], found_by=found_by)
-    assert member.wait() == 1
-    return cluster.tail(member.log_path, 1)
 
 
 def test_a_refused_start_discards_later_writes_only_after_the_step_in_the_message(new_cluster):
@@ -279,30 +258,6 @@ def restore_directory(member, *flags):
     source = Path(member.directory).rename(member.directory + ".old")
     subprocess.run([BIN / "kvorumutl", "restore", source, *flags, "--data-dir", member.directory, "--name", member.name,
                     "--initial-cluster", f"{member.name}={member.peer_url}", "--initial-advertise-peer-urls", member.peer_url], check=True)
-
-
-def decoded_identity(member):
-    """The fields of proto/record.proto, by number."""
-    with Path(member.directory, "member/identity").open("rb") as file:
-        return subprocess.check_output(["protoc", "--decode_raw"], stdin=file, text=True)
-
-
-def has_ancestors(member):
-    return bool(re.search(r"^  26\b", decoded_identity(member), re.MULTILINE))
-
-
-def recover_twice(members, survivor):
-    force_after_outage(members, survivor)
-    members.members = [survivor]
-    members.add("kvorum")
-    members.wait_ready()
-    survivor.client().put("k", "rebuilt")
-    # A forced start reads from the database whether the new member has ever started, and a clean stop commits the database.
-    survivor.terminate()
-    survivor.start()
-    members.wait_ready()
-    force_after_outage(members, survivor)
-    assert has_ancestors(survivor)
 
 
 @pytest.mark.part("recovery")

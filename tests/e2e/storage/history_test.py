@@ -7,26 +7,14 @@ import shutil
 import subprocess
 from pathlib import Path
 
-from calls import call
-from storage_helpers import await_repair, ctl, fill, gauge, restore
+from histories import await_history, history_of
+from storage import await_repair, ctl, fill, gauge, restore
 from tool import Tool
 
 import cluster
 from cluster import wait_until
 
 CONFLICTS = "kvorum_history_conflicts"
-
-
-def history_of(member):
-    """The member's ID, parent and source."""
-    report = next(one for one in call(member, "console/members")["members"] if int(one["id"]) == member.id())
-    return report["history"].split("/", 2)
-
-
-def await_history(members):
-    wait_until(lambda: all(history_of(member)[0] != "0" for member in members), "all members have a history ID")
-    assert all(history_of(member) == history_of(members[0]) for member in members)
-    return history_of(members[0])
 
 
 def ended_in_conflict(member):

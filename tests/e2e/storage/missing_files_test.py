@@ -8,7 +8,7 @@ import subprocess
 from pathlib import Path
 
 from calls import refusal, request
-from storage_helpers import await_repair, ctl, file_of, fill, page, restore
+from storage import await_repair, ctl, file_of, fill, page, restore
 
 import cluster
 from cluster import LOST, text64, wait_until

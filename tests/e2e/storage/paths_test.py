@@ -16,7 +16,7 @@ from pathlib import Path
 import rerun
 from calls import metric
 from certificates import Authority
-from storage_helpers import BIN, await_repair, ctl
+from storage import BIN, await_repair, ctl
 
 import cluster
 from cluster import wait_until

@@ -3,7 +3,7 @@
 import shutil
 
 from calls import call, refusal
-from storage_helpers import ctl, restore
+from storage import ctl, restore
 
 import cluster
 from cluster import Refused, text64, wait_until

@@ -3,64 +3,32 @@
 write_release_files.py has written the files and recorded the responses.
 """
 
-import contextlib
-import io
 import json
 import subprocess
 from pathlib import Path
 
 import pytest
-from autopilot_test import logs
 from calls import call, metric, refusal, request
-from forced_start_test import FORCE, is_forced_out
+from fleet import logs
+from histories import FORCE, is_forced_out
 from shadows import SHADOW
-from storage_helpers import BIN, ctl, restore
+from storage import BIN, ctl, restore
 from stored_files import (
-    FIRST_PEER_PORT,
+    check_epochs_and_parity,
+    place_shadow,
     ran_in_own_network,
+    revision_ages,
     stored_cluster,
+    stored_etcd,
     stored_members,
     unpacked,
 )
 
 import cluster
 
-COMPACTED_REVISION = 350
-REVISION_AGES_FIELD = 22  # of proto/record.proto
-
 each_release = pytest.mark.parametrize("release", [
     pytest.param(f"release-{version}", marks=pytest.mark.ctest_prefix(f"release_{version.replace('.', '_')}_files"))
     for version in ("0.4", "1.0.0-rc.1", "1.0.0", "1.1.0")])
-
-
-def read_varint(stream):
-    value = shift = 0
-    while (byte := stream.read(1)[0]) >= 0x80:
-        value, shift = value | (byte & 0x7F) << shift, shift + 7
-    return value | byte << shift
-
-
-def fields_of(message):
-    """The numbers and values of a protocol buffer that has only varints and bytes."""
-    stream = io.BytesIO(message)
-    while stream.tell() < len(message):
-        tag, value = read_varint(stream), read_varint(stream)
-        yield tag >> 3, stream.read(value) if tag & 7 == 2 else value
-
-
-def revision_ages(directory):
-    """The nanoseconds for each revision in the identity file."""
-    record = dict(fields_of(Path(directory, "member/identity").read_bytes()))[2]
-    ages = [dict(fields_of(value)) for number, value in fields_of(record) if number == REVISION_AGES_FIELD]
-    return {age[1]: age.get(2, 0) for age in ages}
-
-
-def check_epochs_and_parity(folder):
-    for name in ("m1", "m2", "m3"):
-        database = (folder / name / "member/backend/data.mdb").read_bytes()
-        for part in (f"kvorum-epoch:{COMPACTED_REVISION:016x}".encode(), b"dictionary-epoch" + COMPACTED_REVISION.to_bytes(8, "big"),
-                     b"dictionary-parity/01"):
-            assert database.count(part), f"{name} lacks {part}"
 
 
 def expected(folder):
@@ -192,19 +160,6 @@ def test_the_prefix_quota_of_1_1_0_holds():
         return
     with unpacked("release-1.1.0") as folder, stored_cluster(folder) as three:
         assert "prefix quota exceeded" in refusal(three.leader(), "kv/put", {"key": cluster.text64("full/2")})
-
-
-@contextlib.contextmanager
-def stored_etcd(folder):
-    with cluster.Cluster(["etcd"]) as etcd:
-        (member,) = etcd.members
-        member.directory = str(folder / member.name)
-        member.listen_port = member.advertised_port = FIRST_PEER_PORT
-        yield etcd
-
-
-def place_shadow(member, folder):
-    member.directory = str(folder / member.name)
 
 
 def test_the_shadow_of_1_1_0_keeps_its_evidence():

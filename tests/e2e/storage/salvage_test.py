@@ -5,7 +5,7 @@ import struct
 from pathlib import Path
 
 import v2
-from archive_test import run
+from archives import run
 from calls import call, login, refusal, secure
 
 import cluster

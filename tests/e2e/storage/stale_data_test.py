@@ -7,7 +7,7 @@ import tempfile
 
 import pytest
 from calls import call, request
-from storage_helpers import await_repair, ctl, file_of, fill, page, restore
+from storage import await_repair, ctl, file_of, fill, page, restore
 from tool import Tool
 
 import cluster

@@ -3,7 +3,7 @@
 import json
 import resource
 
-from storage_helpers import ctl
+from storage import ctl
 
 import cluster
 from cluster import wait_until

@@ -1,8 +1,6 @@
 """Writes release.tar.xz into the working directory: the files of a release for tests/e2e/testdata, and the release's responses.
 
 usage: KVORUM_PROGRAM=SERVER_OF_THE_RELEASE write_release_files.py
-
-The script imports helpers from a test file, and therefore needs pytest.
 """
 
 import json
@@ -12,25 +10,27 @@ import sys
 import tempfile
 from pathlib import Path
 
-sys.path[:0] = [str(Path(__file__).resolve().parents[2] / folder) for folder in ("support", "e2e/autopilot")]
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
 from calls import call, metric, request
-from compression_test import fill, value_of
-from forced_start_test import (
+from compressible import fill, value_of
+from histories import (
     await_identity_files,
     force_after_outage,
     recover_twice,
     refusal_of,
 )
-from release_files_test import (
+from shadows import Shadow, falsify
+from storage import ctl
+from stored_files import (
     COMPACTED_REVISION,
     check_epochs_and_parity,
     place_shadow,
+    ran_in_own_network,
     revision_ages,
+    stored_cluster,
     stored_etcd,
+    stored_members,
 )
-from shadows import Shadow, falsify
-from storage_helpers import ctl
-from stored_files import ran_in_own_network, stored_cluster, stored_members
 
 import cluster
 from cluster import text64, wait_until

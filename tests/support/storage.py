@@ -1,4 +1,4 @@
-"""Helpers that the storage tests share: they fill a member, corrupt its files and wait for the repair."""
+"""A member's files and disk: fills the member, stalls the disk or measures reads, restores a snapshot, and waits for a repair."""
 
 import contextlib
 import os
@@ -9,10 +9,11 @@ from pathlib import Path
 from calls import metric, request
 
 import cluster
-from cluster import LOST, wait_until
+from cluster import LOST, Member, wait_until
 
 REPAIRS = "kvorum_server_repairs_total"
 BIN = Path(cluster.KVORUM).parent
+NO_SCRUB = "--scrub-interval=0"  # pages that a scrub has mapped cannot be dropped from the cache
 
 
 def ctl(member, *arguments):
@@ -73,3 +74,31 @@ def small_disk(member, megabytes):
         yield
     finally:
         subprocess.run(["umount", "--lazy", member.directory], check=True)
+
+
+def database(member: Member) -> Path:
+    return next(Path(member.directory).rglob("data.mdb"))
+
+
+def drop_from_memory(member: Member) -> None:
+    with open(database(member), "rb") as file:
+        os.fsync(file.fileno())
+        os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+
+
+def bytes_read(process: int | str) -> int:
+    lines = Path(f"/proc/{process}/io").read_text().splitlines()
+    return int(dict(line.split(": ") for line in lines)["read_bytes"])
+
+
+def can_hang(members):
+    for member in members.members:
+        member.environment = {"LD_PRELOAD": cluster.SLOW_DISK, "KVORUM_HANG_FILE": member.directory + ".hang"}
+    return members
+
+
+@contextlib.contextmanager
+def hanging(member):
+    Path(member.directory + ".hang").touch()
+    yield
+    Path(member.directory + ".hang").unlink()
