@@ -3,7 +3,7 @@
 namespace kvorum::api_v2 {
 namespace {
 
-/// etcd and Kvorum 1.1.0 ignore this field, and drop it when they change the role.
+/// etcd ignores this field, and drops the field when etcd changes the role.
 constexpr std::string_view kGrantedEnd = R"(,"allKeysGranted":true})";
 
 Role WithoutAllKeys(Role role) {

@@ -191,7 +191,7 @@ void Usage(Call call) {
       .hides_compression = !call.core().gate().Admit(call.info(), Audience::kAdministrators).ok()};
   ReadTree(
       std::move(call), [query](const KeyTree& tree) { return tree.Measure(query); },
-      [has_history = query.with_history()](const Call&, const reads::Usage& usage) {
+      [](const Call&, const reads::Usage& usage) {
         kvorumpb::UsageResponse response;
         for (const reads::Size& size : usage.children) {
           kvorumpb::PrefixUsage& out = *response.add_prefixes();
@@ -202,7 +202,6 @@ void Usage(Call call) {
         SetSize(usage.all, response);
         response.set_next(usage.next.key);
         response.set_next_revision(usage.next.revision);
-        response.set_has_history(has_history);
         return response;
       });
 }

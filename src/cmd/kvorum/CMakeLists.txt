@@ -35,10 +35,9 @@ kvorum_library(cmd_kvorum COLD
     startup_log.cc
     systemd_files.cc
     systemd_syntax.cc
-    upgrade_steps.cc
     watchdog.cc
   USES base config wal snap backend bbolt cluster health http grpc apply bootstrap dns discovery proxy_tcp proxy_grpc proxy_http peer server
-       archive restore auth member api_v2 cmd_completion
+       archive restore auth member cmd_completion
   TESTS
     adopt_service_test.cc
     process_test.cc

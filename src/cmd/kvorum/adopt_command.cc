@@ -65,8 +65,6 @@ Flags:
 
 /// Sorts after the usual names of drop-ins, and so overrides them.
 constexpr std::string_view kDropInName = "zz-kvorum.conf";
-/// The version of etcd follows.
-constexpr std::string_view kDropInStart = "# Runs Kvorum instead of etcd ";
 constexpr bootstrap::Release kOldestEtcd{3, 4};
 constexpr bootstrap::Release kOwnRelease{3, 7};
 /// The system calls that a member makes, without the privileged ones of @system-service. One line adds them
@@ -425,7 +423,8 @@ class Adoption {
 
   std::string DropIn() const {
     std::string text = fmt::format(
-        "{}{}. `kvorum adopt --back` removes this file.\n[Service]\nExecStart=\nExecStart={}\n", kDropInStart,
+        "# Runs Kvorum instead of etcd {}. `kvorum adopt --back` removes this file.\n"
+"[Service]\nExecStart=\nExecStart={}\n",
         etcd_.version, CommandWith(etcd_.files, root_.empty() ? own_path_ : "/usr/bin/kvorum"));
     text += "# The v2 API is off by default, as in etcd.\nEnvironment=KVORUM_DEFAULT_ENABLE_V2=false\n";
     if (IgnoresEnableV2()) text += "# This etcd ignores the variable.\nUnsetEnvironment=ETCD_ENABLE_V2\n";
@@ -556,41 +555,7 @@ int Run(const std::string& own_path, const Arguments& flags, JsonLogger& logger)
   return status.ok() ? 0 : Fail(status, logger);
 }
 
-/// Whether a drop-in opens the member list, although the etcd that it replaces had closed the list.
-bool OpensClosedMemberList(std::string_view drop_in) {
-  if (!drop_in.starts_with(kDropInStart) ||
-      !drop_in.contains("\nEnvironment=KVORUM_DEFAULT_OLDER_CLIENTS=true"))
-    return false;
-  drop_in.remove_prefix(kDropInStart.size());
-  const std::optional<EtcdRelease> release = EtcdRelease::Parse(drop_in.substr(0, drop_in.find(". ")));
-  return release && !release->has_open_member_list();
-}
-
 }  // namespace
-
-std::vector<std::string> FindAdoptionSteps() {
-  std::vector<std::string> steps;
-  JsonLogger logger({}, {});
-  const SystemFiles system("", &PosixEnv());
-  const std::string pattern = fmt::format("/etc/systemd/system/*.service.d/{}", kDropInName);
-  for (const std::string& path : system.Match(pattern).value_or(std::vector<std::string>())) {
-    const std::string service = std::filesystem::path(path).parent_path().stem().stem();
-    if (OpensClosedMemberList(system.Read(path).value_or(""))) {
-      steps.push_back(fmt::format(
-          "the member list needs no login, unlike with the adopted etcd. In {}, replace OLDER_CLIENTS "
-          "with JSON_ERROR_FIELD. Then run `systemctl daemon-reload`, and restart the service",
-          path));
-    }
-    Adoption adoption("", "", service, logger);
-    if (adoption.Find().ok() && !adoption.Guard().Plan().empty()) {
-      steps.push_back(
-          fmt::format("a purge of etcd's package would delete the member's data. After the upgrade, "
-                      "run `kvorum adopt --service {} --yes`, on one machine at a time",
-                      service));
-    }
-  }
-  return steps;
-}
 
 int RunAdoptCommand(const std::vector<std::string>& arguments) {
   const absl::StatusOr<Arguments> flags = Arguments::Parse(kFlags, std::span(arguments).subspan(2));

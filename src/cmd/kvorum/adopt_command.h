@@ -9,7 +9,4 @@ namespace kvorum::cmd {
 /// the change, and --back reverts to etcd. Returns the exit status.
 int RunAdoptCommand(const std::vector<std::string>& arguments);
 
-/// What the services on this machine that 1.1.0 has adopted still need, each as one line. Changes nothing.
-std::vector<std::string> FindAdoptionSteps();
-
 }  // namespace kvorum::cmd

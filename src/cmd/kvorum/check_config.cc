@@ -27,7 +27,6 @@
 #include "cmd/kvorum/process.h"
 #include "cmd/kvorum/proxy_mode.h"
 #include "cmd/kvorum/startup_log.h"
-#include "cmd/kvorum/upgrade_steps.h"
 #include "consensus/wal/segments.h"
 #include "consensus/wal/wal.h"
 #include "node/health/problems.h"
@@ -80,9 +79,6 @@ class Findings final : public Logger {
   void Warn(const std::string& text) { Print("warning", InOwnTerms(text)); }
   /// For a mistake with which the member still serves.
   void Mistake(const std::string& text) { fails_on_ == FailsOn::kAnyMistake ? Error(text) : Warn(text); }
-  void Steps(const std::vector<std::string>& steps) {
-    for (const std::string& step : steps) Print("upgrade from 1.1.0", step);
-  }
   void Check(const absl::Status& status) {
     if (!status.ok()) Error(std::string(status.message()));
   }
@@ -181,7 +177,6 @@ class FileChecks {
     if (const absl::Status names = UseNameServer(config_.dns_server).status(); !names.ok())
       findings_.Error(fmt::format("--dns-server: {}", std::string(names.message())));
     if (config_.force_new_cluster) findings_.Warn("--force-new-cluster is set: remove it after the recovery");
-    UpgradeSteps(is_proxy);
     if (!is_valid) return;
     Ports();
     // A member with a WAL ignores the settings for its first start.
@@ -195,12 +190,9 @@ class FileChecks {
   }
 
  private:
-  void UpgradeSteps(bool is_proxy) {
-    const absl::StatusOr<std::vector<std::string>> steps =
-        is_proxy ? FindProxySteps(config_) : FindMemberSteps(config_);
-    if (steps.ok()) return findings_.Steps(*steps);
-    findings_.Warn(
-        fmt::format("the data was not checked for upgrade steps: {}", std::string(steps.status().message())));
+  std::string DatabasePath() const {
+    return fmt::format("{}/{}", bootstrap::LayoutOf(config_.data_dir, config_.wal_dir).backend_dir,
+                       backend::kDataFile);
   }
 
   void Folders() {
@@ -240,7 +232,7 @@ class FileChecks {
       return fmt::format("{}/{}", layout.backend_dir, name);
     };
     for (const std::string& file :
-         {DatabasePath(config_), layout.member_dir + "/kvorum.lock", in_backend(backend::kOwnerLockFile),
+         {DatabasePath(), layout.member_dir + "/kvorum.lock", in_backend(backend::kOwnerLockFile),
           in_backend(backend::kLmdbLockFile)}) {
       if (exists(file)) KVORUM_RETURN_IF_ERROR(CheckWritableFile("data-dir", file, IfMissing::kFail));
     }
@@ -350,7 +342,7 @@ class FileChecks {
   /// Kvorum's database, or etcd's.
   bool HasDatabase() const {
     const std::string etcds = bootstrap::LayoutOf(config_.data_dir, config_.wal_dir).snap_dir + "/db";
-    return PosixEnv().Exists(DatabasePath(config_)).value_or(false) ||
+    return PosixEnv().Exists(DatabasePath()).value_or(false) ||
            PosixEnv().Exists(etcds).value_or(false);
   }
 
@@ -371,8 +363,7 @@ class FileChecks {
 
 }  // namespace
 
-int CheckConfig(const config::Loaded& loaded, FailsOn fails_on,
-                const std::vector<std::string>& adoption_steps) {
+int CheckConfig(const config::Loaded& loaded, FailsOn fails_on) {
   const std::string& file = loaded.config.config_file;
   Findings findings(!file.empty(), fails_on);
   for (const config::Note& note : loaded.notes)
@@ -385,7 +376,6 @@ int CheckConfig(const config::Loaded& loaded, FailsOn fails_on,
     if (fails_on == FailsOn::kOutage || std::ranges::none_of(loaded.notes, says_the_same))
       findings.Check(error);
   }
-  findings.Steps(adoption_steps);
   if (loaded.is_read) FileChecks(loaded.config, &findings).Run(loaded.errors.empty());
   const std::string subject = file.empty() ? "the flags and the environment" : WithoutControls(file);
   if (findings.errors() == 0) {

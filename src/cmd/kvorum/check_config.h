@@ -1,8 +1,6 @@
 #pragma once
 
 #include <cstdint>
-#include <string>
-#include <vector>
 
 #include "base/config/config.h"
 
@@ -13,10 +11,8 @@ enum class FailsOn : uint8_t {
   kOutage,  ///< what keeps the member from starting or serving; other mistakes are warnings
 };
 
-/// `kvorum --check-config`: prints what is wrong with the settings and the files that they name, and the
-/// steps of an upgrade, after `adoption_steps`. Writes no file, takes no lock and binds no port, so the
-/// member may be running. Returns the exit status.
-int CheckConfig(const config::Loaded& loaded, FailsOn fails_on,
-                const std::vector<std::string>& adoption_steps);
+/// `kvorum --check-config`: prints what is wrong with the settings and the files that they name. Writes no
+/// file, takes no lock and binds no port, so the member may be running. Returns the exit status.
+int CheckConfig(const config::Loaded& loaded, FailsOn fails_on);
 
 }  // namespace kvorum::cmd

@@ -15,7 +15,6 @@
 #include "base/arguments.h"
 #include "base/standard_streams.h"
 #include "base/status.h"
-#include "cmd/kvorum/adopt_command.h"
 #include "cmd/kvorum/adopt_service.h"
 #include "cmd/kvorum/adopt_systemctl.h"
 #include "cmd/kvorum/check_config.h"
@@ -168,9 +167,8 @@ int RunCheckServiceCommand(const std::vector<std::string>& arguments) {
   const absl::StatusOr<config::CommandLine> command_line =
       config::ParseCommandLine(std::span(files->arguments).subspan(1));
   if (!command_line.ok()) return ReportFailure(command_line.status());
-  const std::vector<std::string> adoption_steps = FindAdoptionSteps();  // may need root
   if (const absl::Status entered = EnterService(service, *files); !entered.ok()) return skip_or_fail(entered);
-  return CheckConfig(LoadConfig(*command_line, files->arguments.front()), FailsOn::kOutage, adoption_steps);
+  return CheckConfig(LoadConfig(*command_line, files->arguments.front()), FailsOn::kOutage);
 }
 
 }  // namespace kvorum::cmd

@@ -85,7 +85,7 @@ int Run(const std::vector<std::string>& arguments) {
   }
 
   const config::Loaded loaded = LoadConfig(*command_line, arguments.empty() ? "" : arguments[0]);
-  if (command_line->check_config) return CheckConfig(loaded, FailsOn::kAnyMistake, FindAdoptionSteps());
+  if (command_line->check_config) return CheckConfig(loaded, FailsOn::kAnyMistake);
   absl::StatusOr<std::unique_ptr<JsonLogger>> logger =
       OpenLogger(loaded.status.ok() ? loaded.config : config::Defaults());
   if (!logger.ok()) {

@@ -159,7 +159,7 @@ absl::StatusOr<HistoryReach> ReachForChanges(cli::Connection& connection) {
   if (reach.ok()) return reach;
   if (!absl::IsUnimplemented(reach.status())) return connection.Explain(reach.status());
   return cli::ExitWith(cli::kExitError, "this server cannot list changes",
-                       "Connect directly to a member that runs Kvorum 2.0 or later.");
+                       "Connect directly to a member that runs Kvorum.");
 }
 
 /// The first wanted change: a revision if the member can resolve --since, and otherwise a time.

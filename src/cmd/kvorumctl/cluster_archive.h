@@ -17,7 +17,7 @@ struct HistoryReach {
   int64_t compact_revision = 0;      ///< the oldest state that can be read; 0 if never compacted
   int64_t compact_unix_seconds = 0;  ///< 0 if unknown
 };
-/// Errors: unexplained ones of the call; Unimplemented from etcd and from Kvorum 1.1.0.
+/// Errors: unexplained ones of the call; Unimplemented from etcd.
 absl::StatusOr<HistoryReach> ReadHistoryReach(cli::Connection& connection);
 
 /// "revision 17, 2026-05-01 10:30:15".

@@ -177,7 +177,7 @@ std::string MissingPeers(const Metrics& metrics) {
   return missing.empty() ? "" : fmt::format("; no connection to member {}", fmt::join(missing, " and "));
 }
 
-/// etcd and release 1.1.0 show only the commit index.
+/// etcd shows only the commit index.
 health::LogReach LogEndIn(const health::Samples& metrics) {
   const double index = std::max(metrics.Sum("kvorum_server_last_log_index"),
                                 metrics.Sum("etcd_server_proposals_committed_total"));

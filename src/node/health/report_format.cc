@@ -274,7 +274,6 @@ kvorumpb::Profile EncodeProfile(const Profile& profile) {
   encoded.set_retention(profile.retention);
   encoded.set_quota_bytes(profile.quota_bytes);
   encoded.set_is_after_0_2(profile.is_reported);
-  encoded.set_enforces_prefix_quotas(profile.is_reported);  // Release 1.1.0 reads this field.
   for (const std::string& name : profile.absent_flags) encoded.add_absent_flags(name);
   encoded.set_config_file(ToUtf8(profile.config_file));
   for (const std::string& setting : profile.ignored_settings) encoded.add_ignored_settings(ToUtf8(setting));

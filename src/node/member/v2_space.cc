@@ -14,12 +14,13 @@ constexpr uint64_t kBudgetDivisor = 4;
 /// A snapshot for another member is limited to 1 GiB.
 constexpr uint64_t kMaxBytes = uint64_t{512} << 20;
 
-}  // namespace
-
+/// The limit of v2store::Store::bytes. A negative `quota_bytes` means no quota.
 uint64_t V2LimitBytes(int64_t quota_bytes, const MemoryBudget& budget) {
   const uint64_t by_quota = quota_bytes < 0 ? UINT64_MAX : static_cast<uint64_t>(quota_bytes);
   return std::min({by_quota, budget.bytes() / kBudgetDivisor, kMaxBytes});
 }
+
+}  // namespace
 
 absl::Status CheckV2Space(apply::State& state, const MemoryBudget& budget, std::string_view entry) {
   const int64_t quota = state.quota().limit_bytes();

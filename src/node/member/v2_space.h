@@ -8,9 +8,6 @@
 
 namespace kvorum::member {
 
-/// The limit of v2store::Store::bytes. A negative `quota_bytes` means no quota.
-uint64_t V2LimitBytes(int64_t quota_bytes, const MemoryBudget& budget);
-
 /// Checks, before the v2 request in `entry` is proposed, that the v2 keys would stay within the quota and the
 /// memory budget. A request that does not make them larger always passes. Thread-safe.
 /// Errors: FailedPrecondition, with the limit and the remedy.

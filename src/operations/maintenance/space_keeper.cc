@@ -133,7 +133,6 @@ bool SpaceKeeper::Lead(const health::ClusterHealth& health) {
   ReadSpace();
   space_.is_kubernetes = member_.database().IsCompactedByKubernetes();
   space_.has_alarm = std::ranges::contains(health.alarms, "NOSPACE", &health::Alarm::name);
-  space_.is_other_member_full = FindFullerMember(health) != nullptr;
   std::erase_if(next_defragmentations_,
                 [&health](const auto& entry) { return health.Find(entry.first) == nullptr; });
   // A commit or a defragmentation that compresses shrinks live data, too.

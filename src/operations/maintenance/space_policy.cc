@@ -41,7 +41,6 @@ int64_t ExcessHistory(const Space& space, int64_t live, int64_t history) {
   if (!space.may_compact || space.revision <= std::max<int64_t>(space.compacted, 1) ||
       (space.held && *space.held <= space.compacted))
     return 0;
-  if (space.is_other_member_full) return (history + 1) / 2;
   if (live + history < Percent(space.quota, limits.start)) return 0;
   // No compaction would make the data fit, and the quota may be a mistake.
   if (live > space.quota || IsPlanted(PlantedBug::kHistoryKept)) return 0;
@@ -54,20 +53,6 @@ int64_t ExcessHistory(const Space& space, int64_t live, int64_t history) {
 }
 
 }  // namespace
-
-const health::MemberHealth* FindFullerMember(const health::ClusterHealth& health) {
-  const health::Report& own = health.local.report;
-  for (const health::Alarm& alarm : health.alarms) {
-    const health::MemberHealth* const owner = health.Find(alarm.member);
-    if (alarm.name != "NOSPACE" || owner == nullptr || !owner->answers || !owner->report) continue;
-    const health::Report& report = *owner->report;
-    if (own.quota_bytes > 0 && report.quota_bytes == own.quota_bytes &&
-        report.compact_revision == own.compact_revision && own.database_bytes_in_use < own.quota_bytes &&
-        report.database_bytes_in_use >= Percent(apply::Quota::Stretched(report.quota_bytes), kDisarmPercent))
-      return owner;
-  }
-  return nullptr;
-}
 
 bool MayNeedCompaction(const Space& space) {
   return space.live && ExcessHistory(space, *space.live, space.in_use - *space.live) > 0;
@@ -96,8 +81,7 @@ const health::MemberHealth* DecideDefragmentation(const health::ClusterHealth& h
     const int64_t size = report->database_bytes;
     const int64_t free = size - report->database_bytes_in_use;
     const bool is_due = (size >= Percent(quota, 80) && free >= Percent(quota, 15)) ||
-                        (free >= size / 2 && free >= Percent(quota, 25)) ||
-                        &member == FindFullerMember(health);
+                        (free >= size / 2 && free >= Percent(quota, 25));
     if (is_due && (chosen == nullptr || size > chosen->report->database_bytes)) chosen = &member;
   }
   return chosen;

@@ -20,7 +20,6 @@ struct Space {
   bool may_compact = true;     ///< auto-maintenance is on, and no retention controls compaction
   bool is_kubernetes = false;  ///< an API server compacts on its own schedule, and expects recent history
   bool has_alarm = false;
-  bool is_other_member_full = false;  ///< see FindFullerMember
   bool is_paused = false;
   std::optional<int64_t> held{};    ///< a revision that a reader has pinned against compaction
   int64_t compacted_by_leader = 0;  ///< the revision of this leader's last compaction
@@ -34,9 +33,6 @@ struct Space {
   }
 };
 
-/// Returns a member whose NOSPACE alarm must stay, although the leader has much room in the same quota.
-/// Release 1.1.0 counts pages, which can be twice as much as the records.
-const health::MemberHealth* FindFullerMember(const health::ClusterHealth& health);
 /// Whether a compaction may be due, so that the history is worth measuring.
 bool MayNeedCompaction(const Space& space);
 /// The revision to compact to. `use` is a new measurement that has visited the history.

@@ -140,27 +140,5 @@ TEST(SpacePolicy, DefragmentsOneAtATimeAndClearsTheAlarmAfterwards) {
   EXPECT_FALSE(DecideNoSpaceDisarm(health, {.quota = 1000, .live = 990}));
 }
 
-TEST(SpacePolicy, MakesRoomOnAMemberThatCountsMoreThanTheLeader) {
-  constexpr int64_t kQuota = 1'000'000'000;
-  health::ClusterHealth health = health::testing::ClusterFromLetters("VVV");
-  const auto using_percent = [](int64_t percent) {
-    return health::Report{.database_bytes = kQuota / 100 * percent,
-                          .database_bytes_in_use = kQuota / 100 * percent,
-                          .quota_bytes = kQuota,
-                          .profile = {.maintains_space = true}};
-  };
-  health.local.report = using_percent(75);
-  for (health::MemberHealth& member : health.members) member.report = using_percent(75);
-  health.members[1].report = using_percent(140);
-  EXPECT_EQ(FindFullerMember(health), nullptr);
-  health.alarms.push_back({.member = MemberId(2), .name = "NOSPACE"});
-  EXPECT_EQ(FindFullerMember(health), &health.members[1]);
-  EXPECT_EQ(DecideDefragmentation(health, {}, {}), &health.members[1]);
-  EXPECT_EQ(Decide(350, 400, {.is_kubernetes = true, .has_alarm = true}), std::nullopt);
-  EXPECT_EQ(Decide(350, 400, {.is_kubernetes = true, .has_alarm = true, .is_other_member_full = true}), 201);
-  health.local.report.compact_revision = 201;
-  EXPECT_EQ(FindFullerMember(health), nullptr) << "the member's report is older than the compaction";
-}
-
 }  // namespace
 }  // namespace kvorum::maintenance

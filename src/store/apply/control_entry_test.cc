@@ -95,11 +95,19 @@ TEST_F(AbilityRequests, TheEntriesOfEarlierReleasesChangeTheSettings) {
   ASSERT_TRUE(replica_.Restart().ok());
   EXPECT_EQ(replica_.state().cluster().settings(), before);
 
-  // Release 0.3 resumes, and knows only its own record.
-  replica_.state().backend().Delete(backend::Bucket::kCluster, "kvorumPaused");
-  replica_.Commit();
-  ASSERT_TRUE(replica_.Restart().ok());
-  EXPECT_FALSE(replica_.state().cluster().is_paused());
+  const auto settings_without = [this](std::string_view record) {
+    replica_.state().backend().Delete(backend::Bucket::kCluster, record);
+    replica_.Commit();
+    EXPECT_TRUE(replica_.Restart().ok());
+    return replica_.state().cluster().settings();
+  };
+  // Releases up to 0.3 wrote only the separate records.
+  EXPECT_EQ(settings_without(cluster::kSettingsKey).Number(settings::kVoters), 5);
+  EXPECT_TRUE(replica_.state().cluster().is_paused());
+
+  replica_.state().cluster().SetSettings(before);
+  EXPECT_EQ(settings_without("kvorumPaused"), before);
+  EXPECT_EQ(settings_without(cluster::kVotersKey), before);
 }
 
 TEST_F(AbilityRequests, PeerEncryptionThatEndedUnderAnEarlierReleaseIsForgotten) {

@@ -14,7 +14,6 @@ kvorum_library(backend
     file_check.cc
     file_compression.cc
     frame_pipeline.cc
-    live_file.cc
     live_pages.cc
     lmdb_backend.cc
     lmdb_env.cc

@@ -165,10 +165,6 @@ absl::StatusOr<std::shared_ptr<LmdbEnv>> LmdbEnv::Open(const std::string& direct
 
 absl::StatusOr<std::shared_ptr<LmdbEnv>> LmdbEnv::OpenFile(const std::string& path) {
   KVORUM_RETURN_IF_ERROR(ValidateFile(path));
-  return OpenUnvalidatedFile(path);
-}
-
-absl::StatusOr<std::shared_ptr<LmdbEnv>> LmdbEnv::OpenUnvalidatedFile(const std::string& path) {
   std::shared_ptr<LmdbEnv> env(new LmdbEnv);
   env->data_path_ = path;
   KVORUM_ASSIGN_OR_RETURN(env->env_, OpenEnv(path, kSmallMapBytes, MDB_NOSUBDIR | MDB_RDONLY | MDB_NOLOCK));

@@ -50,8 +50,6 @@ class LmdbEnv {
                                                        Readers readers = Readers::kAny);
   /// For reading, a database that nobody writes, wherever its file lies. Errors: as Validate.
   static absl::StatusOr<std::shared_ptr<LmdbEnv>> OpenFile(const std::string& path);
-  /// The same without Validate, which reads all trees and may extend the file.
-  static absl::StatusOr<std::shared_ptr<LmdbEnv>> OpenUnvalidatedFile(const std::string& path);
   /// REQUIRES: no transaction is open
   ~LmdbEnv();
   LmdbEnv(const LmdbEnv&) = delete;

@@ -16,13 +16,12 @@ using Abilities = std::set<std::string, std::less<>>;
 
 /// The member follows lease countdowns (lease::Lessor).
 inline constexpr std::string_view kLeaseCountdown = "lease-countdown";
-/// The member proposes a learner's promotion directly if the leader would require root's credentials.
-/// Members of 1.1.0 accept promotions without those credentials unless every voter announces this.
+/// Has no effect. Existing clusters have enabled this capability, and refuse a member that lacks it.
 inline constexpr std::string_view kOwnPromotion = "own-promotion";
 /// The member was started with --join. Autopilot is active while all members were.
 inline constexpr std::string_view kAutopilot = "autopilot";
 /// The member has no certificate, and uses the join secret for TLS (settings::kPeerEncryption). Announced,
-/// but not in KnownAbilities, because release 1.1.0 would stop at an entry that enables this capability.
+/// but not in KnownAbilities, because release 2.0.0 would stop at an entry that enables this capability.
 inline constexpr std::string_view kPeerEncryption = "peer-encryption";
 
 /// The capabilities that this release supports.

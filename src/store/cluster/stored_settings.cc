@@ -27,16 +27,12 @@ absl::StatusOr<settings::Settings> ReadSettings(backend::ReadView& view, Cluster
   KVORUM_ASSIGN_OR_RETURN(const auto encoded, view.Get(kBucket, kSettingsKey));
   std::optional<settings::Settings> stored = settings::Decode(encoded.value_or(""));
   if (!stored) return absl::DataLossError("the cluster settings cannot be read");
+  if (encoded) return *std::move(stored);
   KVORUM_ASSIGN_OR_RETURN(const auto paused, view.Get(kBucket, kPausedRecord));
-  if (paused.has_value() != (stored->Number(settings::kPaused) != 0))
-    stored->Set(settings::kPaused, {.number = paused ? 1 : 0, .is_by_command = true});
+  if (paused) stored->Set(settings::kPaused, {.number = 1, .is_by_command = true});
   KVORUM_ASSIGN_OR_RETURN(const auto record, view.Get(kBucket, kVotersKey));
-  const uint32_t voters = VotersIn(record.value_or(""), cluster);
-  if (voters == 0) {
-    stored->values.erase(std::string(settings::kVoters));
-  } else if (voters != stored->Number(settings::kVoters)) {
+  if (const uint32_t voters = VotersIn(record.value_or(""), cluster); voters != 0)
     stored->Set(settings::kVoters, {.number = voters});
-  }
   return *std::move(stored);
 }
 

@@ -9,8 +9,8 @@
 namespace kvorum::cluster {
 
 // The settings in the database (docs/internals/formats.md, "Cluster settings"). The pause and the number of
-// voters also have the records that releases 0.2 and 0.3 keep. Those records win, because such a release may
-// have written the database, and because release 1.1.0 reads them in the same way.
+// voters also have records of their own. Those are read only from a database without settings, as releases
+// up to 0.3 left it, and are still written because release 2.0.0 lets them override the settings.
 
 /// Errors: DataLoss.
 absl::StatusOr<settings::Settings> ReadSettings(backend::ReadView& view, ClusterId cluster);
