@@ -43,8 +43,7 @@ TEST(BaseCondVar, WakesAllThatWait) {
   }
   {
     absl::MutexLock lock(&mutex);
-    mutex.Await(absl::Condition(
-        +[](int* count) { return *count == 4; }, &waiting));
+    mutex.Await(absl::Condition(+[](int* count) { return *count == 4; }, &waiting));
     over = true;
     condition.SignalAll();
   }

@@ -175,8 +175,8 @@ TEST_F(BaseJsonLogger, EndsThoughASinkHangs) {
   EXPECT_THAT(tape_->Lines(), SizeIs(0));
   tape_->SetOpen(true);
   absl::MutexLock lock(&tape_->mutex);
-  tape_->mutex.Await(absl::Condition(
-      +[](std::vector<std::string>* lines) { return lines->size() == 1; }, &tape_->lines));
+  tape_->mutex.Await(
+      absl::Condition(+[](std::vector<std::string>* lines) { return lines->size() == 1; }, &tape_->lines));
 }
 
 TEST_F(BaseJsonLogger, ManyThreadsLoseNothing) {

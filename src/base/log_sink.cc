@@ -74,7 +74,7 @@ absl::StatusOr<int> OpenForAppending(const std::string& path, mode_t mode = 0644
 
 /// As in etcd, a rotated log is private, unless the operator has given the existing file another mode.
 mode_t ModeOfRotated(const std::string& path) {
-  struct stat status {};
+  struct stat status{};
   return stat(path.c_str(), &status) == 0 ? status.st_mode & 0777 : 0600;
 }
 
@@ -306,7 +306,7 @@ absl::StatusOr<std::unique_ptr<LogSink>> OpenFileSink(const std::string& path) {
 absl::StatusOr<std::unique_ptr<LogSink>> OpenRotatingSink(const std::string& path,
                                                           const LogRotation& rotation) {
   KVORUM_ASSIGN_OR_RETURN(const int fd, OpenRotated(path, ModeOfRotated(path)));
-  struct stat status {};
+  struct stat status{};
   if (fstat(fd, &status) != 0) {
     absl::Status error = SystemError("stat", path);
     close(fd);

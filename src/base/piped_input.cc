@@ -49,7 +49,7 @@ std::optional<int> DescriptorNamedBy(const std::string& path) {
 }  // namespace
 
 std::string Rereadable(const std::string& path) {
-  struct stat found {};
+  struct stat found{};
   if (::stat(path.c_str(), &found) != 0 || !S_ISFIFO(found.st_mode)) return path;
   // The lock is held while the pipe is read, so that a second caller gets the copy and not an empty pipe.
   static absl::Mutex mutex(absl::kConstInit);

@@ -346,7 +346,7 @@ Env& PosixEnv() {
 }
 
 uint64_t FileId(const std::string& path) {
-  struct statx found {};
+  struct statx found{};
   if (statx(AT_FDCWD, path.c_str(), 0, STATX_INO | STATX_BTIME, &found) != 0) return 0;
   // Some file systems number their files anew at each mount.
   if ((found.stx_mask & STATX_BTIME) == 0 || found.stx_btime.tv_sec == 0) return found.stx_ino;

@@ -29,7 +29,7 @@ bool IsOnlyOpenHere(int fd) {
 }  // namespace
 
 void FreeGradually(int fd, absl::FunctionRef<bool()> hurry) {
-  struct stat file {};
+  struct stat file{};
   if (::fstat(fd, &file) != 0 || file.st_nlink != 0 || !IsOnlyOpenHere(fd)) return;
   const Clock& clock = SystemClock();
   const MonotonicTime deadline = clock.Now() + file.st_size / kFreedStepBytes * kFreedStepTime;

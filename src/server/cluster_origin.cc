@@ -27,8 +27,7 @@ bool HasSignsOfEtcd(member::Member& member, const config::Config& config) {
       fmt::format("{}/{}", bootstrap::LayoutOf(config.data_dir, "").snap_dir, snap::kImportedDatabaseName);
   // A snapshot by etcd has no lineage ID, no settings of Kvorum, and no v2 keys.
   const identity::HistoryId history = member.history_id();
-  const bool is_from_snapshot_by_etcd = !history.source.empty() && history.parent == 0 &&
-                                        !has_v2_keys &&
+  const bool is_from_snapshot_by_etcd = !history.source.empty() && history.parent == 0 && !has_v2_keys &&
                                         member.cluster().settings().Find(settings::kCompression) == nullptr;
   return is_from_snapshot_by_etcd || PosixEnv().Exists(imported).value_or(false);
 }

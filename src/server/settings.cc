@@ -168,8 +168,8 @@ bootstrap::Options BootstrapOptions(const config::Config& config, Logger* logger
   };
   options.free_log_bytes = [data = config.data_dir,
                             log = config.WalDirectory()]() -> std::optional<uint64_t> {
-    struct stat of_data {};
-    struct stat of_log {};
+    struct stat of_data{};
+    struct stat of_log{};
     if (stat(data.c_str(), &of_data) != 0 || stat(log.c_str(), &of_log) != 0 ||
         of_data.st_dev == of_log.st_dev)
       return std::nullopt;

@@ -46,8 +46,7 @@ void Client::Begin(Operation::Request request) {
   operation.member = node->id();
   operation.invoked = scheduler_->now();
   operation.request = std::move(request);
-  errand_.Begin(
-      node, [this, at](const Errand::Trip& trip) { Arrive(at, trip); }, [this] { Finish(); });
+  errand_.Begin(node, [this, at](const Errand::Trip& trip) { Arrive(at, trip); }, [this] { Finish(); });
 }
 
 void Client::Arrive(size_t at, const Errand::Trip& trip) {

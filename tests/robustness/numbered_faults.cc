@@ -60,7 +60,7 @@ int ErrorOf(std::string_view call, Effect effect, const File& file) {
   std::string path = file.Path();
   if (!path.starts_with(disks)) return 0;
   if (fault == Fault::kUnreadable) {
-    struct stat info {};
+    struct stat info{};
     return effect == Effect::kReads && fstat(file.descriptor, &info) == 0 && info.st_ino == control->target
                ? EIO
                : 0;
@@ -164,7 +164,7 @@ int posix_fallocate(int fd, off_t at, off_t size) {
 }
 int remove(const char* path) {
   if (!IsEnabled()) return Next<int(const char*)>("remove")(path);
-  struct stat info {};
+  struct stat info{};
   return fstatat(AT_FDCWD, path, &info, AT_SYMLINK_NOFOLLOW) == 0 && S_ISDIR(info.st_mode) ? rmdir(path)
                                                                                            : unlink(path);
 }

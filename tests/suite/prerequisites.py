@@ -32,7 +32,7 @@ def is_debian_12() -> bool:
 
 
 APT = Prerequisite("a system with apt", lambda: shutil.which("apt-get"))
-DEBIAN_12 = Prerequisite("Debian 12, for its etcd 3.4 and clang-format 14; the container image debian:12 will do", is_debian_12)
+DEBIAN_12 = Prerequisite("Debian 12, for its etcd 3.4; the container image debian:12 will do", is_debian_12)
 AMD64 = Prerequisite("an x86-64 processor, because the virtual machines run this machine's build", lambda: platform.machine() == "x86_64")
 ROOT_USER = Prerequisite("root, to mount small disks and create networks", lambda: os.geteuid() == 0)
 NAMESPACES = Prerequisite("the right to create mount and network namespaces; start a container with --privileged",

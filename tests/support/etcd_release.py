@@ -12,7 +12,7 @@ import sys
 
 PACKAGES = {"etcd": "go.etcd.io/etcd/server/v3", "etcdctl": "go.etcd.io/etcd/etcdctl/v3",
             "etcdutl": "go.etcd.io/etcd/etcdutl/v3", "benchmark": "go.etcd.io/etcd/v3/tools/benchmark"}
-RELEASES = {"3.5": "v3.5.35", "3.6": "v3.6.16", "3.7": "v3.7.3", "3.8": "v3.8.0-alpha.0"}
+RELEASES = {"3.5": "v3.5.37", "3.6": "v3.6.18", "3.7": "v3.7.5", "3.8": "v3.8.0-alpha.0"}
 NEWEST = "3.7"
 # The preview's own versions of these libraries do not compile together with Go 1.27.
 NEWER_MODULES = {"3.8": ("google.golang.org/grpc@v1.83.2", "golang.org/x/net@v0.61.0")}

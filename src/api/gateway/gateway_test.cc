@@ -296,7 +296,9 @@ TEST_F(ApiGateway, EndsAStreamWithItsError) {
 }
 
 TEST_F(ApiGateway, OutlivesAClientThatGoesAway) {
-  { Exchange exchange(address_, "POST", "/v3/watch", "Transfer-Encoding: chunked\r\n", ""); }
+  {
+    Exchange exchange(address_, "POST", "/v3/watch", "Transfer-Encoding: chunked\r\n", "");
+  }
   EXPECT_THAT(Ask("POST", "/v3/kv/range", R"({"key":"Zm9v"})"), HasSubstr("HTTP/1.1 200 "));
 }
 

@@ -132,9 +132,8 @@ absl::Status EncodedEntry::Decompress(Bytes* plain, SharedValues* values) const 
   if (!wire::TakeVarint(&pieces, &crc)) return Malformed();
   auto found = std::make_shared<CompressedValues>();
   bool is_whole = false;
-  Bytes data = Bytes::Build(plain_bytes, [&](char* out) {
-    is_whole = Expand(pieces, dictionary, {out, plain_bytes}, *found);
-  });
+  Bytes data = Bytes::Build(
+      plain_bytes, [&](char* out) { is_whole = Expand(pieces, dictionary, {out, plain_bytes}, *found); });
   if (!is_whole) return Malformed();
   if (Crc32c(0, data.view()) != crc) return absl::DataLossError("checksum mismatch in a decompressed entry");
   *plain = std::move(data);

@@ -23,7 +23,7 @@ Flag NotBuilt(std::string_view name, Kind kind, std::string_view default_text, s
           .built = false};
 }
 
-Flag Choice(std::string_view name, std::string_view default_text, std::string Config::*target,
+Flag Choice(std::string_view name, std::string_view default_text, std::string Config::* target,
             std::string_view choices, std::string_view help) {
   return {.name = name,
           .kind = Kind::kString,

@@ -19,7 +19,7 @@ class TempDirectory {
   /// Under /var/tmp instead if TMPDIR is in memory: tmpfs has no O_DIRECT before Linux 6.6.
   static TempDirectory OnDisk() {
     const std::filesystem::path usual = std::filesystem::temp_directory_path();
-    struct statfs system {};
+    struct statfs system{};
     const bool is_in_memory = ::statfs(usual.c_str(), &system) == 0 &&
                               (system.f_type == TMPFS_MAGIC || system.f_type == RAMFS_MAGIC);
     return TempDirectory(is_in_memory ? "/var/tmp" : usual);

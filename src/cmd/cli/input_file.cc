@@ -40,8 +40,8 @@ absl::Status CannotKeep() {
 absl::StatusOr<InputFile> InputFile::Open(const std::string& path) {
   File file(path == "-" ? fdopen(dup(STDIN_FILENO), "rb") : fopen(path.c_str(), "rbe"));
   if (file == nullptr) return CannotRead(path);
-  struct stat own {};
-  struct stat standard {};
+  struct stat own{};
+  struct stat standard{};
   // A path such as /dev/stdin counts too.
   if (fstat(fileno(file.get()), &own) == 0 && fstat(STDIN_FILENO, &standard) == 0 &&
       own.st_dev == standard.st_dev && own.st_ino == standard.st_ino)
@@ -53,7 +53,7 @@ absl::StatusOr<InputFile> InputFile::Open(const std::string& path) {
 }
 
 std::string InputFile::Stamp() const {
-  struct stat info {};
+  struct stat info{};
   if (fstat(fileno(file_.get()), &info) != 0 || !S_ISREG(info.st_mode)) return "";
   return fmt::format("{} {} {}", info.st_size, info.st_mtim.tv_sec, info.st_mtim.tv_nsec);
 }

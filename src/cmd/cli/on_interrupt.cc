@@ -17,7 +17,7 @@ void UndoAndEnd(int number) {
 
 OnInterrupt::OnInterrupt(void (*undo)()) {
   pending_undo = undo;
-  struct sigaction action {};
+  struct sigaction action{};
   action.sa_handler = &UndoAndEnd;
   for (size_t i = 0; i < kSignals.size(); ++i) {
     sigaction(kSignals[i], nullptr, &previous_[i]);

@@ -424,7 +424,7 @@ class Adoption {
   std::string DropIn() const {
     std::string text = fmt::format(
         "# Runs Kvorum instead of etcd {}. `kvorum adopt --back` removes this file.\n"
-"[Service]\nExecStart=\nExecStart={}\n",
+        "[Service]\nExecStart=\nExecStart={}\n",
         etcd_.version, CommandWith(etcd_.files, root_.empty() ? own_path_ : "/usr/bin/kvorum"));
     text += "# The v2 API is off by default, as in etcd.\nEnvironment=KVORUM_DEFAULT_ENABLE_V2=false\n";
     if (IgnoresEnableV2()) text += "# This etcd ignores the variable.\nUnsetEnvironment=ETCD_ENABLE_V2\n";
@@ -481,7 +481,7 @@ class Adoption {
     const config::Config& config = etcd_.settings.config;
     const std::string data_dir = root_ + config.data_dir;
     const std::string wal_dir = config.wal_dir.empty() ? "" : root_ + config.wal_dir;
-    struct stat owner {};
+    struct stat owner{};
     const std::string database = bootstrap::LayoutOf(data_dir, wal_dir).backend_dir + "/data.mdb";
     KVORUM_ASSIGN_OR_RETURN(const bool has_served, PosixEnv().Exists(database));
     if (!has_served) return CheckEtcdHasData(data_dir);

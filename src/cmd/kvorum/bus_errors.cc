@@ -89,7 +89,7 @@ void ReportBusErrors(Logger* logger, std::function<void(const absl::Status&)> on
     KVORUM_LOG(*logger, kFatal, "storage failed", {"error", error});
     _exit(1);
   }).detach();
-  struct sigaction action {};
+  struct sigaction action{};
   action.sa_sigaction = OnFault;
   action.sa_flags = SA_SIGINFO | SA_ONSTACK;
   sigemptyset(&action.sa_mask);

@@ -113,7 +113,7 @@ absl::Status PathError(std::string_view flag, const std::string& path, int error
 enum class IfMissing : uint8_t { kFail, kCreate };
 
 absl::Status CheckWritableFolder(std::string_view flag, const std::string& path, IfMissing if_missing) {
-  struct stat status {};
+  struct stat status{};
   if (stat(path.c_str(), &status) != 0) {
     const int error = errno;
     const std::string parent = ParentDirectory(path);
@@ -129,7 +129,7 @@ absl::Status CheckWritableFolder(std::string_view flag, const std::string& path,
 
 absl::Status CheckWritableFile(std::string_view flag, const std::string& path,
                                IfMissing if_folder_is_missing) {
-  struct stat status {};
+  struct stat status{};
   if (stat(path.c_str(), &status) != 0)
     return CheckWritableFolder(flag, ParentDirectory(path), if_folder_is_missing);
   if (S_ISDIR(status.st_mode)) return PathError(flag, path, EISDIR);
@@ -208,7 +208,7 @@ class FileChecks {
     }
     if (config_.audit_log != "off" && !config_.audit_log_file.empty())
       findings_.Check(CheckWritableFile("audit-log-file", config_.audit_log_file, IfMissing::kCreate));
-    struct stat data {};
+    struct stat data{};
     if (geteuid() == 0 && stat(config_.data_dir.c_str(), &data) == 0 && data.st_uid != 0) {
       findings_.Warn(
           fmt::format("root can open every file; to check the permissions, run this command as the "
@@ -342,8 +342,7 @@ class FileChecks {
   /// Kvorum's database, or etcd's.
   bool HasDatabase() const {
     const std::string etcds = bootstrap::LayoutOf(config_.data_dir, config_.wal_dir).snap_dir + "/db";
-    return PosixEnv().Exists(DatabasePath()).value_or(false) ||
-           PosixEnv().Exists(etcds).value_or(false);
+    return PosixEnv().Exists(DatabasePath()).value_or(false) || PosixEnv().Exists(etcds).value_or(false);
   }
 
   void FirstStart() {

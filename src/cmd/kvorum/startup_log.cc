@@ -108,7 +108,7 @@ std::string ConsoleUrl(const config::Config& config, bool is_auth_enabled) {
 
 void WarnOfOpenDirectories(const config::Config& config, Logger& logger) {
   for (const std::string& path : {config.data_dir, config.data_dir + "/member", config.WalDirectory()}) {
-    struct stat status {};
+    struct stat status{};
     constexpr mode_t kOthers = S_IRWXG | S_IRWXO;
     if (stat(path.c_str(), &status) != 0 || (status.st_mode & kOthers) == 0) continue;
     std::string mode = "drwxrwxrwx";

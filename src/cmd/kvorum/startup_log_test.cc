@@ -33,7 +33,7 @@ TEST(ConsoleUrl, NeedsAuthenticationOrTheFlagOnAnOpenPlainPort) {
 
 TEST(ConsoleUrl, IsEmptyIfNoBrowserCanReachAConsole) {
   EXPECT_EQ(ConsoleUrl(Serving("unix://m1:2379", "unix://m1:2379"), false), "");
-  for (bool config::Config::*flag : {&config::Config::console, &config::Config::enable_grpc_gateway}) {
+  for (bool config::Config::* flag : {&config::Config::console, &config::Config::enable_grpc_gateway}) {
     config::Config config = config::Defaults();
     config.*flag = false;
     EXPECT_EQ(ConsoleUrl(config, false), "");

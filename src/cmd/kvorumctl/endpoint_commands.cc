@@ -238,12 +238,11 @@ absl::Status ShowStatus(Session& session) {
   KVORUM_RETURN_IF_ERROR(cli::RefuseExtraWords(session.arguments(), 0));
   using StatusAnswer = Answer<etcdserverpb::StatusResponse>;
   KVORUM_ASSIGN_OR_RETURN(const std::vector<std::string> endpoints, EndpointsOf(session));
-  const std::vector<StatusAnswer> all =
-      Answered(CallEach<StatusAnswer>(endpoints,
-                                      [&](const std::string& endpoint) {
-                                        return StatusAnswer{endpoint, StatusOf(session, endpoint)};
-                                      }),
-               "status");
+  const std::vector<StatusAnswer> all = Answered(
+      CallEach<StatusAnswer>(
+          endpoints,
+          [&](const std::string& endpoint) { return StatusAnswer{endpoint, StatusOf(session, endpoint)}; }),
+      "status");
   Rows rows;
   for (const StatusAnswer& answer : all) rows.push_back(StatusRow(answer.endpoint, *answer.response));
   const auto fields = [&] {
@@ -308,10 +307,7 @@ absl::Status ShowHash(Session& session) {
   KVORUM_RETURN_IF_ERROR(
       ShowEndpoints(session, {.simple = [&] { session.out << Lines(rows); },
                               .fields = fields,
-                              .table =
-                                  [&] {
-                                    return Table({"endpoint", "hash", "hash_revision"}, rows);
-                                  },
+                              .table = [&] { return Table({"endpoint", "hash", "hash_revision"}, rows); },
                               .json = json}));
   return failure;
 }

@@ -138,9 +138,7 @@ absl::Status List(Session& session) {
       {.simple = simple,
        .fields = fields,
        .table =
-           [&] {
-             return Table({"ID", "Status", "Name", "Peer Addrs", "Client Addrs", "Is Learner"}, rows);
-           },
+           [&] { return Table({"ID", "Status", "Name", "Peer Addrs", "Client Addrs", "Is Learner"}, rows); },
        .json = [&] { return GoJson(response, session.hex() ? Ids::kHex : Ids::kNumbers); }});
 }
 

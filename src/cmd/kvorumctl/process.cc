@@ -36,7 +36,7 @@ std::vector<char*> Pointers(const std::vector<std::string>& texts) {
 std::vector<int> TerminationSignals() {
   std::vector<int> numbers = {SIGINT, SIGTERM};
   for (const int number : {SIGHUP, SIGQUIT, SIGUSR1, SIGUSR2}) {
-    struct sigaction now {};
+    struct sigaction now{};
     if (sigaction(number, nullptr, &now) == 0 && now.sa_handler != SIG_IGN) numbers.push_back(number);
   }
   return numbers;
@@ -167,7 +167,7 @@ void Signals::Handle(std::function<void(Signal)> on_signal) const {
 }
 
 void CatchInterrupts() {
-  struct sigaction action {};
+  struct sigaction action{};
   action.sa_handler = &OnInterrupt;
   action.sa_flags = SA_RESTART;
   for (const int number : TerminationSignals()) sigaction(number, &action, nullptr);

@@ -59,7 +59,7 @@ absl::Status Defragment(const std::string& data_dir, std::optional<bool> compres
   const std::string etcd_path = fmt::format("{}/{}", layout.snap_dir, snap::kEtcdDatabaseName);
   KVORUM_ASSIGN_OR_RETURN(const bool is_etcd, env.Exists(etcd_path));
   const std::string path = is_etcd ? etcd_path : fmt::format("{}/{}", layout.backend_dir, backend::kDataFile);
-  struct stat before {};
+  struct stat before{};
   if (stat(path.c_str(), &before) != 0)
     return absl::NotFoundError(fmt::format("{} is not a data directory: it has no database", data_dir));
   const FileOwner owner(data_dir, logger);

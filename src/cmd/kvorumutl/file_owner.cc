@@ -28,7 +28,7 @@ bool SetFileIds(uid_t user, gid_t group) {
 }  // namespace
 
 FileOwner::FileOwner(const std::string& data_dir, Logger& logger) {
-  struct stat owner {};
+  struct stat owner{};
   const bool exists = ::stat(bootstrap::LayoutOf(data_dir, "").member_dir.c_str(), &owner) == 0 ||
                       ::stat(data_dir.c_str(), &owner) == 0;
   if (::geteuid() != 0 || !exists || owner.st_uid == 0) return;
@@ -40,7 +40,7 @@ FileOwner::FileOwner(const std::string& data_dir, Logger& logger) {
 }
 
 void FileOwner::CheckAccess(const std::string& directory, Logger& logger) const {
-  struct stat found {};
+  struct stat found{};
   if (!before_ || ::stat(directory.c_str(), &found) != 0) return;
   const mode_t needed = found.st_uid == owner_.first    ? S_IWUSR
                         : found.st_gid == owner_.second ? S_IWGRP

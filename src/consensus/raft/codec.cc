@@ -25,7 +25,10 @@ uint64_t Raw(StrongInt<TagType, uint64_t> v) {
   return v.value();
 }
 template <typename Enum>
-requires std::is_enum_v<Enum> uint64_t Raw(Enum v) { return static_cast<uint64_t>(v); }
+  requires std::is_enum_v<Enum>
+uint64_t Raw(Enum v) {
+  return static_cast<uint64_t>(v);
+}
 
 // Every field number here is below 16, so a tag is one byte.
 template <typename T>

@@ -61,8 +61,7 @@ absl::StatusOr<NewSegment> SegmentMaker::Take() {
   uint64_t number = 0;
   {
     absl::MutexLock lock(&mutex_);
-    mutex_.Await(absl::Condition(
-        +[](State* state) { return *state != State::kMaking; }, &state_));
+    mutex_.Await(absl::Condition(+[](State* state) { return *state != State::kMaking; }, &state_));
     if (state_ == State::kReady) {
       state_ = State::kIdle;
       return std::move(ready_);

@@ -317,9 +317,8 @@ TEST_F(HttpServerTest, AnAnswerOfManyMegabytesArrives) {
     RunOn(loops_.at(0), [&] { held = handler_.held != nullptr; });
     return held;
   }));
-  RunOn(loops_.at(0), [&] {
-    handler_.held->Reply(200, {{"connection", "close"}}, std::string(30 << 20, 'x') + "end");
-  });
+  RunOn(loops_.at(0),
+        [&] { handler_.held->Reply(200, {{"connection", "close"}}, std::string(30 << 20, 'x') + "end"); });
   const std::string got = socket.ReadUntil("");
   EXPECT_GT(got.size(), size_t{30 << 20});
   EXPECT_THAT(got.substr(got.size() - 10), EndsWith("end"));

@@ -99,9 +99,7 @@ std::vector<Row> RowsOfCluster() {
        {"warning paused 0"}},
       {"VVV", [](auto& all, auto&) { all.members[1].versions->kvorum = "9"; }, {"note mixed-versions 0"}},
       {"VVV",
-       [](auto& all, auto&) {
-         all.alarms = {{MemberId(2), "NOSPACE"}, {MemberId(0), "CORRUPT"}};
-       },
+       [](auto& all, auto&) { all.alarms = {{MemberId(2), "NOSPACE"}, {MemberId(0), "CORRUPT"}}; },
        {"critical nospace-alarm 2", "critical corrupt-alarm 0"}},
       {"VVV",
        [](auto& all, auto&) { all.members[0].report->profile.quota_bytes = 5; },

@@ -218,8 +218,8 @@ absl::Status MemberImpl::OpenLoop(StartState start) {
   lease_keeper_ = std::make_unique<LeaseKeeper>(&state_.lessor(), &proposer_, &metrics_, ports_,
                                                 options_.election_timeout);
   changes_.Connect(loop_.get(), lease_keeper_.get());
-  lease_requests_ = std::make_unique<LeaseRequests>(
-      this, &state_.lessor(), [this] { lease_keeper_->Wake(); }, ports_);
+  lease_requests_ =
+      std::make_unique<LeaseRequests>(this, &state_.lessor(), [this] { lease_keeper_->Wake(); }, ports_);
   return absl::OkStatus();
 }
 

@@ -27,7 +27,7 @@ std::string Describe(std::string_view counter, const Offset& offset) {
 /// etcd read the counters of `scrape` after it had applied the index of `previous`, and before it could apply
 /// an entry that the following linearizable read lacks. Both counters only grow.
 EtcdEvidence Bracket(const Scrape& previous, const Scrape& scrape) {
-  const auto offset = [&](int64_t health::Position::*counter) {
+  const auto offset = [&](int64_t health::Position::* counter) {
     Offset bounds{.min = scrape.etcd.*counter - scrape.own_afterwards.*counter};
     // A restart of etcd between the scrapes can lower the index.
     if (previous.own && previous.etcd.index <= scrape.etcd.index)

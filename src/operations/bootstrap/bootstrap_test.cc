@@ -95,7 +95,9 @@ TEST_F(BootstrapTest, GoesOnWhereTheLogEnds) {
 }
 
 TEST_F(BootstrapTest, AStartThatEndedBeforeItsFirstWriteBeginsAnew) {
-  { ASSERT_TRUE(Start().ok()); }
+  {
+    ASSERT_TRUE(Start().ok());
+  }
   {
     const absl::StatusOr<Prepared> again = Start();
     ASSERT_TRUE(again.ok()) << again.status();

@@ -37,7 +37,7 @@ class FakeCalls final : public member::PeerCalls {
 
  private:
   template <typename T>
-  void Ask(const Urls& urls, T Other::*field, Done<T> done) {
+  void Ask(const Urls& urls, T Other::* field, Done<T> done) {
     for (const std::string& url : urls) {
       if (const auto found = others.find(url); found != others.end()) return done(found->second.*field);
     }
@@ -109,7 +109,9 @@ TEST_F(JoinTest, PassesOverAMemberThatKnowsNobodyYet) {
 }
 
 TEST_F(JoinTest, AStartThatWasCutOffKeepsThePlaceEvenWithoutTheOthers) {
-  { ASSERT_TRUE(Start().ok()); }
+  {
+    ASSERT_TRUE(Start().ok());
+  }
   up_.clear();
   calls_.others.clear();
   const absl::StatusOr<Prepared> again = Start();

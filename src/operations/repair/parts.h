@@ -33,7 +33,7 @@ struct Parts {
   }
 
   /// On the executor.
-  void Publish(bool health::Integrity::*flag, bool value) const {
+  void Publish(bool health::Integrity::* flag, bool value) const {
     health::Integrity integrity = member->condition().integrity;
     integrity.*flag = value;
     member->SetIntegrity(integrity);

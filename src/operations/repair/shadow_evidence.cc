@@ -24,7 +24,7 @@ int64_t UnixSeconds(const Parts& parts) {
 }
 
 /// The highest value that an etcd member reveals; NaN if none does.
-double HighestOfEtcd(member::Member& member, std::optional<int64_t> health::EtcdFacts::*fact) {
+double HighestOfEtcd(member::Member& member, std::optional<int64_t> health::EtcdFacts::* fact) {
   std::optional<int64_t> highest;
   for (const health::MemberHealth& other : member.health().Current().members) {
     if (other.etcd) highest = std::max(highest, *other.etcd.*fact);

@@ -32,7 +32,7 @@ uint64_t RoundDown(uint64_t offset) { return offset / kAlignment * kAlignment; }
 }  // namespace
 
 void ColdValues::FreeBuffer::operator()(char* buffer) const {
-  ::operator delete (buffer, std::align_val_t{kAlignment});
+  ::operator delete(buffer, std::align_val_t{kAlignment});
   buffered_bytes.fetch_sub(bytes, std::memory_order_relaxed);
 }
 
@@ -77,7 +77,7 @@ void ColdValues::PlanReads(std::span<const std::string_view> values, std::span<C
       for (const Copy& copy : wanted.first(count)) {
         copies_.push_back({.value = copy.value, .offset = copy.offset, .read = reads_.size()});
       }
-      buffers_.emplace_back(static_cast<char*>(::operator new (bytes, std::align_val_t{kAlignment})),
+      buffers_.emplace_back(static_cast<char*>(::operator new(bytes, std::align_val_t{kAlignment})),
                             FreeBuffer{bytes});
       reads_.push_back({.fd = bypass.fd(), .offset = begin, .buffer = {buffers_.back().get(), bytes}});
     } else {

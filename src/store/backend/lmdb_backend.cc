@@ -165,7 +165,7 @@ absl::Status CreateInPlace(const std::string& directory) {
 }
 
 void WarnOfRemoteDisk(const std::string& path, Logger& logger) {
-  struct statfs disk {};
+  struct statfs disk{};
   if (::statfs(path.c_str(), &disk) != 0) return;
   constexpr uint32_t kFuseMagic = 0x65735546;  // older kernel headers have no FUSE_SUPER_MAGIC
   constexpr uint32_t kRemote[] = {NFS_SUPER_MAGIC,  CIFS_SUPER_MAGIC, SMB2_SUPER_MAGIC,

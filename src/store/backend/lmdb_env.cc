@@ -396,7 +396,7 @@ absl::Status LmdbEnv::BecomeDurable() {
 absl::Status LmdbEnv::LockInMemory() {
   int fd = -1;
   mdb_env_get_fd(env_, &fd);
-  struct stat file {};
+  struct stat file{};
   if (::fstat(fd, &file) != 0) return LmdbError(errno, "read", data_path_);
   const uint64_t pages = std::min<uint64_t>(file.st_size, UsedFileBytes(env_)) / page_bytes_;
   const uint64_t bytes = pages * page_bytes_;
@@ -481,8 +481,8 @@ absl::StatusOr<Sizes> LmdbEnv::ReadSizes() {
 bool LmdbEnv::IsSupplantedAt(const std::string& path) const {
   int fd = -1;
   mdb_env_get_fd(env_, &fd);
-  struct stat own {};
-  struct stat named {};
+  struct stat own{};
+  struct stat named{};
   return fstat(fd, &own) == 0 && stat(path.c_str(), &named) == 0 &&
          (own.st_dev != named.st_dev || own.st_ino != named.st_ino);
 }

@@ -162,7 +162,7 @@ class DatabaseFileTest : public ::testing::Test {
     return done.get_future().get();
   }
   static uint64_t InodeOf(const std::string& path) {
-    struct stat file {};
+    struct stat file{};
     EXPECT_EQ(stat(path.c_str(), &file), 0);
     return file.st_ino;
   }

@@ -161,7 +161,7 @@ TEST(BackendSizes, KnowWhatLmdbGivesPagesOfItsOwn) {
 TEST(BackendSizes, TheTableOfReadersHasItsSpaceOnTheDisk) {
   TempDirectory directory;
   const auto backend = Open(directory);
-  struct stat table {};
+  struct stat table{};
   for (const auto& fd : std::filesystem::directory_iterator("/proc/self/fd")) {
     std::error_code closed;
     if (std::filesystem::read_symlink(fd, closed).filename() == "lock.mdb (deleted)")

@@ -289,8 +289,8 @@ absl::StatusOr<bool> StoreImpl::FetchUnchecked(const HeldRange* held, std::vecto
     }
     if (!record || record->checked) revisions[at] = {};
   };
-  KVORUM_RETURN_IF_ERROR(LocateRecords(
-      *result->pin, revisions.size(), [&](size_t at) { return PutAt(revisions[at]); }, take));
+  KVORUM_RETURN_IF_ERROR(
+      LocateRecords(*result->pin, revisions.size(), [&](size_t at) { return PutAt(revisions[at]); }, take));
   if (!is_complete) return false;
   result->unchecked = std::move(revisions);
   return true;

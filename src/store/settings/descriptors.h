@@ -65,7 +65,7 @@ struct Descriptor {
   const Syntax* syntax = &kSwitchSyntax;
   Origin origin = Origin::kDefault;
   /// Null unless the origin is a kind of flags.
-  std::optional<int64_t> Flags::*flag = nullptr;
+  std::optional<int64_t> Flags::* flag = nullptr;
   AfterRestore after_restore = AfterRestore::kDropped;
   Precondition precondition = Precondition::kNone;
   WithOldMembers with_old_members = WithOldMembers::kReadOnly;

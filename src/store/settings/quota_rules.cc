@@ -15,7 +15,7 @@ namespace {
 /// One limit of a rule is the setting whose name is `name_prefix` followed by the pattern.
 struct LimitName {
   std::string_view name_prefix;
-  int64_t QuotaRule::*limit;
+  int64_t QuotaRule::* limit;
 };
 constexpr auto kLimitNames =
     std::to_array<LimitName>({{.name_prefix = "prefix-bytes:", .limit = &QuotaRule::bytes},

@@ -31,7 +31,7 @@ class Counters {
 /// The fields of the statistics by their names in JSON, in its order.
 struct StatsField {
   const char* name;
-  uint64_t Stats::*value;
+  uint64_t Stats::* value;
 };
 inline constexpr std::array<StatsField, 16> kStatsFields = {{
     {"getsSuccess", &Stats::gets_success},

@@ -34,7 +34,9 @@ struct BasicRequest {
   bool operator==(const BasicRequest&) const = default;
 
   /// A view of one that has its texts.
-  operator BasicRequest<std::string_view>() const requires(!std::is_same_v<Text, std::string_view>) {
+  operator BasicRequest<std::string_view>() const
+    requires(!std::is_same_v<Text, std::string_view>)
+  {
     return {id,   method, path,      value,  dir,    prev_value, prev_index, prev_exist, expiration,
             wait, since,  recursive, sorted, quorum, time,       stream,     refresh};
   }

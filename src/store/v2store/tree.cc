@@ -90,9 +90,8 @@ NodeRef Tree::Remove(std::string_view path) {
 }
 
 void Tree::Forget(std::string_view path, const Node& node) {
-  ForEachExpiring(path, node, [this](std::string_view at, WallTime time) {
-    expiring_.erase({time, std::string(at)});
-  });
+  ForEachExpiring(path, node,
+                  [this](std::string_view at, WallTime time) { expiring_.erase({time, std::string(at)}); });
 }
 
 void Tree::SetDirectoryExpires(std::string_view path, std::optional<WallTime> expires) {

@@ -287,10 +287,7 @@ TEST_P(ClientLibrary, AWriteWaitsForAWatchOnlyUntilItsTimeoutOrTheEndOfTheWatch)
 
 TEST_P(ClientLibrary, AScanRefusesOptionsThatItCannotFollow) {
   for (const GetOptions& options : {GetOptions{.limit = 1}, GetOptions{.descending = true}}) {
-    const auto scan = client_
-                          ->Scan(
-                              KeyRange::All(), [](const auto&) { return true; }, 10, options)
-                          .Wait();
+    const auto scan = client_->Scan(KeyRange::All(), [](const auto&) { return true; }, 10, options).Wait();
     EXPECT_TRUE(absl::IsInvalidArgument(scan.status()));
   }
 }
@@ -383,7 +380,9 @@ TEST_P(ClientLibrary, OneHoldsALockAtATime) {
   EXPECT_FALSE(held.HasBeenNotified());
   EXPECT_TRUE(client_->Txn({.when = {first->IsHeld()}, .then = {Op::Put("guarded", "1")}}).Wait()->succeeded);
   const int64_t token = first->fencing_token();
-  { const Lock given_back = *std::move(first); }
+  {
+    const Lock given_back = *std::move(first);
+  }
   held.WaitForNotification();
   ASSERT_TRUE(second.has_value());
   EXPECT_GT(second->fencing_token(), token);

@@ -113,16 +113,13 @@ class KvProxy::Impl : public std::enable_shared_from_this<Impl> {
 
   void Range(std::unique_ptr<UnaryCall> call);
   void Put(std::unique_ptr<UnaryCall> call) {
-    Write<etcdserverpb::PutRequest, etcdserverpb::PutResponse>(std::move(call), kPut,
-                                                               [](const auto& request) {
-                                                                 return KeyRange{request.key(), {}};
-                                                               });
+    Write<etcdserverpb::PutRequest, etcdserverpb::PutResponse>(
+        std::move(call), kPut, [](const auto& request) { return KeyRange{request.key(), {}}; });
   }
   void DeleteRange(std::unique_ptr<UnaryCall> call) {
     Write<etcdserverpb::DeleteRangeRequest, etcdserverpb::DeleteRangeResponse>(
-        std::move(call), kDeleteRange, [](const auto& request) {
-          return KeyRange{request.key(), request.range_end()};
-        });
+        std::move(call), kDeleteRange,
+        [](const auto& request) { return KeyRange{request.key(), request.range_end()}; });
   }
   void Txn(std::unique_ptr<UnaryCall> call);
   void Compact(std::unique_ptr<UnaryCall> call);

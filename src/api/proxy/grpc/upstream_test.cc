@@ -44,8 +44,7 @@ class FakeWatch {
     Asked asked;
     {
       absl::MutexLock lock(&mutex_);
-      mutex_.Await(absl::Condition(
-          +[](std::deque<Asked>* all) { return !all->empty(); }, &asked_));
+      mutex_.Await(absl::Condition(+[](std::deque<Asked>* all) { return !all->empty(); }, &asked_));
       asked = asked_.front();
       asked_.pop_front();
     }

@@ -147,7 +147,7 @@ int Verify(X509_STORE_CTX* store, void*) {
   Refusal refusal = verification->options->skip_verify ? Refusal() : VerifyPeer(store, *verification);
   X509_STORE_CTX_set_error(store, refusal.error);
   if (refusal.error == X509_V_OK && !verification->options->crl_file.empty()) {
-    for (const STACK_OF(X509) * chain :
+    for (const STACK_OF(X509)* chain :
          {X509_STORE_CTX_get0_untrusted(store), X509_STORE_CTX_get0_chain(store)}) {
       for (int i = 0; i < sk_X509_num(chain); ++i)
         verification->serials.push_back(SerialOf(X509_get0_serialNumber(sk_X509_value(chain, i))));

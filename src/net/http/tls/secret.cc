@@ -107,8 +107,7 @@ void UseSharedKeys(SSL_CTX* context, bool is_server, const std::vector<SharedKey
   // A server could ignore the key and present a certificate, so clients reject all certificates. Our server
   // has no certificate, so every client needs the key.
   if (!is_server) SSL_CTX_set_verify(context, SSL_VERIFY_PEER, nullptr);
-  SSL_CTX_set_cert_verify_callback(
-      context, [](X509_STORE_CTX*, void*) { return 0; }, nullptr);
+  SSL_CTX_set_cert_verify_callback(context, [](X509_STORE_CTX*, void*) { return 0; }, nullptr);
 }
 
 std::unique_ptr<ByteStream> NewToleratedStream(std::unique_ptr<ByteStream> stream,

@@ -433,7 +433,7 @@ TEST(TlsContextTest, SaysWhatItCannotUse) {
   };
   const TlsOptions good{.cert_file = here + "a.pem", .key_file = here + "a.key"};
   EXPECT_EQ(error(good), "");
-  const auto with = [&](std::string TlsOptions::*field, const std::string& value) {
+  const auto with = [&](std::string TlsOptions::* field, const std::string& value) {
     TlsOptions options = good;
     options.*field = value;
     return error(options);

@@ -27,7 +27,7 @@ ArchiveState::ArchiveState(const Clock* clock, metrics::Registry* metrics)
   metrics->NewGaugeCallback(metrics::vital::kArchiveCutShort,
                             "Whether the size limit leaves less history than the retention period.",
                             [this] { return is_cut_short_.load() ? 1.0 : 0.0; });
-  const auto time = [this](int64_t Range::*field) {
+  const auto time = [this](int64_t Range::* field) {
     return [this, field] { return static_cast<double>(status().restorable.value_or(Range()).*field); };
   };
   metrics->NewGaugeCallback("kvorum_archive_restorable_from_timestamp_seconds",
