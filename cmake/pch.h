@@ -34,4 +34,5 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/synchronization/mutex.h"
+#include "base/status.h"  // a formatter must be declared before any use
 #include "fmt/format.h"

@@ -1,5 +1,7 @@
 #include "base/log.h"
 
+#include "base/status.h"
+
 namespace kvorum {
 namespace {
 
@@ -26,6 +28,7 @@ LogField::LogField(std::string_view key, std::string_view value)
 LogField::LogField(std::string_view key, const char* value) : LogField(key, std::string_view(value)) {}
 LogField::LogField(std::string_view key, std::string value)
     : key_(key), kind_(Kind::kString), text_(std::move(value)) {}
+LogField::LogField(std::string_view key, const absl::Status& value) : LogField(key, MessageView(value)) {}
 LogField::LogField(std::string_view key, bool value) : key_(key), kind_(Kind::kBool), number_(value) {}
 LogField::LogField(std::string_view key, int32_t value) : LogField(key, int64_t{value}) {}
 LogField::LogField(std::string_view key, int64_t value)

@@ -8,6 +8,8 @@
 #include <utility>
 #include <vector>
 
+#include "absl/status/status.h"
+
 namespace kvorum {
 
 enum class LogLevel : uint8_t { kDebug, kInfo, kWarn, kError, kPanic, kFatal };
@@ -21,6 +23,8 @@ class LogField {
   LogField(std::string_view key, std::string_view value);
   LogField(std::string_view key, const char* value);
   LogField(std::string_view key, std::string value);
+  /// Written as the message, without the code.
+  LogField(std::string_view key, const absl::Status& value);
   LogField(std::string_view key, bool value);
   LogField(std::string_view key, int32_t value);
   LogField(std::string_view key, int64_t value);

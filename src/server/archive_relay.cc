@@ -51,7 +51,7 @@ absl::StatusOr<kvorumpb::ArchiveResponse> ArchiveRelay::ReadObject(const std::st
   absl::StatusOr<std::string> content = target_->Read(name);
   kvorumpb::ArchiveResponse response;
   if (archive::IsLocked(content.status())) {
-    response.set_why_locked(ToUtf8(std::string(content.status().message())));
+    response.set_why_locked(ToUtf8(MessageView(content.status())));
     return response;
   }
   KVORUM_RETURN_IF_ERROR(content.status());

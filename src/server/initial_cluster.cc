@@ -23,8 +23,6 @@ constexpr std::string_view kJoinFailed = "failed to join discovery cluster";
 constexpr size_t kMaxAnswerBytes = size_t{4} << 20;
 constexpr std::chrono::seconds kDialTimeout(30);
 
-std::string Message(const absl::Status& status) { return std::string(status.message()); }
-
 absl::StatusOr<ClusterMap> ParseCluster(const std::string& text) {
   KVORUM_ASSIGN_OR_RETURN(const auto cluster, config::ParseCluster(text));
   ClusterMap map;
@@ -34,7 +32,7 @@ absl::StatusOr<ClusterMap> ParseCluster(const std::string& text) {
 
 absl::StatusOr<ClusterMap> Discovered(const absl::StatusOr<std::string>& joined) {
   if (joined.ok()) return ParseCluster(*joined);
-  return discovery::Annotated(joined.status(), fmt::format("{} ({})", kJoinFailed, Message(joined.status())));
+  return discovery::Annotated(joined.status(), fmt::format("{} ({})", kJoinFailed, joined.status()));
 }
 
 discovery::Registration RegistrationOf(const config::Config& config, MemberId own) {
@@ -134,8 +132,7 @@ absl::Status SetFirstMembers(const config::Config& config, http::Loop* loop, Log
     cluster = has_log ? alone : AskDns(config, logger);  // with a log, nobody looks
   }
   if (!cluster.ok()) {
-    return absl::InvalidArgumentError(
-        fmt::format("error setting up initial cluster: {}", Message(cluster.status())));
+    return absl::InvalidArgumentError(fmt::format("error setting up initial cluster: {}", cluster.status()));
   }
   options->initial_cluster = *std::move(cluster);
   return absl::OkStatus();
@@ -146,7 +143,7 @@ bool FallsBackToProxy(const config::Config& config, const absl::Status& failure)
 }
 
 bool ExplainDiscoveryFailure(const config::Config& config, const absl::Status& failure, Logger& logger) {
-  const std::string error = Message(failure);
+  const std::string error(MessageView(failure));
   if (!error.starts_with(kJoinFailed)) return false;
   const std::string token =
       config.discovery.empty() ? config.discovery_token : WithoutPassword(config.discovery);

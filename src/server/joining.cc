@@ -98,8 +98,8 @@ absl::StatusOr<peer::JoinSecrets> ReadJoinSecrets(const config::Config& config) 
       PosixEnv().ReadRange(Rereadable(config.join_secret_file), 0, kMaxSecretFileBytes, &content);
   absl::StatusOr<peer::JoinSecrets> secrets = read.ok() ? peer::JoinSecrets::Parse(content) : read;
   if (secrets.ok()) return secrets;
-  return absl::InvalidArgumentError(fmt::format("--join-secret-file {}: {}", config.join_secret_file,
-                                                std::string(secrets.status().message())));
+  return absl::InvalidArgumentError(
+      fmt::format("--join-secret-file {}: {}", config.join_secret_file, secrets.status()));
 }
 
 absl::StatusOr<std::unique_ptr<Joining>> Joining::Open(const config::Config& config,

@@ -25,8 +25,7 @@ absl::StatusOr<std::unique_ptr<auth::JwtTokens>> LoadJwt(const config::Config& c
       if (value.empty()) continue;
       const absl::StatusOr<std::string> content = PosixEnv().ReadFile(Rereadable(value));
       if (!content.ok()) {
-        return absl::InvalidArgumentError(
-            fmt::format("--auth-token: {}: {}", name, std::string(content.status().message())));
+        return absl::InvalidArgumentError(fmt::format("--auth-token: {}: {}", name, content.status()));
       }
       (name == "pub-key" ? options.public_key : options.private_key) = *content;
     } else if (name == "ttl") {
@@ -40,7 +39,7 @@ absl::StatusOr<std::unique_ptr<auth::JwtTokens>> LoadJwt(const config::Config& c
   }
   absl::StatusOr<std::unique_ptr<auth::JwtTokens>> tokens = auth::JwtTokens::Create(options, &SystemClock());
   if (tokens.ok()) return tokens;
-  return absl::InvalidArgumentError(fmt::format("--auth-token: {}", std::string(tokens.status().message())));
+  return absl::InvalidArgumentError(fmt::format("--auth-token: {}", tokens.status()));
 }
 
 absl::StatusOr<std::unique_ptr<JsonLogger>> OpenAuditLog(const config::Config& config,

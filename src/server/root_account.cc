@@ -45,7 +45,7 @@ void RootAccount::ConfirmRead() {
 }
 
 void RootAccount::Retry(const absl::Status& why) {
-  KVORUM_LOG(logger_, kInfo, "retrying the setup of the root user", {"error", std::string(why.message())});
+  KVORUM_LOG(logger_, kInfo, "retrying the setup of the root user", {"error", why});
   threads_.maintenance->PostAfter(member_.options().heartbeat_interval, [this] { ConfirmRead(); });
 }
 

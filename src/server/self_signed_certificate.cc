@@ -71,7 +71,7 @@ absl::StatusOr<CertificateFiles> SelfSignedCertificate(const std::string& folder
                                                        const std::vector<std::string>& hosts, uint64_t years,
                                                        Logger& logger) {
   if (absl::Status valid = CheckSelfSignedYears(years); !valid.ok()) {
-    KVORUM_LOG(logger, kWarn, "cannot generate cert", {"error", std::string(valid.message())});
+    KVORUM_LOG(logger, kWarn, "cannot generate cert", {"error", valid});
     return valid;
   }
   KVORUM_RETURN_IF_ERROR(PosixEnv().CreateDirectories(folder, 0700));

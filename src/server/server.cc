@@ -248,8 +248,7 @@ void Server::Close() {
   apis_->StopReads();
   loops_.DropWaiting();  // a range that waits for the disk has a view of the database
   if (const absl::Status closed = platform_.CloseBackend(); !closed.ok()) {
-    KVORUM_LOG(*host_.logger, kError, "failed to close the backend",
-               {"error", std::string(closed.message())});
+    KVORUM_LOG(*host_.logger, kError, "failed to close the backend", {"error", closed});
   }
   LogClosing("closed etcd server");
 }

@@ -19,7 +19,7 @@ SnapshotFiles::SnapshotFiles(Env* env, const std::string& directory, size_t keep
 void SnapshotFiles::Save(raft::Snapshot snapshot, absl::AnyInvocable<void(absl::Status)> done) {
   executor_.Post([this, snapshot = std::move(snapshot), done = std::move(done)]() mutable {
     if (const absl::Status purged = snapshotter_.Purge(keep_, recorded_); !purged.ok()) {
-      KVORUM_LOG(*logger_, kWarn, "failed to purge snap files", {"error", std::string(purged.message())});
+      KVORUM_LOG(*logger_, kWarn, "failed to purge snap files", {"error", purged});
     }
     done(snapshotter_.Save(snapshot));
   });

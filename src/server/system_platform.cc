@@ -97,7 +97,7 @@ absl::StatusOr<backend::Backend*> SystemPlatform::OpenBackend(const bootstrap::P
   // A failed defragmentation leaves the database unchanged.
   if (const absl::Status defragmented = DefragmentAtStart(); !defragmented.ok()) {
     KVORUM_LOG(*parts_.logger, kWarn, "starting without the defragmentation, which failed",
-               {"error", std::string(defragmented.message())});
+               {"error", defragmented});
   }
   return backend_.get();
 }
@@ -160,8 +160,7 @@ Platform::Network SystemPlatform::OpenNetwork(const bootstrap::Prepared& prepare
       const absl::Status recorded =
           bootstrap::RecordLackOfSpace(BootstrapOptions(config_, parts_.logger, nullptr));
       if (!recorded.ok())
-        KVORUM_LOG(*parts_.logger, kWarn, "failed to record the lack of space",
-                   {"error", std::string(recorded.message())});
+        KVORUM_LOG(*parts_.logger, kWarn, "failed to record the lack of space", {"error", recorded});
       parts_.on_fatal(std::move(full));
     };
   }

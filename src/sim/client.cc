@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/status.h"
+
 namespace kvorum::sim {
 
 Client::Client(uint64_t id, std::string user, Scheduler* scheduler, const Workload* workload,
@@ -74,7 +76,7 @@ void Client::Return(size_t at, const Errand::Trip& trip, Answer&& answer) {
     operation.returned = scheduler_->now();
     ++answered_;
     scheduler_->Note(at);
-  } else if (NeverHappened({answer.status().message().data(), answer.status().message().size()})) {
+  } else if (NeverHappened(MessageView(answer.status()))) {
     operation.outcome = Operation::Outcome::kRefused;
     operation.error = std::string(answer.status().message());
     operation.returned = scheduler_->now();

@@ -253,7 +253,7 @@ void Stage::OnStarted(Node& node, const absl::Status& status) {
     down_until_[&node] = plan_.autopilot.voters > 0 ? scheduler_.now() + kSecond : kNever;
     return;
   }
-  violations_.push_back(fmt::format("{} does not start: {}", node.name(), std::string(status.message())));
+  violations_.push_back(fmt::format("{} does not start: {}", node.name(), status));
   scheduler_.Stop();
 }
 

@@ -4,6 +4,7 @@
 #include <iterator>
 
 #include "base/check.h"
+#include "base/status.h"
 #include "fmt/format.h"
 #include "sim/check/v2_notes.h"
 #include "sim/clients/v2_http.h"
@@ -22,7 +23,7 @@ bool NeverHappened(const absl::Status& status) {
                                                              "etcdserver: too many requests"};
   if (absl::IsFailedPrecondition(status)) return true;  // a member does not understand the v2 API
   for (const std::string_view text : kTexts) {
-    if (std::string_view(status.message().data(), status.message().size()) == text) return true;
+    if (MessageView(status) == text) return true;
   }
   return false;
 }

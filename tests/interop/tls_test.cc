@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "absl/synchronization/notification.h"
+#include "base/status.h"
 #include "net/grpc/client.h"
 #include "net/grpc/metadata.h"
 #include "net/grpc/server.h"
@@ -90,7 +91,7 @@ class TlsInteropTest : public ::testing::Test {
     options.deadline = SystemClock().Now() + kPatience;
     grpc::ClientConnection::Connect(loop_, fmt::format("localhost:{}", port_), options, [&](auto connected) {
       if (connected.ok()) connection_ = *std::move(connected);
-      error = grpc::Message(connected.status());
+      error = MessageView(connected.status());
       done.Notify();
     });
     done.WaitForNotification();
@@ -103,7 +104,7 @@ class TlsInteropTest : public ::testing::Test {
     loop_.Post([&] {
       connection_->Unary(method, request.SerializeAsString(),
                          [&](const absl::Status& status, std::string_view bytes) {
-                           EXPECT_TRUE(status.ok()) << grpc::Message(status);
+                           EXPECT_TRUE(status.ok()) << MessageView(status);
                            EXPECT_TRUE(response.ParseFromArray(bytes.data(), static_cast<int>(bytes.size())));
                            done.Notify();
                          });

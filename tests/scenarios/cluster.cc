@@ -137,7 +137,7 @@ size_t Cluster::Deliver(std::span<const Recipient> recipients, std::optional<Mes
       // A message may be dropped on its way to a node that is not there yet.
       if (to.drop) continue;
       const absl::Status status = node(to.id).Step(std::move(message));
-      if (!status.ok()) output_.Print(fmt::format("{}\n", std::string(status.message())));
+      if (!status.ok()) output_.Print(fmt::format("{}\n", status));
     }
   }
   for (const auto& each : nodes_) each->raw->CheckInvariants();

@@ -17,7 +17,7 @@ class ConfChangeScenario : public Scenario {
     last_index_ = last_index_ + 1;
     if (!next.ok()) {
       if (IsMalformed(next.status())) return next.status();
-      return fmt::format("{}\n", std::string(next.status().message()));
+      return fmt::format("{}\n", next.status());
     }
     membership_ = *std::move(next);
     return fmt::format("{}\n{}", membership_.ConfigToString(), raft::ToString(membership_.progress));

@@ -66,8 +66,7 @@ absl::StatusOr<bool> RunFile(const std::string& path, Mode mode) {
   for (const Directive& directive : directives) {
     absl::StatusOr<std::string> output = scenario->Run(directive);
     if (!output.ok()) {
-      return Malformed(fmt::format("line {}: {}: {}", directive.line, directive.command,
-                                   std::string(output.status().message())));
+      return Malformed(fmt::format("line {}: {}: {}", directive.line, directive.command, output.status()));
     }
     outputs.push_back(WithNewline(*std::move(output)));
     if (outputs.back() == directive.expected || mode == Mode::kRewrite) continue;
@@ -102,7 +101,7 @@ int Main(const std::vector<std::string>& arguments) {
   for (const std::string& path : paths) {
     const absl::StatusOr<bool> same = RunFile(path, mode);
     if (!same.ok()) {
-      fmt::print("{}: {}\n", path, std::string(same.status().message()));
+      fmt::print("{}: {}\n", path, same.status());
     }
     const bool passed = same.ok() && *same;
     failed += !passed;

@@ -124,7 +124,7 @@ std::unique_ptr<http::RequestSink> Health::StartLegacy(const http::Request& requ
   }
   Read(writer.loop(), !serializable, [this, &writer, alive = sink->alive()](const absl::Status& status) {
     if (!alive) return;
-    AnswerLegacy(writer, status.ok() ? "" : fmt::format("RANGE ERROR:{}", std::string(status.message())));
+    AnswerLegacy(writer, status.ok() ? "" : fmt::format("RANGE ERROR:{}", status));
   });
   return sink;
 }
@@ -200,7 +200,7 @@ void Health::Record(Run& run, const absl::Status& result) {
     return;
   }
   run.failed = true;
-  const std::string line = fmt::format("[-]{} failed: {}\n", name, std::string(result.message()));
+  const std::string line = fmt::format("[-]{} failed: {}\n", name, result);
   run.lines += line;
   run.failures += line;
 }

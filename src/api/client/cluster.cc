@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "absl/synchronization/notification.h"
+#include "base/status.h"
 #include "net/grpc/channel.h"
 #include "net/http/io/system_loop.h"
 #include "proto/rpc.pb.h"
@@ -31,8 +32,7 @@ constexpr char kUncertain[] = "kvorum/may-have-happened";
 
 /// Errors are matched by text, because their codes and prefixes vary between RPCs and etcd releases.
 bool HasText(const absl::Status& status, std::string_view text) {
-  return std::string_view(status.message().data(), status.message().size()).find(text) !=
-         std::string_view::npos;
+  return MessageView(status).find(text) != std::string_view::npos;
 }
 
 /// Whether a retry may succeed, later or on another member.
@@ -66,7 +66,7 @@ bool IsRefusal(const absl::Status& status) {
                                             "election: ",
                                             "httpproxy: zero endpoints",
                                             "membership: "};
-  const std::string_view text(status.message().data(), status.message().size());
+  const std::string_view text = MessageView(status);
   return std::ranges::any_of(kRefusals, [text](std::string_view start) { return text.starts_with(start); });
 }
 

@@ -69,12 +69,8 @@ absl::Status AppendTxnJson(etcdserverpb::TxnResponse& txn, std::string* json) {
   return absl::OkStatus();
 }
 
-boost::json::string_view MessageOf(const absl::Status& status) {
-  return {status.message().data(), status.message().size()};
-}
-
 boost::json::object FieldsOf(const absl::Status& status) {
-  return {{"code", static_cast<int>(status.code())}, {"message", MessageOf(status)}};
+  return {{"code", static_cast<int>(status.code())}, {"message", MessageView(status)}};
 }
 
 }  // namespace
@@ -149,7 +145,7 @@ absl::Status JsonSplitter::CheckEnd() const {
 
 std::string ErrorJson(const absl::Status& status, ErrorFields fields) {
   boost::json::object error = FieldsOf(status);
-  if (fields == ErrorFields::kAlsoOlder) error["error"] = MessageOf(status);
+  if (fields == ErrorFields::kAlsoOlder) error["error"] = MessageView(status);
   return boost::json::serialize(error);
 }
 

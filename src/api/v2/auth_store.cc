@@ -5,6 +5,7 @@
 
 #include "api/v2/auth_table.h"
 #include "api/v2/http_status.h"
+#include "base/status.h"
 
 namespace kvorum::api_v2 {
 namespace {
@@ -43,7 +44,7 @@ void AuthStore::Confirm(http::Loop& loop, absl::AnyInvocable<void(std::optional<
   member_.reads().ConfirmOn(loop, Deadline(loop),
                             [this, then = std::move(then)](const absl::Status& status) mutable {
                               if (status.ok()) return then(std::nullopt);
-                              then(Unexpected(std::string(status.message())));
+                              then(Unexpected(MessageView(status)));
                             });
 }
 

@@ -17,6 +17,7 @@
 #include "api/v2/proposal_batcher.h"
 #include "base/alive.h"
 #include "base/check.h"
+#include "base/status.h"
 #include "fmt/format.h"
 
 namespace kvorum::api_v2 {
@@ -179,7 +180,7 @@ class Execution {
 
   /// What is no error of the store's.
   void Fail(const absl::Status& status, http::ResponseWriter& writer) {
-    const std::string_view text(status.message().data(), status.message().size());
+    const std::string_view text = MessageView(status);
     KVORUM_LOG(service_.logger, kWarn, "a request for v2 keys failed", {"error", text});
     Fail(Error{.code = ErrorCode::kRaftInternal, .cause = std::string(text), .index = 0}, writer);
   }

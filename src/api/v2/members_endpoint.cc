@@ -211,7 +211,7 @@ std::optional<Urls> MembersEndpoint::UrlsOf(const ExchangePtr& exchange, const s
   }
   absl::StatusOr<Urls> urls = PeerUrls(body);
   if (urls.ok()) return *std::move(urls);
-  exchange->ReplyMessage(kBadRequest, std::string(urls.status().message()));
+  exchange->ReplyMessage(kBadRequest, MessageView(urls.status()));
   return std::nullopt;
 }
 

@@ -1,6 +1,7 @@
 #include "api/v3/errors.h"
 
 #include "absl/container/flat_hash_map.h"
+#include "base/status.h"
 
 namespace kvorum::api_v3 {
 namespace {
@@ -153,7 +154,7 @@ absl::Status MalformedRequestError() {
 
 absl::Status ToClientError(const absl::Status& internal) {
   if (internal.ok()) return internal;
-  const auto row = Table().find(std::string_view(internal.message().data(), internal.message().size()));
+  const auto row = Table().find(MessageView(internal));
   if (row != Table().end()) return MakeStatus(row->second);
   if (internal.code() == kCancelled || internal.code() == kDeadlineExceeded ||
       internal.code() == kResourceExhausted || internal.code() == kDataLoss ||
@@ -164,8 +165,7 @@ absl::Status ToClientError(const absl::Status& internal) {
 }
 
 std::string RpcErrorText(const absl::Status& status) {
-  return fmt::format("rpc error: code = {} desc = {}", CodeName(status.code()),
-                     std::string(status.message()));
+  return fmt::format("rpc error: code = {} desc = {}", CodeName(status.code()), status);
 }
 
 std::string_view CodeName(absl::StatusCode code) {

@@ -13,6 +13,7 @@
 #include "api/v3/watch_sender.h"
 #include "base/alive.h"
 #include "base/random.h"
+#include "base/status.h"
 #include "node/member/errors.h"
 #include "proto/console.pb.h"
 #include "proto/rpc.pb.h"
@@ -244,7 +245,7 @@ class WatchHandler final : public grpc::StreamHandler {
   /// The watch's own errors are told as they are, others as a call's.
   static std::string ReasonOf(const absl::Status& refused) {
     if (mvcc::IsCompacted(refused)) return std::string(ToClientError(refused).message());
-    const std::string_view text(refused.message().data(), refused.message().size());
+    const std::string_view text = MessageView(refused);
     return text.starts_with("mvcc: ") ? std::string(text) : RpcErrorText(ToClientError(refused));
   }
 

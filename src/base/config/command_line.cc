@@ -101,10 +101,9 @@ absl::Status Take(const Flag& flag, std::string_view text, CommandLine* out) {
   const absl::StatusOr<Value> value = ParseValue(flag, text);
   if (!value.ok()) {
     const bool boolean = NeedsNoValue(flag);
-    return absl::InvalidArgumentError(fmt::format("invalid {} {} for {}-{}: {}",
-                                                  boolean ? "boolean value" : "value",
-                                                  Quoted(ShownValue(flag.name, text)), boolean ? "" : "flag ",
-                                                  flag.name, std::string(value.status().message())));
+    return absl::InvalidArgumentError(
+        fmt::format("invalid {} {} for {}-{}: {}", boolean ? "boolean value" : "value",
+                    Quoted(ShownValue(flag.name, text)), boolean ? "" : "flag ", flag.name, value.status()));
   }
   if (&flag == &VersionFlag()) {
     out->version = std::get<bool>(*value);

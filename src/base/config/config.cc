@@ -117,10 +117,9 @@ void ReadEnvironment(const std::vector<std::string>& environment, Settings* sett
     }
     absl::StatusOr<Value> value = ParseValue(*found->second, text);
     if (!value.ok()) {
-      Collect(
-          Invalid(fmt::format("invalid value {} for {}: {}", Quoted(ShownValue(found->second->name, text)),
-                              name, std::string(value.status().message()))),
-          out);
+      Collect(Invalid(fmt::format("invalid value {} for {}: {}",
+                                  Quoted(ShownValue(found->second->name, text)), name, value.status())),
+              out);
       continue;
     }
     notes->push_back({LogLevel::kInfo,
@@ -334,7 +333,7 @@ absl::Status ReadFile(const std::string& path, const Sources& sources, Settings*
   absl::StatusOr<std::string> content = sources.read_file(path);
   if (!content.ok()) return Invalid(std::string(content.status().message()));
   if (const absl::Status text = DecodeText(*content).status(); !text.ok())
-    return Invalid(fmt::format("{}: {}", path, std::string(text.message())));
+    return Invalid(fmt::format("{}: {}", path, text));
   KVORUM_ASSIGN_OR_RETURN(ConfigFile file, ParseConfigFile(*content, &out->errors));
   for (auto& [flag, value] : file.settings) settings->insert_or_assign(flag, std::move(value));
   for (Note& note : file.notes) {
@@ -346,8 +345,7 @@ absl::Status ReadFile(const std::string& path, const Sources& sources, Settings*
 
 absl::Status SetFromVariable(const Flag* flag, const std::string& variable, Settings* settings) {
   absl::StatusOr<Value> value = ParseValue(*flag, ValueOf(variable));
-  if (!value.ok())
-    return Invalid(fmt::format("invalid {}: {}", variable, std::string(value.status().message())));
+  if (!value.ok()) return Invalid(fmt::format("invalid {}: {}", variable, value.status()));
   settings->emplace(flag, *std::move(value));
   return absl::OkStatus();
 }
@@ -550,7 +548,7 @@ Config Defaults() {
         absl::StatusOr<Value> value = ParseValue(flag, flag.default_text);
         const bool follows = !flag.replaced_by.empty() || !flag.replaced_by_gate.empty();
         if (follows) continue;
-        KVORUM_CHECK(value.ok(), "default of --{}: {}", flag.name, std::string(value.status().message()));
+        KVORUM_CHECK(value.ok(), "default of --{}: {}", flag.name, value.status());
         Assign(flag, *std::move(value), config);
       }
     }
@@ -594,14 +592,13 @@ absl::StatusOr<std::map<std::string, std::vector<Url>>> ParseCluster(std::string
 absl::StatusOr<std::map<std::string, std::vector<Url>>> InitialCluster(const Config& config) {
   auto cluster = ParseCluster(config.initial_cluster);
   if (cluster.ok()) return cluster;
-  return Invalid(fmt::format("error setting up initial cluster: {}{}",
-                             std::string(cluster.status().message()), UrlAdvice(config.initial_cluster)));
+  return Invalid(fmt::format("error setting up initial cluster: {}{}", cluster.status(),
+                             UrlAdvice(config.initial_cluster)));
 }
 
 absl::StatusOr<LogRotation> ParseLogRotation(const std::string& json, std::vector<std::string>* unknown) {
   if (const absl::Status well_formed = CheckJson(json); !well_formed.ok()) {
-    return Invalid(
-        fmt::format("improperly formatted log rotation config: {}", std::string(well_formed.message())));
+    return Invalid(fmt::format("improperly formatted log rotation config: {}", well_formed));
   }
   boost::system::error_code error;
   const boost::json::value value = boost::json::parse(json, error);

@@ -351,8 +351,7 @@ class Reader {
     absl::StatusOr<Value> value = ParseValue(flag, text);
     if (!value.ok()) {
       return absl::InvalidArgumentError(fmt::format("unexpected error setting up {}: {} (line {})",
-                                                    flag.file_key, std::string(value.status().message()),
-                                                    yaml.line));
+                                                    flag.file_key, value.status(), yaml.line));
     }
     if (IsMistakenUnit(flag, yaml, *value)) {
       file_.notes.push_back(

@@ -137,7 +137,7 @@ absl::StatusOr<WallTime> ParseTime(std::string_view text, WallTime now) {
   const absl::StatusOr<absl::Time> time =
       may_be_months ? InvalidTime() : ParsePast(absl::AsciiStrToLower(trimmed), ToAbsl(now));
   if (time.ok()) return FromAbsl(std::max(*time, absl::UnixEpoch()));
-  return absl::InvalidArgumentError(fmt::format("\"{}\" {}", trimmed, std::string(time.status().message())));
+  return absl::InvalidArgumentError(fmt::format("\"{}\" {}", trimmed, time.status()));
 }
 
 std::string TimeTextWithZone(WallTime time) {

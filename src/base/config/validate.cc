@@ -55,8 +55,7 @@ absl::Status CheckDiagnostics(const Config& config) {
 absl::Status CheckAdvertised(std::string_view flag, const std::vector<Url>& urls) {
   const absl::Status status = CheckHostUrls(urls);
   if (status.ok()) return status;
-  return Invalid(fmt::format("--{} {} must be \"host:port\" ({})", flag, Quoted(JoinUrls(urls)),
-                             std::string(status.message())));
+  return Invalid(fmt::format("--{} {} must be \"host:port\" ({})", flag, Quoted(JoinUrls(urls)), status));
 }
 
 absl::Status CheckUrls(const Config& config) {

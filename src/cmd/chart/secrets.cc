@@ -197,8 +197,7 @@ class CertificatePass {
                                                            wanted_.members_domain, own, next.Data("ca.crt"));
       if (checked.ok()) continue;
       return absl::UnavailableError(
-          fmt::format("waiting for the member at {} to load its current secrets: {}", pod,
-                      std::string(checked.message())));
+          fmt::format("waiting for the member at {} to load its current secrets: {}", pod, checked));
     }
     return absl::OkStatus();
   }

@@ -27,7 +27,7 @@ client::ClusterOptions WithNotices(client::ClusterOptions options) {
     static auto* const printer = new ThreadExecutor("notices");
     printer->Post([text = why.ok() ? fmt::format("{} is available again\n", endpoints)
                                    : fmt::format("Warning: {} is unavailable; still trying ({})\n", endpoints,
-                                                 std::string(why.message()))] { PrintNotice(text); });
+                                                 why)] { PrintNotice(text); });
   };
   return options;
 }
@@ -45,7 +45,7 @@ absl::StatusOr<std::unique_ptr<Connection>> Connection::Open(const Settings& set
   const absl::Status login = ended.Wait();
   if (login.ok()) return connection;
   const absl::Status error = connection->Explain(login);
-  return ExitWith(kExitBadConnection, std::string(error.message()), AdviceOf(error));
+  return ExitWith(kExitBadConnection, MessageView(error), AdviceOf(error));
 }
 
 absl::StatusOr<std::unique_ptr<Connection>> Connection::OpenTo(Settings settings, std::string endpoint) {

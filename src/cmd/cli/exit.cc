@@ -2,6 +2,7 @@
 
 #include <cstdlib>
 
+#include "base/status.h"
 #include "fmt/format.h"
 
 namespace kvorum::cli {
@@ -32,7 +33,7 @@ bool HasExitStatus(const absl::Status& status) { return status.GetPayload(kStatu
 
 absl::Status WithAdvice(const absl::Status& status, std::string_view advice) {
   const std::string before = AdviceOf(status);
-  return ExitWith(ExitStatusOf(status), std::string(status.message()),
+  return ExitWith(ExitStatusOf(status), MessageView(status),
                   fmt::format("{}{}{}", before, before.empty() ? "" : "\n", advice));
 }
 
@@ -49,7 +50,7 @@ std::string OneLineText(const absl::Status& status) {
 std::string ErrorText(const absl::Status& status) {
   std::string text;
   if (!status.ok() && !status.message().empty()) {
-    text = fmt::format("Error: {}\n", std::string(status.message()));
+    text = fmt::format("Error: {}\n", status);
   }
   if (const std::string advice = AdviceOf(status); !advice.empty()) text += advice + "\n";
   return text;

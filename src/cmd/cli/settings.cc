@@ -300,7 +300,7 @@ absl::StatusOr<Settings> ReadSettings(const Arguments& arguments, const Environm
   const bool plain = values.IsOn("insecure-transport");
   if (!tls.cert_file.empty() || !tls.trusted_ca_file.empty() || !tls.server_name.empty() || tls.skip_verify) {
     absl::StatusOr<std::shared_ptr<const http::TlsContext>> context = http::TlsContext::ForClient(tls);
-    if (!context.ok()) return ExitWith(kExitBadArguments, std::string(context.status().message()));
+    if (!context.ok()) return ExitWith(kExitBadArguments, MessageView(context.status()));
     cluster.tls = *std::move(context);
   } else if (!plain) {
     cluster.tls = http::TlsContext::SystemClient();
@@ -309,7 +309,7 @@ absl::StatusOr<Settings> ReadSettings(const Arguments& arguments, const Environm
                                                        insecure_discovery && cluster.tls == nullptr));
   if (const absl::Status encrypted = client::CheckAllUseTls(cluster.endpoints);
       cluster.tls && !encrypted.ok())
-    return ExitWith(kExitBadArguments, std::string(encrypted.message()));
+    return ExitWith(kExitBadArguments, MessageView(encrypted));
 
   settings.write_out = values.Text("write-out");
   settings.hex = values.IsOn("hex");

@@ -187,8 +187,7 @@ absl::StatusOr<std::unique_ptr<Connection>> ConnectToNewest(const Settings& sett
     const auto status = connection.ok() ? (*connection)->ReadStatus() : connection.status();
     if (!status.ok()) {
       failure = status.status();
-      KVORUM_LOG(logger, kWarn, "skipping an endpoint", {"endpoint", endpoint},
-                 {"error", std::string(failure.message())});
+      KVORUM_LOG(logger, kWarn, "skipping an endpoint", {"endpoint", endpoint}, {"error", failure});
       continue;
     }
     if (newest != nullptr && status->header().cluster_id() != newest_status.header().cluster_id()) {
@@ -214,7 +213,7 @@ absl::Status SaveToStandardOutput(const Settings& settings, Logger& logger, std:
   KVORUM_ASSIGN_OR_RETURN(const auto connection, ConnectToNewest(settings, logger));
   Receiver receiver(nullptr, &out);
   if (const absl::Status received = Receive(*connection, receiver, logger); !received.ok())
-    return ExitWith(kExitInterrupted, std::string(received.message()), AdviceOf(received));
+    return ExitWith(kExitInterrupted, MessageView(received), AdviceOf(received));
   KVORUM_LOG(logger, kInfo, "fetched snapshot", {"endpoint", connection->settings().cluster.endpoints[0]},
              {"size", HumanBytes(receiver.size())});
   return absl::OkStatus();
@@ -226,11 +225,11 @@ absl::Status SaveSnapshot(const Settings& settings, const std::string& path, Env
                           std::ostream& out) {
   if (path == "-") return SaveToStandardOutput(settings, logger, out);
   if (const absl::Status status = CheckReplaceable(path); !status.ok())
-    return ExitWith(kExitBadArguments, std::string(status.message()));
+    return ExitWith(kExitBadArguments, MessageView(status));
   KVORUM_ASSIGN_OR_RETURN(const auto connection, ConnectToNewest(settings, logger));
   const absl::StatusOr<std::string> version = Save(*connection, path, env, logger);
   if (!version.ok())
-    return ExitWith(kExitInterrupted, std::string(version.status().message()), AdviceOf(version.status()));
+    return ExitWith(kExitInterrupted, MessageView(version.status()), AdviceOf(version.status()));
   out << "Snapshot saved at " << path << '\n';
   if (!version->empty()) out << "Server version " << *version << '\n';
   return absl::OkStatus();

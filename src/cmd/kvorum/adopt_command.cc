@@ -170,9 +170,8 @@ class Adoption {
   /// Going back needs no such certainty, because finding the database confirms the data directory.
   absl::Status CheckCanAdopt() const {
     if (const absl::Status& doubt = etcd_.files.doubt; !doubt.ok()) {
-      return absl::FailedPreconditionError(
-          fmt::format("{}. Change that line, or run this command as root while the service is running",
-                      std::string(doubt.message())));
+      return absl::FailedPreconditionError(fmt::format(
+          "{}. Change that line, or run this command as root while the service is running", doubt));
     }
     const config::Config& config = etcd_.settings.config;
     if (IgnoresEnableV2() &&
@@ -248,7 +247,7 @@ class Adoption {
     if (survives.ok()) return absl::OkStatus();
     return absl::FailedPreconditionError(fmt::format(
         "{}. Nothing was changed. Wait until the members are healthy, or add --force to accept an outage",
-        std::string(survives.message())));
+        survives));
   }
 
   absl::StatusOr<bool> IsAdopted() const { return PosixEnv().Exists(root_ + etcd_.drop_in_path); }
@@ -352,7 +351,7 @@ class Adoption {
          .default_host = server::DefaultHost});
     if (!settings.status.ok()) {
       return absl::FailedPreconditionError(
-          fmt::format("Kvorum does not accept etcd's settings: {}", std::string(settings.status.message())));
+          fmt::format("Kvorum does not accept etcd's settings: {}", settings.status));
     }
     // `adopt` has a different working directory than the service.
     std::vector<std::string config::Config::*> paths = CertificateSettings();
@@ -559,7 +558,7 @@ int Run(const std::string& own_path, const Arguments& flags, JsonLogger& logger)
 
 int RunAdoptCommand(const std::vector<std::string>& arguments) {
   const absl::StatusOr<Arguments> flags = Arguments::Parse(kFlags, std::span(arguments).subspan(2));
-  if (!flags.ok()) return UsageError(std::string(flags.status().message()), kUsage);
+  if (!flags.ok()) return UsageError(MessageView(flags.status()), kUsage);
   if (flags->help()) {
     std::cout << kUsage;
     return 0;

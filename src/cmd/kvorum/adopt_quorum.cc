@@ -48,7 +48,7 @@ class MemberProbe {
   /// may be closed to this machine, so its silence proves nothing.
   std::string FindFault(const cluster::Member& voter, ClusterId cluster_id) {
     const absl::StatusOr<member::PeerMembers> answer = Members(voter.peer_urls);
-    if (!answer.ok()) return fmt::format("is unreachable ({})", std::string(answer.status().message()));
+    if (!answer.ok()) return fmt::format("is unreachable ({})", answer.status());
     if (answer->cluster_id != cluster_id) return "belongs to another cluster";
     if (voter.client_urls.empty()) return "has not started";
     const auto is_unhealthy = [this](const std::string& url) { return ReportsUnhealthy(url); };

@@ -84,7 +84,7 @@ class Reader {
     for (const auto& [key, value] : ParseServiceSection(text)) {
       if (key == "ExecStart") files_.command_path = path;
       if (const absl::Status applied = ApplySetting(path, key, value); !applied.ok())
-        files_.doubt.Update(Uncertain(path, fmt::format("{}=: {}", key, std::string(applied.message()))));
+        files_.doubt.Update(Uncertain(path, fmt::format("{}=: {}", key, applied)));
     }
     return absl::OkStatus();
   }

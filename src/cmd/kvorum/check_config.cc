@@ -175,7 +175,7 @@ class FileChecks {
     findings_.Check(server::CheckCapabilities(config_));
     findings_.Check(Archive());
     if (const absl::Status names = UseNameServer(config_.dns_server).status(); !names.ok())
-      findings_.Error(fmt::format("--dns-server: {}", std::string(names.message())));
+      findings_.Error(fmt::format("--dns-server: {}", names));
     if (config_.force_new_cluster) findings_.Warn("--force-new-cluster is set: remove it after the recovery");
     if (!is_valid) return;
     Ports();

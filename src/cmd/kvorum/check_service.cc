@@ -140,7 +140,7 @@ absl::StatusOr<MemberService> ReadMemberService(const std::string& service) {
 }
 
 int ReportFailure(const absl::Status& status) {
-  PrintError(fmt::format("error: {}\n", std::string(status.message())));
+  PrintError(fmt::format("error: {}\n", status));
   return kExitFailure;
 }
 
@@ -148,7 +148,7 @@ int ReportFailure(const absl::Status& status) {
 
 int RunCheckServiceCommand(const std::vector<std::string>& arguments) {
   const absl::StatusOr<Arguments> flags = Arguments::Parse({}, std::span(arguments).subspan(2));
-  if (!flags.ok()) return UsageError(std::string(flags.status().message()), kCheckServiceUsage);
+  if (!flags.ok()) return UsageError(MessageView(flags.status()), kCheckServiceUsage);
   if (flags->help()) {
     std::cout << kCheckServiceUsage;
     return 0;
@@ -159,8 +159,7 @@ int RunCheckServiceCommand(const std::vector<std::string>& arguments) {
   const absl::StatusOr<MemberService> files = ReadMemberService(service);
   const auto skip_or_fail = [&](const absl::Status& status) {
     if (!absl::IsInvalidArgument(status)) return ReportFailure(status);
-    PrintError(
-        fmt::format("warning: the service {} was not checked: {}\n", service, std::string(status.message())));
+    PrintError(fmt::format("warning: the service {} was not checked: {}\n", service, status));
     return 0;
   };
   if (!files.ok()) return skip_or_fail(files.status());

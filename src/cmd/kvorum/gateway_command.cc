@@ -178,8 +178,7 @@ int Start(const Arguments& flags, const std::vector<std::string>& arguments) {
   KVORUM_LOG(*logger, kInfo, "Running: ", {"args", arguments});
   const absl::StatusOr<dns::Resolver> resolver = UseNameServer(flags.Text("dns-server"));
   if (!resolver.ok()) {
-    return UsageError(fmt::format("invalid argument for \"--dns-server\" flag: {}",
-                                  std::string(resolver.status().message())),
+    return UsageError(fmt::format("invalid argument for \"--dns-server\" flag: {}", resolver.status()),
                       kStartUsage);
   }
   if (const std::string& domain = flags.Text("discovery-srv"); !domain.empty()) {
@@ -215,13 +214,13 @@ int RunGatewayCommand(const std::vector<std::string>& arguments) {
                                     [](const std::string& word) { return !word.starts_with('-'); });
   if (command == words.end() || *command != "start") {
     const absl::StatusOr<Arguments> none = Arguments::Parse({}, words);
-    if (!none.ok()) return UsageError(std::string(none.status().message()), kGroupUsage);
+    if (!none.ok()) return UsageError(MessageView(none.status()), kGroupUsage);
     std::cout << "gateway related command\n\n" << kGroupUsage;
     return 0;
   }
   words.erase(command);
   const absl::StatusOr<Arguments> flags = Arguments::Parse(kFlags, words);
-  if (!flags.ok()) return UsageError(std::string(flags.status().message()), kStartUsage);
+  if (!flags.ok()) return UsageError(MessageView(flags.status()), kStartUsage);
   if (flags->help()) {
     std::cout << "start the gateway\n\n" << kStartUsage;
     return 0;

@@ -284,13 +284,13 @@ int RunGrpcProxyCommand(const std::vector<std::string>& arguments) {
       std::ranges::find_if(words, [](const std::string& word) { return !word.starts_with('-'); });
   if (command == words.end() || *command != "start") {
     const absl::StatusOr<Arguments> none = Arguments::Parse({}, words);
-    if (!none.ok()) return UsageError(std::string(none.status().message()), kGroupUsage);
+    if (!none.ok()) return UsageError(MessageView(none.status()), kGroupUsage);
     std::cout << "grpc-proxy related command\n\n" << kGroupUsage;
     return 0;
   }
   words.erase(command);
   const absl::StatusOr<Arguments> flags = Arguments::Parse(kGrpcProxyFlags, words);
-  if (!flags.ok()) return UsageError(std::string(flags.status().message()), kGrpcProxyUsage);
+  if (!flags.ok()) return UsageError(MessageView(flags.status()), kGrpcProxyUsage);
   if (flags->help()) {
     std::cout << "start the grpc proxy\n\n" << kGrpcProxyUsage;
     return 0;

@@ -69,7 +69,7 @@ void LeaveForEtcd(const config::Config& config, const EtcdConversion& conversion
   const absl::Status left = leave();
   if (!left.ok()) {
     KVORUM_LOG(logger, kWarn, "etcd cannot start from this data directory", {"data-dir", config.data_dir},
-               {"downgrade-target", target_version}, {"error", std::string(left.message())});
+               {"downgrade-target", target_version}, {"error", left});
     return;
   }
   KVORUM_LOG(logger, kInfo,

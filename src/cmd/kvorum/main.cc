@@ -44,18 +44,16 @@ int RunMemberOrProxy(const config::Config& config, JsonLogger& logger, std::vect
                      const Restart& restart) {
   if (const absl::Status enough = FilesForClients(ProcessKind::kMember, config.io_threads).status();
       !enough.ok()) {
-    KVORUM_LOG(logger, kFatal, std::string(enough.message()));
+    KVORUM_LOG(logger, kFatal, MessageView(enough));
     return kExitFailure;
   }
   if (const absl::Status names = UseNameServer(config.dns_server).status(); !names.ok()) {
-    KVORUM_LOG(logger, kFatal, "failed to verify flags",
-               {"error", fmt::format("--dns-server: {}", std::string(names.message()))});
+    KVORUM_LOG(logger, kFatal, "failed to verify flags", {"error", fmt::format("--dns-server: {}", names)});
     return kExitFailure;
   }
   const absl::StatusOr<bool> is_proxy = IsProxyMode(config, PosixEnv(), logger);
   if (!is_proxy.ok()) {
-    KVORUM_LOG(logger, kFatal, "failed to start the member",
-               {"error", std::string(is_proxy.status().message())});
+    KVORUM_LOG(logger, kFatal, "failed to start the member", {"error", is_proxy.status()});
     return kExitFailure;
   }
   return *is_proxy ? RunProxy(config, logger) : RunMember(config, logger, std::move(arguments), restart);
@@ -89,7 +87,7 @@ int Run(const std::vector<std::string>& arguments) {
   absl::StatusOr<std::unique_ptr<JsonLogger>> logger =
       OpenLogger(loaded.status.ok() ? loaded.config : config::Defaults());
   if (!logger.ok()) {
-    PrintError(fmt::format("failed to open the log: {}\n", std::string(logger.status().message())));
+    PrintError(fmt::format("failed to open the log: {}\n", logger.status()));
     return kExitFailure;
   }
   const std::vector<std::string> shown = config::ShownArguments(arguments);

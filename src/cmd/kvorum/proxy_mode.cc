@@ -39,8 +39,6 @@ std::chrono::nanoseconds Milliseconds(uint64_t count) {
   return std::chrono::milliseconds(std::min(count, kMax));
 }
 
-std::string Message(const absl::Status& status) { return std::string(status.message()); }
-
 std::string ClusterFileOf(const config::Config& config) { return config.data_dir + "/proxy/cluster"; }
 
 /// The members as --initial-cluster would have them, from wherever the flags say. Blocks.
@@ -59,7 +57,7 @@ absl::StatusOr<std::string> MembersText(const config::Config& config, Logger& lo
       resolver, {.domain = config.discovery_srv, .service_name = config.discovery_srv_name}, config.name,
       /*advertise_peer_urls=*/{}, logger);
   if (found.ok()) return found;
-  return absl::NotFoundError(fmt::format("error setting up initial cluster: {}", Message(found.status())));
+  return absl::NotFoundError(fmt::format("error setting up initial cluster: {}", found.status()));
 }
 
 absl::StatusOr<std::vector<std::string>> PeerUrls(const config::Config& config, Logger& logger) {
@@ -86,8 +84,7 @@ absl::StatusOr<std::vector<std::string>> PeerUrls(const config::Config& config, 
   KVORUM_ASSIGN_OR_RETURN(const std::string text, MembersText(config, logger));
   const auto cluster = config::ParseCluster(text);
   if (!cluster.ok()) {
-    return absl::InvalidArgumentError(
-        fmt::format("error setting up initial cluster: {}", Message(cluster.status())));
+    return absl::InvalidArgumentError(fmt::format("error setting up initial cluster: {}", cluster.status()));
   }
   std::vector<std::string> urls;
   for (const auto& [name, members] : *cluster) {
@@ -238,13 +235,13 @@ int RunProxy(const config::Config& config, JsonLogger& logger) {
              {"data-dir", config.data_dir});
   absl::StatusOr<server::ProcessTls> tls = server::MakeProcessTls(config, /*is_proxy=*/true, &logger);
   if (!tls.ok()) {
-    KVORUM_LOG(logger, kFatal, "failed to start proxy", {"error", Message(tls.status())});
+    KVORUM_LOG(logger, kFatal, "failed to start proxy", {"error", tls.status()});
     return 1;
   }
   Proxy proxy(config, *std::move(tls), logger);
   if (const absl::Status started = proxy.Start(); !started.ok()) {
     if (!server::ExplainDiscoveryFailure(config, started, logger)) {
-      KVORUM_LOG(logger, kFatal, "failed to start proxy", {"error", Message(started)});
+      KVORUM_LOG(logger, kFatal, "failed to start proxy", {"error", started});
     }
     return 1;
   }

@@ -139,7 +139,7 @@ class MemberProcess {
                      bootstrap::LayoutOf(config_.data_dir, config_.wal_dir).spent_flag);
     }
     if (status == apply::RemovedError()) {
-      KVORUM_LOG(logger_, kWarn, "server error", {"error", std::string(status.message())});
+      KVORUM_LOG(logger_, kWarn, "server error", {"error", status});
       KVORUM_LOG(logger_, kWarn, "data-dir used by this member must be removed",
                  {"advice",
                   fmt::format("Delete the data directory only once you know that the cluster is healthy. {}",

@@ -113,8 +113,7 @@ absl::Status ParseAndRun(const Command& command, Words words, std::string_view p
   flags.insert(flags.end(), cli::GlobalFlags().begin(), cli::GlobalFlags().end());
   const absl::StatusOr<Arguments> arguments = Arguments::Parse(flags, words);
   if (!arguments.ok())
-    return cli::ExitWith(cli::kExitError, std::string(arguments.status().message()),
-                         CommandHelp(program, command));
+    return cli::ExitWith(cli::kExitError, MessageView(arguments.status()), CommandHelp(program, command));
   if (arguments->help()) {
     out << CommandHelp(program, command);
     return absl::OkStatus();
@@ -197,7 +196,7 @@ absl::Status RunCommand(Words words, std::ostream& out, Logger& logger) {
   if (found.command != nullptr) {
     status = ParseAndRun(*found.command, rest, program, out, logger);
   } else if (const absl::StatusOr<Arguments> flags = Arguments::Parse(AllFlags(), rest); !flags.ok()) {
-    return cli::ExitWith(cli::kExitError, std::string(flags.status().message()),
+    return cli::ExitWith(cli::kExitError, MessageView(flags.status()),
                          fmt::format("Run '{} --help' for usage.", program));
   } else {
     KVORUM_RETURN_IF_ERROR(cli::RefuseExtraWords(*flags, 0));  // after "--" or an empty command name
@@ -206,7 +205,7 @@ absl::Status RunCommand(Words words, std::ostream& out, Logger& logger) {
   if (!out.flush()) status = OutputError();
   const bool is_error = cli::ExitStatusOf(status) == cli::kExitError && !status.message().empty();
   if (!is_error || found.command == nullptr) return status;
-  return cli::ExitWith(found.command->error_status, std::string(status.message()), cli::AdviceOf(status));
+  return cli::ExitWith(found.command->error_status, MessageView(status), cli::AdviceOf(status));
 }
 
 }  // namespace kvorum::ctl

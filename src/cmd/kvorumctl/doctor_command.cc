@@ -196,10 +196,9 @@ absl::Status Doctor(Session& session) {
   }
   ExamineSpace(*connection, health, probes, findings);
   if (!alarms.ok()) {
-    findings.push_back(
-        {Code::kNotChecked, Severity::kCritical, health.local.id,
-         fmt::format("{} cannot list the alarms: {}", view->endpoint, std::string(alarms.message())),
-         "Run the command again. If this persists, check that member's server log."});
+    findings.push_back({Code::kNotChecked, Severity::kCritical, health.local.id,
+                        fmt::format("{} cannot list the alarms: {}", view->endpoint, alarms),
+                        "Run the command again. If this persists, check that member's server log."});
   }
   if (works) NoteUnmeasuredDisks(health, findings);
   ExamineLoads(probes, findings);

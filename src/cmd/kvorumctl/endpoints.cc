@@ -11,9 +11,9 @@ absl::StatusOr<std::vector<std::string>> EndpointsOf(Session& session) {
   const auto response = session.Read<etcdserverpb::MemberListResponse>("/etcdserverpb.Cluster/MemberList",
                                                                        etcdserverpb::MemberListRequest());
   if (!response.ok()) {
-    return cli::ExitWith(cli::kExitError,
-                         fmt::format("failed to fetch endpoints from etcd cluster member list: {}",
-                                     std::string(response.status().message())));
+    return cli::ExitWith(
+        cli::kExitError,
+        fmt::format("failed to fetch endpoints from etcd cluster member list: {}", response.status()));
   }
   std::vector<std::string> endpoints;
   for (const etcdserverpb::Member& member : response->members()) {

@@ -79,7 +79,7 @@ absl::StatusOr<PastPoint> ParsePastPoint(const std::string& text) {
   }
   const absl::StatusOr<WallTime> time = config::ParseTime(text, SystemClock().WallNow());
   if (time.ok()) return PastPoint{.time = *time};
-  return BadArguments(fmt::format("neither a revision nor a time: {}", std::string(time.status().message())));
+  return BadArguments(fmt::format("neither a revision nor a time: {}", time.status()));
 }
 
 absl::StatusOr<int64_t> RevisionOf(const cli::Connection& connection, const PastPoint& point) {

@@ -74,7 +74,7 @@ absl::Status Revoke(Session& session) {
 }
 
 absl::Status AsConnectionError(const absl::Status& status) {
-  return cli::ExitWith(cli::kExitBadConnection, std::string(status.message()));
+  return cli::ExitWith(cli::kExitBadConnection, MessageView(status));
 }
 
 absl::Status TimeToLive(Session& session) {

@@ -34,7 +34,7 @@ class LockHolder : public std::enable_shared_from_this<LockHolder> {
     signals.Handle(std::bind_front(&LockHolder::OnSignal, shared_from_this()));
     absl::StatusOr<Lock> lock =
         Lock::Acquire(*client_, session_.words()[0], ttl, value, stop_.get_token()).Wait();
-    if (!lock.ok()) return cli::ExitWith(cli::kExitError, std::string(lock.status().message()));
+    if (!lock.ok()) return cli::ExitWith(cli::kExitError, MessageView(lock.status()));
     lock_ = std::make_unique<Lock>(*std::move(lock));
     lock_->OnLost(
         [self = shared_from_this(), lost] { self->finished_.Set(cli::ExitWith(cli::kExitError, lost)); });
@@ -58,11 +58,10 @@ class LockHolder : public std::enable_shared_from_this<LockHolder> {
     const absl::StatusOr<etcdserverpb::RangeResponse> key = ReadKey();
     const bool is_lost = !lock_->held() || (key.ok() && key->kvs().empty());
     const absl::Status released = Release();
-    if (!released.ok()) cli::PrintNotice(fmt::format("Warning: {}\n", std::string(released.message())));
+    if (!released.ok()) cli::PrintNotice(fmt::format("Warning: {}\n", released));
     if (!is_lost) return status;
-    return cli::ExitWith(
-        std::max<int>(cli::ExitStatusOf(status), cli::kExitError),
-        fmt::format("the lock was lost{}{}", status.ok() ? "" : "; ", std::string(status.message())));
+    return cli::ExitWith(std::max<int>(cli::ExitStatusOf(status), cli::kExitError),
+                         fmt::format("the lock was lost{}{}", status.ok() ? "" : "; ", status));
   }
 
  private:
@@ -140,8 +139,7 @@ class LockHolder : public std::enable_shared_from_this<LockHolder> {
     if (status.ok() || absl::StrContains(status.message(), "lease not found")) return absl::OkStatus();
     return cli::ExitWith(
         cli::kExitError,
-        fmt::format("failed to revoke the lease, so other clients must wait until it expires: {}",
-                    std::string(status.message())));
+        fmt::format("failed to revoke the lease, so other clients must wait until it expires: {}", status));
   }
 
   Session& session_;

@@ -99,8 +99,8 @@ absl::Status Defragment(Session& session) {
       session.out.flush();
     } else {
       failed = true;
-      cli::PrintNotice(fmt::format("Failed to defragment etcd member[{}]. took {}. ({})\n", endpoint, took,
-                                   std::string(status.message())));
+      cli::PrintNotice(
+          fmt::format("Failed to defragment etcd member[{}]. took {}. ({})\n", endpoint, took, status));
     }
   }
   return failed ? cli::ExitWith(cli::kExitError, "") : absl::OkStatus();

@@ -49,14 +49,14 @@ absl::StatusOr<std::unique_ptr<cli::Connection>> Destination(Session& session, c
     return BadArguments("--dest-cert and --dest-key must be given together");
   if (!tls.cert_file.empty() || !tls.trusted_ca_file.empty()) {
     absl::StatusOr<std::shared_ptr<const http::TlsContext>> context = http::TlsContext::ForClient(tls);
-    if (!context.ok()) return BadArguments(std::string(context.status().message()));
+    if (!context.ok()) return BadArguments(MessageView(context.status()));
     cluster.tls = *std::move(context);
   } else if (!session.IsOn("dest-insecure-transport")) {
     cluster.tls = http::TlsContext::SystemClient();
   }
   if (const absl::Status encrypted = client::CheckAllUseTls(cluster.endpoints);
       cluster.tls && !encrypted.ok())
-    return BadArguments(std::string(encrypted.message()));
+    return BadArguments(MessageView(encrypted));
   return cli::Connection::Open(settings);
 }
 

@@ -11,13 +11,12 @@ namespace kvorum::ctl {
 namespace {
 
 Problem NotChecked(const absl::Status& why) {
-  return {
-      .code = Code::kNotChecked,
-      .severity = Severity::kNote,
-      .what = fmt::format("accounts were not checked for the empty password: {}", std::string(why.message())),
-      .remedy = absl::IsDeadlineExceeded(why)
-                    ? "Run the command with a longer --command-timeout, while the cluster has a leader."
-                    : "Run the command as a user with the root role, while the cluster has a leader."};
+  return {.code = Code::kNotChecked,
+          .severity = Severity::kNote,
+          .what = fmt::format("accounts were not checked for the empty password: {}", why),
+          .remedy = absl::IsDeadlineExceeded(why)
+                        ? "Run the command with a longer --command-timeout, while the cluster has a leader."
+                        : "Run the command as a user with the root role, while the cluster has a leader."};
 }
 
 bool IsRefusal(const absl::Status& status) {

@@ -97,7 +97,7 @@ absl::Status AwaitStop(Session& session) {
     return absl::OkStatus();
   }
   return cli::ExitWith(cli::kExitError, "stopping this member would still cause quorum loss",
-                       std::string(turn.message()));
+                       MessageView(turn));
 }
 
 /// A rolling update waits for each new pod to become ready, and a new cluster needs all pods. Corrected

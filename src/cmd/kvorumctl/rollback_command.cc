@@ -106,8 +106,7 @@ class RollbackRun {
          {std::pair("pattern", &KeySelection::AddPattern), std::pair("exclude", &KeySelection::Exclude)}) {
       for (const std::string& pattern : arguments.All(flag)) {
         if (const absl::Status added = (selection_.*add)(pattern); !added.ok())
-          return BadArguments(
-              fmt::format("--{} {}: {}", flag, ShellWord(pattern), std::string(added.message())));
+          return BadArguments(fmt::format("--{} {}: {}", flag, ShellWord(pattern), added));
       }
     }
     scope_.ranges = session_.IsOn("exact") ? std::vector{KeyRange::Key(words[0])} : selection_.Ranges();

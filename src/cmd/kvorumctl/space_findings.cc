@@ -201,12 +201,11 @@ void ExamineSpace(cli::Connection& connection, const health::ClusterHealth& heal
   const absl::Status status =
       usage.ok() ? NameCauses(connection, *usage, sees_all_keys, problems) : usage.status();
   if (status.ok() || absl::IsUnimplemented(status)) return;
-  problems.push_back(
-      {.code = Code::kNotChecked,
-       .severity = Severity::kNote,
-       .member = MemberId(0),
-       .what = fmt::format("failed to measure what fills the database: {}", std::string(status.message())),
-       .remedy = "Run `kvorumctl du`."});
+  problems.push_back({.code = Code::kNotChecked,
+                      .severity = Severity::kNote,
+                      .member = MemberId(0),
+                      .what = fmt::format("failed to measure what fills the database: {}", status),
+                      .remedy = "Run `kvorumctl du`."});
 }
 
 }  // namespace kvorum::ctl

@@ -86,7 +86,7 @@ absl::StatusOr<std::string> NewPassword(Session& session, const std::string& use
   const auto ask = [&](const std::string& prompt) -> absl::StatusOr<std::string> {
     absl::StatusOr<std::string> password = cli::PromptPassword(prompt);
     if (password.ok()) return password;
-    return BadArguments(fmt::format("failed to ask password: {}", std::string(password.status().message())));
+    return BadArguments(fmt::format("failed to ask password: {}", password.status()));
   };
   KVORUM_ASSIGN_OR_RETURN(std::string password, ask(fmt::format("Password of {}: ", user)));
   if (password.empty()) return BadArguments("empty password");

@@ -131,8 +131,7 @@ absl::Status RunForEach(const std::vector<std::string>& program, const WatchResp
     if (ended.ok()) continue;
     std::vector<std::string> words;
     for (const std::string& word : program) words.push_back(Quoted(word));
-    cli::PrintNotice(
-        fmt::format("command [{}] error ({})\n", absl::StrJoin(words, " "), std::string(ended.message())));
+    cli::PrintNotice(fmt::format("command [{}] error ({})\n", absl::StrJoin(words, " "), ended));
     return cli::ExitWith(cli::kExitError, "");
   }
   return absl::OkStatus();
@@ -191,7 +190,7 @@ absl::Status TakeLine(Session& session, cli::Connection& connection, const std::
   } else {
     const absl::StatusOr<Arguments> arguments = Arguments::Parse(Flags(), std::span(*words).subspan(1));
     absl::StatusOr<WatchSpec> spec = arguments.ok() ? ParseWatchSpec(*arguments) : arguments.status();
-    if (!spec.ok()) return BadArguments(std::string(spec.status().message()));
+    if (!spec.ok()) return BadArguments(MessageView(spec.status()));
     watchers->push_back(Start(session, connection, *std::move(spec), end));
   }
   return absl::OkStatus();

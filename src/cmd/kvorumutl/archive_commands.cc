@@ -169,7 +169,7 @@ absl::Status ListArchive(const restore::Source& source, Env& env, std::ostream& 
     timeline.EraseCorrupt();
     if (opened.HasSeveral(catalog.cluster) || catalog.timeline.number > 1)
       fmt::print(out, " {}\n", TitleOf(timeline));
-    if (lacks_key) fmt::print(out, "  ({})\n", std::string(read.status().message()));
+    if (lacks_key) fmt::print(out, "  ({})\n", read.status());
     Print(timeline, out);
   }
   return absl::OkStatus();

@@ -60,13 +60,13 @@ absl::Status WithKeys(const Source& source, const archive::Goal& goal, const Con
                [&](backend::ReadView& view, const restore::RebuiltPoint& reached) {
                  is_used = true;
                  if (reached.losses.affects_current_keys) {
-                   return absl::DataLossError(fmt::format(
-                       "{}. To get the intact keys, use `kvorumutl salvage`", std::string(status.message())));
+                   return absl::DataLossError(
+                       fmt::format("{}. To get the intact keys, use `kvorumutl salvage`", status));
                  }
                  KVORUM_LOG(context.logger, kWarn,
                             "the database is corrupt, but all current keys can be read; `kvorumutl salvage` "
                             "lists the details",
-                            {"error", std::string(status.message())});
+                            {"error", status});
                  return use(view, reached);
                });
   return is_used ? salvaged : status;
@@ -165,8 +165,7 @@ absl::Status PrintChanges(const Source& source, const archive::Goal& first, cons
   const bool is_past = last.unix_seconds < now;
   absl::Status printed = print(is_past ? last : archive::Goal());
   if (is_compacted || !is_past || !absl::IsOutOfRange(printed)) return printed;
-  KVORUM_LOG(context.logger, kWarn, "reading up to the latest available change instead",
-             {"reason", std::string(printed.message())});
+  KVORUM_LOG(context.logger, kWarn, "reading up to the latest available change instead", {"reason", printed});
   return print({});
 }
 

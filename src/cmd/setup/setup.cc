@@ -120,8 +120,7 @@ absl::StatusOr<MemberConfig> PlanConfig(const Folder& folder, const Request& req
         "{} has no cluster yet: list the machines' addresses or host names after the flags", folder.path()));
   const auto in_file = [&folder](const absl::Status& error) {
     return error.ok() ? error
-                      : absl::InvalidArgumentError(
-                            fmt::format("{}: {}", folder.PathOf(kConfigFile), std::string(error.message())));
+                      : absl::InvalidArgumentError(fmt::format("{}: {}", folder.PathOf(kConfigFile), error));
   };
   KVORUM_ASSIGN_OR_RETURN(const std::optional<std::string> text, folder.Find(kConfigFile));
   absl::StatusOr<MemberConfig> config =
@@ -187,8 +186,7 @@ absl::StatusOr<std::string> ReadText(const Folder& folder, std::string_view name
   KVORUM_ASSIGN_OR_RETURN(const std::string content, folder.Read(name));
   const absl::StatusOr<std::string_view> text = DecodeText(content);
   if (!text.ok())
-    return absl::FailedPreconditionError(
-        fmt::format("{}: {}", folder.PathOf(name), std::string(text.status().message())));
+    return absl::FailedPreconditionError(fmt::format("{}: {}", folder.PathOf(name), text.status()));
   if (StripWhitespace(*text).empty() && !std::ranges::contains(kOptionalFiles, name))
     return absl::FailedPreconditionError(fmt::format("{} is empty", folder.PathOf(name)));
   return std::string(*text);
@@ -214,8 +212,7 @@ absl::StatusOr<Installation> CommonInstallation(const Folder& folder, const Memb
     if (name == kCredentialsFile) {
       absl::StatusOr<std::string> variables = ToEnvironmentFile(text);
       if (!variables.ok())
-        return absl::FailedPreconditionError(
-            fmt::format("{}: {}", folder.PathOf(name), std::string(variables.status().message())));
+        return absl::FailedPreconditionError(fmt::format("{}: {}", folder.PathOf(name), variables.status()));
       text = *std::move(variables);
     }
     common.other_files.emplace_back(name, std::move(text));
@@ -248,7 +245,7 @@ absl::StatusOr<std::vector<std::string>> UpdateCommonHosts(const Folder& folder,
     const absl::StatusOr<std::string> host = ParseMachine(name);
     if (!host.ok())
       return absl::FailedPreconditionError(
-          fmt::format("{}: {}", folder.PathOf(kExtraNamesFile), std::string(host.status().message())));
+          fmt::format("{}: {}", folder.PathOf(kExtraNamesFile), host.status()));
     KVORUM_RETURN_IF_ERROR(CheckCanIssue(folder, ca, {*host}));
     if (!std::ranges::contains(hosts, *host)) hosts.push_back(*host);
   }

@@ -36,8 +36,7 @@ absl::Status CheckPassword(const std::string& text) {
 absl::Status CheckMembersCanStart(const Folder& folder, const MemberConfig& config) {
   const auto in_file = [&folder](std::string_view name, const absl::Status& status) {
     if (status.ok()) return status;
-    return absl::FailedPreconditionError(
-        fmt::format("{}: {}", folder.PathOf(name), std::string(status.message())));
+    return absl::FailedPreconditionError(fmt::format("{}: {}", folder.PathOf(name), status));
   };
   KVORUM_RETURN_IF_ERROR(in_file(kConfigFile, CheckSettings(config)));
   KVORUM_ASSIGN_OR_RETURN(const std::optional<std::string> password, folder.Find(kPasswordFile));

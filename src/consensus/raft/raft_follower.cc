@@ -216,7 +216,7 @@ bool Raft::Restore(Snapshot snapshot) {
   if (!membership.ok()) {
     KVORUM_LOG(logger(), kWarn,
                fmt::format("{:x} refused snapshot [index: {}, term: {}]: {}", id_, at.index, at.term,
-                           std::string(membership.status().message())));
+                           membership.status()));
     return false;
   }
   log_.Restore(std::move(snapshot));

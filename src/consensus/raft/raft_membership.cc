@@ -65,7 +65,7 @@ void Raft::MaybeLeaveJoint() {
   } else {
     KVORUM_LOG(logger(), kDebug,
                fmt::format("not initiating automatic transition out of joint configuration {}: {}",
-                           membership_.ConfigToString(), std::string(status.message())));
+                           membership_.ConfigToString(), status));
   }
 }
 

@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "base/status.h"
 #include "consensus/raft/codec.h"
 #include "consensus/raft/errors.h"
 #include "consensus/raft/raft.h"
@@ -13,10 +14,6 @@ namespace {
 
 using ::testing::IsEmpty;
 using ::testing::SizeIs;
-
-std::string_view Text(const absl::Status& status) {
-  return {status.message().data(), status.message().size()};
-}
 
 TEST(ConfigTest, RefusesWhatCannotWork) {
   MemoryStorage storage;
@@ -45,7 +42,7 @@ TEST(RawNodeTest, BootstrapsAsIfThePeersHadBeenAgreedOn) {
   MemoryStorage storage;
   Random random(1);
   auto node = *RawNode::Create({.id = NodeId(1), .storage = &storage, .random = &random});
-  EXPECT_EQ(Text(node->Bootstrap({})), "must provide at least one peer to Bootstrap");
+  EXPECT_EQ(MessageView(node->Bootstrap({})), "must provide at least one peer to Bootstrap");
   const std::vector<RawNode::Peer> peers = {{NodeId(1), Bytes::Copy("one")}, {NodeId(2), Bytes()}};
   ASSERT_TRUE(node->Bootstrap(peers).ok());
   Ready ready = node->GetReady();
@@ -58,7 +55,7 @@ TEST(RawNodeTest, BootstrapsAsIfThePeersHadBeenAgreedOn) {
   EXPECT_EQ(node->raft().membership().voters.All(), (IdSet{NodeId(1), NodeId(2)}));
   storage.Append(std::move(ready.entries));
   node->Advance();
-  EXPECT_EQ(Text(node->Bootstrap(peers)), "can't bootstrap a nonempty Storage");
+  EXPECT_EQ(MessageView(node->Bootstrap(peers)), "can't bootstrap a nonempty Storage");
 }
 
 TEST(RawNodeTest, RefusesLocalMessagesAndAnswersOfStrangers) {

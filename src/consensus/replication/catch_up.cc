@@ -97,8 +97,7 @@ void CatchUp::Advance() {
     if (follower.feed != nullptr) follower.feed->Advance();
     if (follower.feed != nullptr && !follower.feed->status().ok()) {
       KVORUM_LOG(logger_, kInfo, "a follower cannot catch up from the WAL, and will get a snapshot",
-                 LogField::Id("remote-peer-id", id.value()),
-                 {"reason", std::string(follower.feed->status().message())});
+                 LogField::Id("remote-peer-id", id.value()), {"reason", follower.feed->status()});
       follower = {.needs_snapshot = true, .outrun_snapshots = follower.outrun_snapshots};
       core_.node().ReportSnapshot(id, raft::RawNode::SnapshotResult::kFailed);
     }

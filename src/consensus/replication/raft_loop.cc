@@ -150,7 +150,7 @@ bool RaftLoop::RemoveInvalidEntries(raft::Message& proposal) const {
     const absl::Status status = ports_.state_machine->Validate(entry);
     if (status.ok()) return false;
     KVORUM_LOG(*ports_.logger, kError, "rejected a proposal that the members could not apply",
-               LogField::Id("from", proposal.from.value()), {"error", std::string(status.message())});
+               LogField::Id("from", proposal.from.value()), {"error", status});
     return true;
   });
   return !proposal.entries.empty();

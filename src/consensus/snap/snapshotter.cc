@@ -114,7 +114,7 @@ absl::StatusOr<raft::Snapshot> DecodeFile(std::string_view content) {
   if (crc != Crc32c(0, data)) return absl::DataLossError("snap: crc mismatch");
   absl::StatusOr<raft::Snapshot> snapshot = raft::DecodeSnapshot(data);
   if (!snapshot.ok()) {
-    return absl::DataLossError(fmt::format("snap: {}", std::string(snapshot.status().message())));
+    return absl::DataLossError(fmt::format("snap: {}", snapshot.status()));
   }
   return snapshot;
 }
@@ -149,8 +149,7 @@ absl::Status Snapshotter::Save(const raft::Snapshot& snapshot) {
   if (status.ok()) status = env_->Rename(unfinished, PathOf(name));
   if (status.ok()) status = env_->SyncDirectory(directory_);
   if (!status.ok()) {
-    KVORUM_LOG(*logger_, kWarn, "failed to write a snap file", {"path", PathOf(name)},
-               {"error", std::string(status.message())});
+    KVORUM_LOG(*logger_, kWarn, "failed to write a snap file", {"path", PathOf(name)}, {"error", status});
     env_->RemoveFile(unfinished).IgnoreError();
     return status;
   }
@@ -202,8 +201,8 @@ absl::StatusOr<raft::Snapshot> Snapshotter::Load(const std::string& name) {
   KVORUM_ASSIGN_OR_RETURN(const std::string content, env_->ReadFile(PathOf(name)));
   absl::StatusOr<raft::Snapshot> snapshot = DecodeFile(content);
   if (snapshot.ok()) return snapshot;
-  return absl::DataLossError(fmt::format("the snapshot file {} is corrupt: {}", PathOf(name),
-                                         std::string(snapshot.status().message())));
+  return absl::DataLossError(
+      fmt::format("the snapshot file {} is corrupt: {}", PathOf(name), snapshot.status()));
 }
 
 absl::StatusOr<raft::Snapshot> Snapshotter::LoadNewest() { return LoadNewestMatching(nullptr); }
@@ -226,7 +225,7 @@ absl::StatusOr<raft::Snapshot> Snapshotter::LoadNewestMatching(const std::span<c
     absl::StatusOr<raft::Snapshot> snapshot = Load(*name);
     if (absl::IsDataLoss(snapshot.status())) {
       KVORUM_LOG(*logger_, kWarn, "failed to read a snap file", {"path", PathOf(*name)},
-                 {"error", std::string(snapshot.status().message())});
+                 {"error", snapshot.status()});
       damage.Update(snapshot.status());
       continue;
     }

@@ -43,8 +43,8 @@ absl::StatusOr<std::vector<raft::Entry>> EntryLocations::Read(Env& env, raft::In
       KVORUM_ASSIGN_OR_RETURN(const auto encoded, compression::EncodedEntry::Reopen(
                                                       entry->data.view(), dictionaries[frame.dictionary]));
       if (const absl::Status read = encoded.Decompress(&entry->data, &entry->attachment); !read.ok()) {
-        return absl::DataLossError(fmt::format("wal: {}: in file '{}' at position: {}",
-                                               std::string(read.message()), path, frame.offset));
+        return absl::DataLossError(
+            fmt::format("wal: {}: in file '{}' at position: {}", read, path, frame.offset));
       }
     }
     entries.push_back(*std::move(entry));

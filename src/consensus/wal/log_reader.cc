@@ -181,8 +181,8 @@ absl::StatusOr<RecordReader::Outcome> CollectRecords(SegmentWindow& window, Reco
                                         .offset = offset,
                                         .bytes = reader.offset() - offset};
       if (const absl::Status status = collector->Take(record, frame); !status.ok()) {
-        return absl::DataLossError(fmt::format("{}: in file '{}' at position: {}",
-                                               std::string(status.message()), paths.back(), offset));
+        return absl::DataLossError(
+            fmt::format("{}: in file '{}' at position: {}", status, paths.back(), offset));
       }
       if (record.type == static_cast<int64_t>(RecordType::kCrc)) contents->last_mark = offset;
       contents->crc = reader.crc();

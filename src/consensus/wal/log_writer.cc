@@ -144,8 +144,7 @@ class LogWriter::Impl {
   void PurgeSegments() {
     const auto removed = Purge(*options_.env, directory_, purge_keep_);
     if (!removed.ok()) {
-      KVORUM_LOG(*options_.logger, kWarn, "failed to purge WAL segments",
-                 {"error", std::string(removed.status().message())});
+      KVORUM_LOG(*options_.logger, kWarn, "failed to purge WAL segments", {"error", removed.status()});
       return;
     }
     for (const std::string& name : *removed) {

@@ -52,7 +52,7 @@ void SegmentMaker::Prepare() {
     state_ = State::kReady;
   } else {
     KVORUM_LOG(*options_.logger, kWarn, "failed to preallocate space when creating a new WAL",
-               {"size", options_.segment_size_bytes}, {"error", std::string(segment.status().message())});
+               {"size", options_.segment_size_bytes}, {"error", segment.status()});
     state_ = State::kIdle;
   }
 }

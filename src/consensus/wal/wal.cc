@@ -85,8 +85,7 @@ class WalImpl final : public Wal {
 
   ~WalImpl() override {
     if (const absl::Status status = Sync(); !status.ok()) {
-      KVORUM_LOG(*options_.logger, kWarn, "failed to sync WAL on closing",
-                 {"error", std::string(status.message())});
+      KVORUM_LOG(*options_.logger, kWarn, "failed to sync WAL on closing", {"error", status});
     }
   }
 
@@ -360,8 +359,7 @@ absl::Status Repair(const std::string& path, const LogContents& contents, const 
   // The write may have failed because the disk is full. The copy is only for diagnosis.
   if (const absl::Status kept = KeepBrokenCopy(path, contents, options); !kept.ok()) {
     options.env->RemoveFile(path + ".broken").IgnoreError();
-    KVORUM_LOG(*options.logger, kWarn, "cannot keep a copy of the torn WAL segment",
-               {"error", std::string(kept.message())});
+    KVORUM_LOG(*options.logger, kWarn, "cannot keep a copy of the torn WAL segment", {"error", kept});
   }
   KVORUM_ASSIGN_OR_RETURN(auto file, options.env->OpenForWriting(path, Env::Create::kNever, 0600));
   KVORUM_RETURN_IF_ERROR(file->Truncate(contents.end));
@@ -526,7 +524,7 @@ absl::StatusOr<std::vector<SnapshotRecord>> ValidSnapshots(const std::string& di
     if (!damage.ok() && contents->snapshots.empty()) break;
     if (!damage.ok()) {
       KVORUM_LOG(*options.logger, kWarn, "ignoring a corrupt part of the WAL that is no longer needed",
-                 {"error", std::string(damage.message())});
+                 {"error", damage});
     }
     return std::move(contents->snapshots);
   }

@@ -108,8 +108,7 @@ absl::StatusOr<std::string> MembersBySrv(const dns::Resolver& resolver, const Sr
                                          Logger& logger) {
   const absl::StatusOr<std::vector<OwnUrl>> own = ResolveOwn(resolver, advertise_peer_urls);
   if (!own.ok()) {
-    KVORUM_LOG(logger, kWarn, "failed to resolve during SRV discovery",
-               {"error", std::string(own.status().message())});
+    KVORUM_LOG(logger, kWarn, "failed to resolve during SRV discovery", {"error", own.status()});
     return own.status();
   }
   std::vector<std::string> members;

@@ -40,7 +40,7 @@ absl::StatusOr<std::string> ProxyUrl(const std::string& proxy) {
       proxy.starts_with("http") && http::ParseHttpUrl(proxy).ok() ? proxy : "http://" + proxy;
   if (http::ParseHttpUrl(url).ok()) return url;
   return absl::InvalidArgumentError(fmt::format("invalid proxy address \"{}\": {}", WithoutPassword(proxy),
-                                                std::string(http::ParseHttpUrl(proxy).status().message())));
+                                                http::ParseHttpUrl(proxy).status()));
 }
 
 /// One member's or proxy's way through the protocol. Of one thread.
@@ -124,9 +124,9 @@ class Session {
   }
 
   static absl::Status Misconfigured(const absl::Status& cause) {
-    return absl::Status(cause.code(),
-                        fmt::format("client: etcd cluster is unavailable or misconfigured; error #0: {}",
-                                    std::string(cause.message())));
+    return absl::Status(
+        cause.code(),
+        fmt::format("client: etcd cluster is unavailable or misconfigured; error #0: {}", cause));
   }
 
   absl::StatusOr<http::ClientResponse> Send(const http::ClientRequest& request,
@@ -181,7 +181,7 @@ class Session {
       absl::StatusOr<View> view = CheckOnce();
       if (view.ok() || !IsConnectionError(view.status())) return view;
       KVORUM_LOG(logger_, kWarn, "failed to get from discovery server", {"discovery-url", server_},
-                 {"path", token_}, {"error", std::string(view.status().message())});
+                 {"path", token_}, {"error", view.status()});
       KVORUM_RETURN_IF_ERROR(WaitToRetry("cluster status check"));
     }
   }

@@ -186,7 +186,7 @@ class Session {
     const std::chrono::nanoseconds time = BackOff(retries_);
     KVORUM_LOG(logger_, kWarn, "retry connecting to discovery service", {"discovery-token", options_.token},
                {"discovery-endpoints", endpoints_}, {"reason", reason}, {"backoff", time},
-               {"error", std::string(failure.message())});
+               {"error", failure});
     options_.pause(time);
     // Tokens do not live for ever.
     if (absl::IsUnauthenticated(failure)) return Authenticate();

@@ -376,7 +376,7 @@ void Channel::Impl::OnDialFailed(const absl::Status& error) {
   }
   last_error_ = error;
   KVORUM_LOG(*options_.logger, kDebug, "failed to connect to server", {"endpoint", dialled_},
-             {"error", Message(error)});
+             {"error", error});
   if (search_.is_over) search_ = {};
   if (search_.dials >= search_.last_dial) {
     search_.is_over = true;
@@ -555,7 +555,7 @@ void Channel::Impl::GiveUp(CallId id) {
 absl::Status Channel::Impl::NoConnection() const {
   if (last_error_.ok()) return absl::DeadlineExceededError("context deadline exceeded");
   return absl::UnavailableError(
-      fmt::format("connection error: desc = \"transport: Error while {}\"", Message(last_error_)));
+      fmt::format("connection error: desc = \"transport: Error while {}\"", last_error_));
 }
 
 void Channel::Impl::End(Waiting call, const absl::Status& status) {

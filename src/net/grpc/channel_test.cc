@@ -2,6 +2,7 @@
 
 #include <thread>
 
+#include "base/status.h"
 #include "base/testing/temp_directory.h"
 #include "gtest/gtest.h"
 #include "net/grpc/test_client.h"
@@ -113,7 +114,7 @@ TEST(ChannelTest, SaysWhyThereIsNoConnection) {
   Client client({.endpoints = {dead}, .dial_timeout = 200ms});
   const Client::Reply reply = client.Call("/test.Echo/Say", "a", 300ms);
   EXPECT_EQ(reply.status.code(), absl::StatusCode::kUnavailable);
-  EXPECT_NE(Message(reply.status).find("connection refused"), std::string_view::npos) << reply.status;
+  EXPECT_NE(MessageView(reply.status).find("connection refused"), std::string_view::npos) << reply.status;
   Talk talk;
   RunOn(client.loop, [&] { talk.stream = client.channel->OpenStream("/test.Echo/Chat", talk.Callbacks()); });
   talk.ended.WaitForNotification();
@@ -161,7 +162,7 @@ TEST(ChannelTest, NoticesByPingsThatAServerHangs) {
   server.loops.at(0).Post([&] { go_on.WaitForNotification(); });
   talk.ended.WaitForNotification();
   EXPECT_EQ(talk.status.code(), absl::StatusCode::kUnavailable);
-  EXPECT_EQ(Message(talk.status), "keepalive ping failed to receive ACK within timeout");
+  EXPECT_EQ(MessageView(talk.status), "keepalive ping failed to receive ACK within timeout");
   go_on.Notify();
   RunOn(client.loop, [&] { talk.stream.reset(); });
 }
@@ -185,10 +186,10 @@ TEST(ChannelTest, BoundsMessages) {
   Client client({.endpoints = {server.address}, .max_receive_bytes = 1000, .max_send_bytes = 100});
   const Client::Reply sent = client.Call("/test.Echo/Say", std::string(101, 'x'));
   EXPECT_EQ(sent.status.code(), absl::StatusCode::kResourceExhausted);
-  EXPECT_EQ(Message(sent.status), "grpc: trying to send message larger than max (101 vs. 100)");
+  EXPECT_EQ(MessageView(sent.status), "grpc: trying to send message larger than max (101 vs. 100)");
   const Client::Reply received = client.Call("/test.Echo/Big", "1");
   EXPECT_EQ(received.status.code(), absl::StatusCode::kResourceExhausted);
-  EXPECT_EQ(Message(received.status), "grpc: received message larger than max (1004 vs. 1000)");
+  EXPECT_EQ(MessageView(received.status), "grpc: received message larger than max (1004 vs. 1000)");
   EXPECT_TRUE(client.Call("/test.Echo/Say", std::string(100, 'x')).status.ok());
 }
 

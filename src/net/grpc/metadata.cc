@@ -5,6 +5,7 @@
 
 #include "absl/strings/escaping.h"
 #include "base/percent.h"
+#include "base/status.h"
 #include "fmt/format.h"
 #include "net/http/text.h"
 
@@ -85,7 +86,8 @@ bool IsReserved(std::string_view name) {
 
 http::Headers StatusTrailers(const absl::Status& status) {
   http::Headers trailers{{"grpc-status", fmt::format_int(static_cast<int>(status.code())).str()}};
-  if (!status.message().empty()) trailers.emplace_back("grpc-message", EncodeStatusMessage(Message(status)));
+  if (!status.message().empty())
+    trailers.emplace_back("grpc-message", EncodeStatusMessage(MessageView(status)));
   return trailers;
 }
 

@@ -40,11 +40,6 @@ http::Headers StatusTrailers(const absl::Status& status);
 /// The status that a response's last headers name.
 absl::Status StatusOf(const http::Headers& headers);
 
-/// std's view of a status's message.
-inline std::string_view Message(const absl::Status& status) {
-  return {status.message().data(), status.message().size()};
-}
-
 /// A status of that code with a text put together; absl's own functions know no std::string_view.
 inline absl::Status MakeStatus(absl::StatusCode code, std::string_view text) {
   return absl::Status(code, absl::string_view(text.data(), text.size()));

@@ -1,6 +1,7 @@
 #include "net/grpc/relay.h"
 
 #include "absl/container/flat_hash_map.h"
+#include "base/status.h"
 #include "gtest/gtest.h"
 #include "net/grpc/test_client.h"
 
@@ -53,7 +54,7 @@ TEST(RelayTest, PassesAnswersErrorsAndMetadataOn) {
             "/test.Echo/Meta t \x01\xff true");
   const Client::Reply failed = relay.client->Call("/test.Echo/Fail", "\xc3\xa9");
   EXPECT_EQ(failed.status.code(), absl::StatusCode::kFailedPrecondition);
-  EXPECT_EQ(Message(failed.status), "100% wrong: \xc3\xa9");
+  EXPECT_EQ(MessageView(failed.status), "100% wrong: \xc3\xa9");
   EXPECT_EQ(relay.client->Call("/test.Nothing/Say", "").status.code(), absl::StatusCode::kUnimplemented);
 }
 
@@ -143,7 +144,7 @@ TEST(RelayTest, EndsCallsWhoseServerDies) {
   // With nobody there a call ends after the time for dialling, and says why.
   const Client::Reply reply = relay.client->Call("/test.Echo/Say", "");
   EXPECT_EQ(reply.status.code(), absl::StatusCode::kUnavailable);
-  EXPECT_NE(Message(reply.status).find("refused"), std::string_view::npos) << reply.status;
+  EXPECT_NE(MessageView(reply.status).find("refused"), std::string_view::npos) << reply.status;
   RunOn(relay.client->loop, [&] { talk.stream.reset(); });
 }
 

@@ -24,7 +24,7 @@ using http::RunOn;
 /// A copy that shares nothing: the system's absl::Status counts its references where ThreadSanitizer does not
 /// see it.
 inline absl::Status Detach(const absl::Status& status) {
-  return MakeStatus(status.code(), std::string(Message(status)));
+  return MakeStatus(status.code(), std::string(status.message()));
 }
 
 /// Methods of test.Echo: Say (unary) echoes, Fail (unary) fails, Drop (unary) answers nothing, Hold (unary)

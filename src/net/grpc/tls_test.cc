@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "base/status.h"
 #include "net/grpc/test_service.h"
 #include "net/http/testing/raw_server.h"
 #include "net/http/testing/test_certificates.h"
@@ -47,7 +48,7 @@ class GrpcTlsTest : public ::testing::Test {
       server.connection.reset();
       ClientConnection::Connect(server.client_loop, target, options, [&, done](auto result) {
         if (result.ok()) server.connection = *std::move(result);
-        error = Message(result.status());
+        error = MessageView(result.status());
         done->Notify();
       });
     });

@@ -100,8 +100,7 @@ absl::StatusOr<Page> Bucket::ListPage(const std::string& prefix, const std::stri
   KVORUM_ASSIGN_OR_RETURN(const std::string body, Send({.url = query}));
   absl::StatusOr<Page> page = ParseListing(body, prefix);
   if (page.ok()) return page;
-  return absl::UnavailableError(
-      fmt::format("GET {}{}: {}", url_, query, std::string(page.status().message())));
+  return absl::UnavailableError(fmt::format("GET {}{}: {}", url_, query, page.status()));
 }
 
 /// Some servers report a missing object with 403, or with an unspecific 404. A listing decides.

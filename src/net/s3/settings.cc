@@ -136,7 +136,7 @@ absl::Status Settings::CheckProfile() const {
     const absl::StatusOr<std::string> content = env_->ReadFile(file);
     if (!content.ok()) return absl::FailedPreconditionError(content.status().message());
     if (const absl::Status text = DecodeText(*content).status(); !text.ok())
-      return absl::FailedPreconditionError(fmt::format("{}: {}", file, std::string(text.message())));
+      return absl::FailedPreconditionError(fmt::format("{}: {}", file, text));
     Profile unused;
     has_section = ReadSection(*content, section, unused) || has_section;
   }

@@ -113,7 +113,7 @@ void Exporter::OnResponse(uint64_t count, const absl::Status& status, std::strin
   dropped_.Add(lost);
   if (std::exchange(is_failing_, lost > 0) || lost == 0 || absl::IsCancelled(status)) return;
   KVORUM_LOG(logger_, kWarn, "the collector is not accepting spans; dropping them",
-             {"address", options_.address}, {"error", std::string(status.message())});
+             {"address", options_.address}, {"error", status});
 }
 
 }  // namespace kvorum::tracing

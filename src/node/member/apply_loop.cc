@@ -217,8 +217,7 @@ void ApplyLoop::Observe(const apply::EntryApplier::Outcome& outcome, apply::Requ
   KVORUM_LOG(*ports_.logger, kWarn, "apply request took too long", {"took", took},
              {"expected-duration", options_.warning_apply_duration},
              {"request", fmt::format("header:<ID:{} > {}", id, apply::KindName(outcome.kind))},
-             {"response", fmt::format("size:{}", result.body.size())},
-             {"error", std::string(result.status.message())});
+             {"response", fmt::format("size:{}", result.body.size())}, {"error", result.status});
 }
 
 void ApplyLoop::DeliverConfChanges() { parts_.requests->Deliver(conf_answers_); }

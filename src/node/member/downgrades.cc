@@ -74,7 +74,7 @@ absl::Status Downgrades::Check(const cluster::Version& target) const {
 void Downgrades::Enable(const cluster::Version& target, MonotonicTime deadline, Done done) {
   Validate(target, deadline, [this, target, deadline, done = std::move(done)](absl::Status status) mutable {
     if (!status.ok()) {
-      KVORUM_LOG(*ports_.logger, kWarn, "reject downgrade request", {"error", std::string(status.message())});
+      KVORUM_LOG(*ports_.logger, kWarn, "reject downgrade request", {"error", status});
       return done(std::move(status));
     }
     std::string request;
@@ -91,8 +91,7 @@ void Downgrades::Cancel(MonotonicTime deadline, Done done) {
   // Whatever becomes of it, who asked is told that all is well, as etcd does.
   auto finish = [this, done = std::move(done)](absl::StatusOr<std::string> status) mutable {
     if (!status.ok()) {
-      KVORUM_LOG(*ports_.logger, kError, "failed to cancel downgrade",
-                 {"error", std::string(status.status().message())});
+      KVORUM_LOG(*ports_.logger, kError, "failed to cancel downgrade", {"error", status.status()});
     }
     done(member_.cluster().version());
   };

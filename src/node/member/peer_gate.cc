@@ -106,7 +106,7 @@ void PeerGate::OnRemoved() {
   if (stopping_.exchange(true)) return;
   proposer_.OnRemoved();
   const absl::Status status = apply::RemovedError();
-  KVORUM_LOG(*ports_.logger, kWarn, "server error", {"error", std::string(status.message())});
+  KVORUM_LOG(*ports_.logger, kWarn, "server error", {"error", status});
   KVORUM_LOG(*ports_.logger, kWarn, "data-dir used by this member must be removed");
   if (ports_.on_removed) {
     ports_.on_removed();

@@ -75,7 +75,7 @@ void Publisher::OnProposed(const absl::Status& status) {
     KVORUM_LOG(*ports_.logger, kWarn, "failed to publish local member to cluster through raft",
                LogField::Id("local-member-id", cluster_->local().value()),
                LogField::Raw("local-member-attributes", attributes),
-               {"publish-timeout", options_.request_timeout()}, {"error", std::string(status.message())});
+               {"publish-timeout", options_.request_timeout()}, {"error", status});
     return TryAgainAfter(kMembershipWait);
   }
   KVORUM_LOG(*ports_.logger, kInfo, "published local member to cluster through raft",

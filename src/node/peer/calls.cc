@@ -78,7 +78,7 @@ void Ask(std::shared_ptr<Question<T>> question) {
                 if (!none || absl::IsCancelled(answer.status())) return asked.done(std::move(answer));
                 KVORUM_LOG(*asked.logger, kDebug, "the member did not respond",
                            {"url", asked.urls[asked.next - 1] + asked.request.below},
-                           {"error", std::string(answer.status().message())});
+                           {"error", answer.status()});
                 // The connections may lead to a stranger. After a timeout, the client decides about them.
                 if (response.ok() ? !IsBusy(*response) : !absl::IsDeadlineExceeded(response.status()))
                   asked.client->CloseIdle(asked.urls[asked.next - 1]);

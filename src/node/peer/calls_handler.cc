@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/alive.h"
+#include "base/status.h"
 #include "fmt/format.h"
 #include "net/http/route_table.h"
 #include "node/health/report_format.h"
@@ -164,7 +165,8 @@ class CallsHandler final : public http::Handler {
       return back.Send(WithClusterId(Error(404, fmt::format("member {} not found in cluster", id_text))));
     }
     http::CheckRoot(check_root_, request, back.loop(), [this, id, back](http::RootVerdict verdict) {
-      if (verdict == http::RootVerdict::kUnknown) return back.Send(Error(408, Text(member::TimeoutError())));
+      if (verdict == http::RootVerdict::kUnknown)
+        return back.Send(Error(408, MessageView(member::TimeoutError())));
       if (verdict != http::RootVerdict::kDenied) return PromoteNow(id, back);
       member_.membership().CheckPromotion(MemberId(id), [this, back](const absl::Status& status) {
         back.Send(WithClusterId(status.ok() ? Error(401, kPromotionNeedsRoot) : PromoteError(status)));
@@ -178,13 +180,13 @@ class CallsHandler final : public http::Handler {
         [this, id, back](const absl::StatusOr<std::vector<cluster::Member>>& members) {
           if (members.ok()) return back.Send(Json(cluster::MembersToJson(*members)));
           KVORUM_LOG(logger_, kWarn, "failed to promote a member", LogField::Id("member-id", id),
-                     {"error", std::string(members.status().message())});
+                     {"error", members.status()});
           back.Send(WithClusterId(PromoteError(members.status())));
         });
   }
 
   static Response PromoteError(const absl::Status& status) {
-    const std::string_view text(status.message().data(), status.message().size());
+    const std::string_view text = MessageView(status);
     if (text == "membership: ID not found") return Error(404, text);
     if (text == "membership: can only promote a learner member" ||
         text == "etcdserver: can only promote a learner member which is in sync with leader") {
@@ -199,7 +201,7 @@ class CallsHandler final : public http::Handler {
     const absl::StatusOr<int64_t> revision = HashRequestFromJson(body);
     if (!revision.ok()) return back.Send(Error(400, "error unmarshalling request"));
     member_.database().HashKv(*revision, [this, back](const absl::StatusOr<mvcc::HashResult>& hash) {
-      back.Send(hash.ok() ? Json(HashResultToJson(*hash)) : Error(400, Text(hash.status())));
+      back.Send(hash.ok() ? Json(HashResultToJson(*hash)) : Error(400, MessageView(hash.status())));
     });
   }
 
@@ -217,12 +219,12 @@ class CallsHandler final : public http::Handler {
   void RenewBatch(const http::Request&, const std::string& body, const WayBack& back) {
     const absl::StatusOr<std::vector<int64_t>> numbers = ParseNumbers(body);
     if (!numbers.ok()) return back.Send(Error(400, "error unmarshalling request"));
-    if (!member_.status().is_leader) return back.Send(Error(503, Text(lease::NotPrimaryError())));
+    if (!member_.status().is_leader) return back.Send(Error(503, MessageView(lease::NotPrimaryError())));
     std::vector<LeaseId> ids;
     ids.reserve(numbers->size());
     for (const int64_t number : *numbers) ids.emplace_back(number);
     member_.leases().RenewAsLeader(std::move(ids), [back](const absl::StatusOr<std::vector<int64_t>>& ttls) {
-      if (!ttls.ok()) return back.Send(Error(503, Text(ttls.status())));
+      if (!ttls.ok()) return back.Send(Error(503, MessageView(ttls.status())));
       back.Send({.headers = {{"content-type", "application/octet-stream"}}, .body = EncodeNumbers(*ttls)});
     });
   }
@@ -240,17 +242,17 @@ class CallsHandler final : public http::Handler {
   }
 
   static Response LeaseError(const absl::Status& status, int otherwise) {
-    if (status == lease::NotFoundError()) return Error(404, Text(status));
+    if (status == lease::NotFoundError()) return Error(404, MessageView(status));
     if (status == member::TimeoutError()) {
       return Error(408, "waiting for node to catch up its applied index has timed out");
     }
-    return Error(otherwise, Text(status));
+    return Error(otherwise, MessageView(status));
   }
 
   void DowngradeEnabled(const http::Request&, const std::string&, const WayBack& back) {
     member_.reads().Confirm(Deadline(back), [this, back](const absl::Status& status) {
       if (!status.ok()) {
-        return back.Send(WithClusterId(Error(500, fmt::format("failed linearized read: {}", Text(status)))));
+        return back.Send(WithClusterId(Error(500, fmt::format("failed linearized read: {}", status))));
       }
       const bool enabled = member_.cluster().downgrade().enabled;
       back.Send(
@@ -283,7 +285,7 @@ class CallsHandler final : public http::Handler {
     if (member_.condition().is_defragmenting)
       return back.Send(Error(409, "a defragmentation is already running"));
     member_.database().Defragment([back](const absl::Status& status) {
-      back.Send(status.ok() ? Response() : Error(500, Text(status)));
+      back.Send(status.ok() ? Response() : Error(500, MessageView(status)));
     });
   }
 
@@ -296,8 +298,6 @@ class CallsHandler final : public http::Handler {
   void Stopping(const http::Request&, const std::string&, const WayBack& back) {
     back.Send(Json(stop_turn_->IsClaimed() ? "true" : "false"));
   }
-
-  static std::string Text(const absl::Status& status) { return std::string(status.message()); }
 
   member::Member& member_;
   Logger& logger_;

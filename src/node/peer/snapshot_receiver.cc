@@ -13,8 +13,6 @@ constexpr size_t kMaxWaitingBytes = 2 << 20;
 /// A peer that sends nothing of what it began.
 constexpr auto kMaxSilence = std::chrono::seconds(30);
 
-std::string Text(const absl::Status& status) { return std::string(status.message()); }
-
 }  // namespace
 
 /// The part of it that outlives the request: message, file, and what waits for the disk. Shared between the
@@ -129,13 +127,12 @@ class SnapshotSink::Upload final : public std::enable_shared_from_this<Upload> {
     KVORUM_LOG(core_->logger(), kWarn, "failed to save incoming database snapshot",
                LogField::Id("local-member-id", core_->identity().local().value()),
                LogField::Id("remote-snapshot-sender-id", message_.from.value()),
-               {"incoming-snapshot-index", message_.snapshot->metadata.index.value()},
-               {"error", Text(status_)});
+               {"incoming-snapshot-index", message_.snapshot->metadata.index.value()}, {"error", status_});
     ReplyPlain(*answer_, 500, core_->identity().cluster_header(),
-               fmt::format("failed to save KV snapshot ({})", Text(status_)));
+               fmt::format("failed to save KV snapshot ({})", status_));
     if (absl::IsResourceExhausted(status_) && core_->options().on_disk_full) {
       core_->options().on_disk_full(absl::ResourceExhaustedError(
-          fmt::format("the disk has no space for the leader's snapshot: {}", Text(status_))));
+          fmt::format("the disk has no space for the leader's snapshot: {}", status_)));
     }
   }
 
@@ -202,13 +199,13 @@ void SnapshotSink::OnEnd() {
 bool SnapshotSink::TakeMessage(std::string_view* data) {
   const absl::StatusOr<std::optional<std::string_view>> bytes = frame_.Take(data);
   if (!bytes.ok()) {
-    Refuse(400, fmt::format("failed to decode raft message ({})", Text(bytes.status())));
+    Refuse(400, fmt::format("failed to decode raft message ({})", bytes.status()));
     return false;
   }
   if (!bytes->has_value()) return false;
   absl::StatusOr<raft::Message> message = raft::DecodeMessage(**bytes);
   if (!message.ok()) {
-    Refuse(400, fmt::format("failed to decode raft message ({})", Text(message.status())));
+    Refuse(400, fmt::format("failed to decode raft message ({})", message.status()));
     return false;
   }
   if (message->type != raft::MessageType::kSnap || !message->snapshot) {

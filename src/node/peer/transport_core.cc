@@ -370,7 +370,7 @@ void TransportCore::AnswerSnapshot(raft::Message message, std::shared_ptr<Answer
                                                               answer](absl::Status status) mutable {
           if (status.ok()) return answer->Reply(204, std::move(headers), "");
           ReplyPlain(*answer, 500, std::move(headers),
-                     fmt::format("failed to process raft message ({})", std::string(status.message())));
+                     fmt::format("failed to process raft message ({})", status));
         });
       });
 }

@@ -126,7 +126,7 @@ void Moments::Save() {
   const absl::Status written = write();
   if (written.ok()) return;
   KVORUM_LOG(logger_, kWarn, "failed to save the times and users of revisions", {"path", path_},
-             {"error", std::string(written.message())});
+             {"error", written});
   file_.reset();
   const absl::MutexLock lock(&mutex_);
   rewrite_ = true;

@@ -62,7 +62,7 @@ absl::StatusOr<member::PeerMembers> FetchCluster(const Options& options) {
     if (absl::IsUnavailable(answers[i].status()) && answers[i].status().message() == "no response yet")
       continue;
     KVORUM_LOG(*options.wal.logger, kWarn, "failed to get cluster response", {"address", urls[i]},
-               {"error", std::string(answers[i].status().message())});
+               {"error", answers[i].status()});
   }
   if (std::ranges::any_of(answers, [](const auto& answer) { return absl::IsNotFound(answer.status()); }))
     return Refused(fmt::format("{}failed to get raft cluster member(s) from the given URLs", kOuter));
@@ -102,7 +102,7 @@ absl::StatusOr<MemberId> Match(const Options& options, const member::PeerMembers
     if (!found) {
       return bad(
           fmt::format("PeerURLs: no match found for existing member ({:x}, [{}]), last resolver error ({})",
-                      existing.id.value(), fmt::join(existing.peer_urls, " "), std::string(why.message())));
+                      existing.id.value(), fmt::join(existing.peer_urls, " "), why));
     }
   }
   if (own == MemberId(0)) {
@@ -170,8 +170,7 @@ absl::Status CheckVersions(const Options& options, const std::vector<cluster::Me
   for (size_t i = 0; i < others.size(); ++i) {
     if (!answers[i].ok()) {
       KVORUM_LOG(*options.wal.logger, kWarn, "failed to get version",
-                 LogField::Id("remote-member-id", others[i].id.value()),
-                 {"error", std::string(answers[i].status().message())});
+                 LogField::Id("remote-member-id", others[i].id.value()), {"error", answers[i].status()});
       continue;
     }
     const std::optional<cluster::Version> version = cluster::ParseVersion(answers[i]->cluster);
@@ -298,8 +297,7 @@ absl::StatusOr<Place> PlaceAgainByFlags(const Options& options, MemberId id, Clu
     const absl::StatusOr<Place> told = AskRunningCluster(options);
     if (told.ok() && told->cluster == cluster) place.members = told->members;
     if (!told.ok())
-      KVORUM_LOG(*options.wal.logger, kWarn, "failed to reach the cluster to join",
-                 {"error", std::string(told.status().message())});
+      KVORUM_LOG(*options.wal.logger, kWarn, "failed to reach the cluster to join", {"error", told.status()});
     return place;
   }
   KVORUM_ASSIGN_OR_RETURN(Place place, PlaceInNewCluster(options, Attempt::kAgain));

@@ -35,7 +35,7 @@ absl::Status CheckMayLackFile(const Options& options, const Layout& layout, cons
   const std::string_view advice =
       is_alone ? " (--force-new-cluster starts the member without the v2 keys that were in this file)" : "";
   if (Classify(read) == FileState::kCorrupt)
-    return absl::DataLossError(fmt::format("{}{}", std::string(read.message()), peers ? advice : ""));
+    return absl::DataLossError(fmt::format("{}{}", read, peers ? advice : ""));
   if (has(name + ".broken")) {
     return absl::DataLossError(
         fmt::format("the snapshot file {}/{}.broken is corrupt, and there is no older snapshot file",

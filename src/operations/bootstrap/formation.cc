@@ -94,11 +94,11 @@ std::optional<Plan> CollectMachines(const StartContext& start, const std::vector
     if (reply == start.heard.replies.end())
       return start.Wait(fmt::format("for {} before joining or bootstrapping a cluster", url));
     if (!reply->greeting.ok()) {
-      return start.Wait(fmt::format("for {} before joining or bootstrapping a cluster: {}", url,
-                                    std::string(reply->greeting.status().message())),
-                        "Start that machine with the same --join. If it is already running, check that both "
-                        "machines have the same join secret, or accept each other's peer certificates; that "
-                        "machine's server log names rejected connections");
+      return start.Wait(
+          fmt::format("for {} before joining or bootstrapping a cluster: {}", url, reply->greeting.status()),
+          "Start that machine with the same --join. If it is already running, check that both "
+          "machines have the same join secret, or accept each other's peer certificates; that "
+          "machine's server log names rejected connections");
     }
     const Greeting& peer = *reply->greeting;
     if (IsPlanted(PlantedBug::kFirstFoundsAgain) && peer.stage != Greeting::Stage::kEmpty) continue;
@@ -221,7 +221,7 @@ std::optional<Plan> Bootstrap(StartContext& start) {
   IdentityRecord& record = start.record;
   for (const Heard::Reply& reply : start.heard.replies) {
     if (absl::IsUnimplemented(reply.greeting.status()) || absl::IsPermissionDenied(reply.greeting.status()))
-      return start.Wait(fmt::format("for {}: {}", reply.url, std::string(reply.greeting.status().message())));
+      return start.Wait(fmt::format("for {}: {}", reply.url, reply.greeting.status()));
   }
   if (record.cluster != ClusterId(0))
     return start.Wait(fmt::format("for existing cluster {:x}, which this machine has been in contact with",

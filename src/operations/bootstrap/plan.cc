@@ -376,7 +376,7 @@ std::optional<Plan> AwaitArchivedCluster(const FindArchived& find_archived) {
   if (!archived.ok()) {
     return Plan{.reason = fmt::format("for the archive to become readable, because it may hold an earlier "
                                       "cluster: {}",
-                                      std::string(archived.status().message())),
+                                      archived.status()),
                 .advice = "To bootstrap a new cluster without that check, start once without --archive"};
   }
   const std::optional<ClusterId>& cluster = *archived;

@@ -324,8 +324,8 @@ class Repairer {
       // The next start checks the files again, and an operator may have restored them by then.
       KVORUM_RETURN_IF_ERROR(WithdrawFinding());
     }
-    return absl::FailedPreconditionError(fmt::format("{}; the member cannot repair itself, because {}; {}",
-                                                     reason, std::string(why.message()), advice));
+    return absl::FailedPreconditionError(
+        fmt::format("{}; the member cannot repair itself, because {}; {}", reason, why, advice));
   }
 
   const Options& options_;
@@ -343,7 +343,7 @@ class Repairer {
 absl::Status RecordCorruption(const Options& options, IdentityFile& record, Repair::Cause cause,
                               const absl::Status& corruption) {
   KVORUM_LOG(*options.wal.logger, kError, "this member's data is corrupt, missing or stale",
-             {"error", std::string(corruption.message())});
+             {"error", corruption});
   KVORUM_RETURN_IF_ERROR(options.wal.env->CreateDirectories(ParentDirectory(record.path())));
   return record.Update([&](IdentityRecord& changed) {
     changed.repair =

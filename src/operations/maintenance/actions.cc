@@ -31,8 +31,7 @@ void Actions::SetVersion(const VersionChange& change, Done done) {
     if (result.status.ok()) {
       KVORUM_LOG(logger_, kInfo, "cluster version is updated", {"cluster-version", shown});
     } else if (IsFailure(result.status)) {
-      KVORUM_LOG(logger_, kWarn, "failed to update cluster version",
-                 {"error", std::string(result.status.message())});
+      KVORUM_LOG(logger_, kWarn, "failed to update cluster version", {"error", result.status});
     }
     done();
   };
@@ -50,7 +49,7 @@ void Actions::EndDowngrade(const cluster::Version& target, Done done) {
                               [this, done = std::move(done)](const apply::Result& result) mutable {
                                 if (IsFailure(result.status)) {
                                   KVORUM_LOG(logger_, kError, "failed to cancel downgrade",
-                                             {"error", std::string(result.status.message())});
+                                             {"error", result.status});
                                 }
                                 done();
                               });
@@ -74,8 +73,7 @@ void Actions::Compact(int64_t revision, const Retention& retention,
       KVORUM_LOG(logger_, kInfo, "completed " + description, {"revision", revision},
                  {"took", clock_.Now() - begin});
     } else if (IsFailure(status)) {
-      KVORUM_LOG(logger_, kWarn, "failed " + description, {"revision", revision},
-                 {"error", std::string(status.message())});
+      KVORUM_LOG(logger_, kWarn, "failed " + description, {"revision", revision}, {"error", status});
     }
     done(status.ok());
   });
@@ -117,15 +115,14 @@ void Actions::Resign() {
 
 void Actions::MoveLeader(MemberId to, Done done) {
   const MonotonicTime deadline = clock_.Now() + 2 * member_.options().election_timeout;
-  member_.membership().MoveLeader(to, deadline,
-                                  [this, done = std::move(done)](const absl::Status& status) mutable {
-                                    if (!status.ok()) {
-                                      KVORUM_LOG(logger_, kWarn, "leadership transfer failed",
-                                                 LogField::Id("local-member-id", member_.id().value()),
-                                                 {"error", std::string(status.message())});
-                                    }
-                                    done();
-                                  });
+  member_.membership().MoveLeader(
+      to, deadline, [this, done = std::move(done)](const absl::Status& status) mutable {
+        if (!status.ok()) {
+          KVORUM_LOG(logger_, kWarn, "leadership transfer failed",
+                     LogField::Id("local-member-id", member_.id().value()), {"error", status});
+        }
+        done();
+      });
 }
 
 }  // namespace kvorum::maintenance

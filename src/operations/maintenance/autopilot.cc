@@ -73,8 +73,7 @@ void Autopilot::Execute(const Step& step, uint64_t decided_at, Scheduler::Done d
   auto end = [this, text = Describe(step), done = std::move(done)](const absl::Status& status) mutable {
     if (status.ok()) return done();
     if (status != member::StoppedError())
-      KVORUM_LOG(logger_, kWarn, "autopilot step failed", {"step", text},
-                 {"error", std::string(status.message())});
+      KVORUM_LOG(logger_, kWarn, "autopilot step failed", {"step", text}, {"error", status});
     // A leadership transfer blocks writes, so give writes the same amount of time before the next step.
     executor_.Post([this, done = std::move(done)]() mutable {
       scheduler_.Pause(Lane::kMembers, 2 * member_.options().election_timeout);

@@ -212,8 +212,7 @@ void Maintenance::UpdateVersion(Done done) {
   if (!change.ok()) {
     KVORUM_LOG(*ports_.logger, kError, "Failed to monitor cluster version", {"cluster-version", now.version},
                {"minimal-server-version", member::OldestRelease(now)->Cluster().Text()},
-               {"downgrade-target", now.downgrade.target_version},
-               {"error", std::string(change.status().message())});
+               {"downgrade-target", now.downgrade.target_version}, {"error", change.status()});
   }
   done();
 }

@@ -296,7 +296,7 @@ void SpaceKeeper::EndDefragmentation(const absl::Status& outcome) {
   const health::MemberHealth* const member = health.Find(defragmenting_);
   if (!outcome.ok()) {
     KVORUM_LOG(*ports_.logger, kWarn, "autopilot step failed", {"step", "defragmenting"},
-               LogField::Id("member-id", defragmenting_.value()), {"error", std::string(outcome.message())});
+               LogField::Id("member-id", defragmenting_.value()), {"error", outcome});
     // An unreachable member gets no back-off, so it is defragmented as soon as it returns.
     if (member != nullptr && member->answers)
       next_defragmentations_[defragmenting_] = ports_.executor->clock().Now() + kPauseAfterFailure;

@@ -244,8 +244,7 @@ void EtcdComparison::SetMarker(bool exists) {
       return parts_.env->SyncDirectory(ParentDirectory(marker_path_));
     };
     if (const absl::Status written = write(); !written.ok())
-      KVORUM_LOG(*parts_.logger, kWarn, "failed to record the comparison with etcd",
-                 {"error", std::string(written.message())});
+      KVORUM_LOG(*parts_.logger, kWarn, "failed to record the comparison with etcd", {"error", written});
   });
 }
 

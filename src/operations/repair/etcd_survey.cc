@@ -20,7 +20,7 @@ constexpr size_t kScrapesWithoutPause = 3;
 constexpr std::chrono::milliseconds kScrapePause(30);
 
 EtcdEvidence Unknown(std::string_view what, const absl::Status& why) {
-  return {.detail = fmt::format("{} ({})", what, std::string(why.message()))};
+  return {.detail = fmt::format("{} ({})", what, why)};
 }
 
 recovery::KvHash ToKvHash(const mvcc::HashResult& result) {

@@ -107,8 +107,7 @@ void FileWatch::Record(Check check, absl::Status read) {
     const FileState state = Classify(read);
     const bool was_unreadable = std::exchange(finding.was_unreadable, state == FileState::kUnreadable);
     if (state == FileState::kUnknown || (finding.was_unreadable && !was_unreadable)) {
-      KVORUM_LOG(*parts_.logger, kWarn, "failed to check a file; trying again later",
-                 {"error", std::string(read.message())});
+      KVORUM_LOG(*parts_.logger, kWarn, "failed to check a file; trying again later", {"error", read});
       return;
     }
     const bool was_intact = FirstCorruption().ok();
@@ -160,8 +159,7 @@ void FileWatch::TakeTurn(Scheduler::Done done) {
 void FileWatch::LogOnce(std::string_view message, std::string_view why) {
   const std::string all = fmt::format("{}{}", message, why);
   if (std::exchange(last_logged_, all) == all) return;
-  KVORUM_LOG(*parts_.logger, kError, message, {"error", std::string(FirstCorruption().message())},
-             {"reason", why});
+  KVORUM_LOG(*parts_.logger, kError, message, {"error", FirstCorruption()}, {"reason", why});
 }
 
 }  // namespace kvorum::repair

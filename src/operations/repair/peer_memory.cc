@@ -130,8 +130,7 @@ void PeerMemory::Save() {
     record.history = saved_.history;
     record.revision_ages = saved_.revision_ages;
   });
-  if (!saved.ok())
-    KVORUM_LOG(logger_, kWarn, "failed to save the list of peers", {"error", std::string(saved.message())});
+  if (!saved.ok()) KVORUM_LOG(logger_, kWarn, "failed to save the list of peers", {"error", saved});
 }
 
 }  // namespace kvorum::repair

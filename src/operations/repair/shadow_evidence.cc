@@ -156,7 +156,7 @@ void ShadowEvidence::KeepDatabase() {
     const absl::MutexLock lock(&mutex_);
     is_copying_ = false;
     if (status.ok()) record_.set_kept_file(ToUtf8(path));
-    record_.set_kept_file_error(ToUtf8(std::string(status.message())));
+    record_.set_kept_file_error(ToUtf8(MessageView(status)));
     SaveSoon();
   });
 }
@@ -174,8 +174,7 @@ absl::Status ShadowEvidence::AddSnapshot(uint64_t index) {
 void ShadowEvidence::SaveSoon() {
   parts_.background->Post([this] {
     if (const absl::Status saved = Save(); !saved.ok())
-      KVORUM_LOG(*parts_.logger, kWarn, "failed to save the shadow's record",
-                 {"error", std::string(saved.message())});
+      KVORUM_LOG(*parts_.logger, kWarn, "failed to save the shadow's record", {"error", saved});
   });
 }
 

@@ -171,7 +171,7 @@ class Rebuilder {
       if (!absl::IsDataLoss(stored.status())) return stored;
       return absl::DataLossError(fmt::format(
           "{}. To salvage the database without the WAL, use {}/member/backend/data.mdb as the source",
-          std::string(stored.status().message()), place));
+          stored.status(), place));
     }
     if (kind == SourceKind::kDirectory) return OpenDirectory(place, ports_);
     // A Kvorum database needs no file checksum, because each record has its own.

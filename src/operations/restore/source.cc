@@ -131,8 +131,7 @@ class DirectoryOpener {
     const wal::SnapshotRecord& newest = noted.back();
     if (!newest.conf_state || identity_file_.peers.value_or(recovery::Peers()).has_v2_keys)
       return noted.front().index == raft::Index(0) ? absl::StatusOr<raft::Snapshot>(raft::Snapshot()) : lost;
-    KVORUM_LOG(ports_.logger, kWarn, "continuing without a snapshot file",
-               {"error", std::string(lost.message())});
+    KVORUM_LOG(ports_.logger, kWarn, "continuing without a snapshot file", {"error", lost});
     return raft::Snapshot{
         .data = {},
         .metadata = {.conf_state = *newest.conf_state, .index = newest.index, .term = newest.term}};

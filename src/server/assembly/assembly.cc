@@ -109,7 +109,7 @@ void Assembly::OnServedBeside(uint64_t forced_history) {
     KVORUM_LOG(
         *owner_.logger, kError,
         "failed to record the history conflict; after a restart, this member may yield to the forced member",
-        {"error", std::string(saved.message())});
+        {"error", saved});
   });
 }
 

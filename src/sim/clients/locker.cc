@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/alive.h"
+#include "base/status.h"
 #include "fmt/format.h"
 #include "sim/clients/users.h"
 #include "store/mvcc/testing/whole_batches.h"
@@ -151,7 +152,7 @@ class Locker::Calls final : public lock::KeyCalls {
         op.outcome = Operation::Outcome::kAnswered;
         op.response = *response;
         op.returned = scheduler->now();
-      } else if (NeverHappened({response.status().message().data(), response.status().message().size()})) {
+      } else if (NeverHappened(MessageView(response.status()))) {
         op.outcome = Operation::Outcome::kRefused;
         op.error = std::string(response.status().message());
         op.returned = scheduler->now();

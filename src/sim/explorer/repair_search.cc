@@ -116,7 +116,7 @@ class RepairSearch {
       if (!decision.min_log_end.ok()) {
         if (!IsWorking(attempt)) return;
         finding_.violation = fmt::format("LIVENESS: m1 is not repaired in a working cluster: {}",
-                                         std::string(decision.min_log_end.status().message()));
+                                         decision.min_log_end.status());
       } else {
         if (*decision.min_log_end >= std::min(attempt.state.members[0].stored, attempt.state.committed))
           return;

@@ -352,7 +352,7 @@ void StartSteps::Execute(bootstrap::Plan plan, const World& world, size_t i, con
       return write();
     case Action::kRepair:
       if (const absl::Status recovered = Recover(world, heard, record); !recovered.ok()) {
-        outcome.description = fmt::format("cannot be repaired: {}", std::string(recovered.message()));
+        outcome.description = fmt::format("cannot be repaired: {}", recovered);
         outcome.names_command =
             !absl::IsUnavailable(recovered) || outcome.description.contains("--force-new-cluster");
         return;

@@ -29,7 +29,7 @@ MembershipApplier::Outcome MembershipApplier::Apply(const raft::Entry& entry) {
                                                               absl::IsFailedPrecondition(outcome.status));
   if (!outcome.status.ok() && !is_done_already) {
     KVORUM_LOG(state_.logger(), kError, "Validation on configuration change failed",
-               {"index", entry.index.value()}, {"error", std::string(outcome.status.message())});
+               {"index", entry.index.value()}, {"error", outcome.status});
   }
   return outcome;
 }

@@ -46,8 +46,7 @@ absl::StatusOr<Result> RequestApplier::Apply(const EntryView& entry, Want want) 
   if (result.status.ok()) {
     absl::StatusOr<KvReply> reply = Dispatch(entry, want);
     if (absl::IsDataLoss(reply.status())) {
-      return absl::DataLossError(
-          fmt::format("cannot apply log entry {}: {}", Index(), std::string(reply.status().message())));
+      return absl::DataLossError(fmt::format("cannot apply log entry {}: {}", Index(), reply.status()));
     }
     if (absl::IsInternal(reply.status())) return reply.status();  // this release is too old
     if (reply.ok()) {
@@ -121,8 +120,7 @@ absl::StatusOr<KvReply> RequestApplier::ChangeAuth(const EntryView& entry) {
 uint64_t RequestApplier::Index() const { return state_.backend().applied().index + 1; }
 
 void RequestApplier::LogSkipped(const absl::Status& status) const {
-  KVORUM_LOG(state_.logger(), kError, "skipped a log entry", {"index", Index()},
-             {"error", std::string(status.message())});
+  KVORUM_LOG(state_.logger(), kError, "skipped a log entry", {"index", Index()}, {"error", status});
 }
 
 KvReply RequestApplier::Reply(std::string body) const {

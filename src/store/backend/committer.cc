@@ -249,7 +249,7 @@ void Committer::LockNewPages(LmdbEnv& env) {
   if (locked.ok()) return;
   lock_failed_ = true;
   KVORUM_LOG(*options_.logger, kWarn, "the database is larger than the memory that may be locked",
-             {"error", std::string(locked.message())});
+             {"error", locked});
 }
 
 void Committer::UpdateSizes(LmdbEnv& env) {

@@ -120,7 +120,7 @@ bool WatchHubImpl::CatchUpStep(size_t max_records) {
         std::ranges::find_if(turn.entries, [](const auto& entry) { return !entry.failure.ok(); });
     if (failed != turn.entries.end()) {
       KVORUM_LOG(logger_, kError, "failed to read the history for watchers; cancelling them",
-                 {"error", std::string(failed->failure.message())});
+                 {"error", failed->failure});
     }
   }
   for (const auto& stream : ready) stream->ready.Call();

@@ -41,7 +41,7 @@ struct WatchTest : ::testing::Test {
         continue;
       }
       if (!batch.failure.ok()) {
-        texts.push_back(fmt::format("{}: {}", batch.watch_id, std::string(batch.failure.message())));
+        texts.push_back(fmt::format("{}: {}", batch.watch_id, batch.failure));
         continue;
       }
       texts.push_back(fmt::format("{}: {} | {}", batch.watch_id, fmt::join(testing::EventTexts(batch), ", "),

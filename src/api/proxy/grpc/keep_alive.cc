@@ -171,8 +171,7 @@ void KeepAliveSession::OnEnd(const absl::Status& status) {
     AskAgain(under_way);
   }
   if (IsPassing(status)) {
-    KVORUM_LOG(logger_, kWarn, "keep-alive stream to the cluster ended",
-               {"error", std::string(status.message().data(), status.message().size())});
+    KVORUM_LOG(logger_, kWarn, "keep-alive stream to the cluster ended", {"error", status});
   }
   Reopen();
 }

@@ -3,6 +3,7 @@
 #include <cstring>
 
 #include "api/proxy/grpc/kv_messages.h"
+#include "base/status.h"
 #include "google/protobuf/io/coded_stream.h"
 #include "net/grpc/metadata.h"
 
@@ -37,7 +38,7 @@ absl::Status NoGreaterRevision() {
 
 /// The connection broke before the answer came.
 bool LostConnection(const absl::Status& status) {
-  const std::string_view text = grpc::Message(status);
+  const std::string_view text = MessageView(status);
   return absl::IsUnavailable(status) && !text.starts_with("etcdserver:") &&
          !text.starts_with("connection error:");
 }

@@ -2,6 +2,7 @@
 #include <map>
 
 #include "api/proxy/grpc/upstream.h"
+#include "base/status.h"
 #include "net/grpc/metadata.h"
 #include "proto/rpc.pb.h"
 
@@ -68,7 +69,7 @@ class LeaderWatch final : public LeaderState {
   /// The watch ended: that no leader is known, or that a member went away. Only who was refused by the next
   /// member too, or found none, counts as without a leader.
   void Again(const absl::Status& status) {
-    const bool no_leader = grpc::Message(status).find("no leader") != std::string_view::npos;
+    const bool no_leader = MessageView(status).find("no leader") != std::string_view::npos;
     const MonotonicTime now = loop_.clock().Now();
     // Nothing of the stream's is called any more, and this may be its callback: it goes in a task of its own.
     stream_ending_ = std::move(stream_);
@@ -85,7 +86,7 @@ class LeaderWatch final : public LeaderState {
   }
 
   void TellLost(const absl::Status& status) {
-    KVORUM_LOG(logger_, kWarn, "the cluster has no leader", {"error", grpc::Message(status)});
+    KVORUM_LOG(logger_, kWarn, "the cluster has no leader", {"error", status});
     const auto watchers = watchers_;  // which they may change
     for (const auto& [id, lost] : watchers) {
       if (watchers_.contains(id)) (*lost)();

@@ -1,6 +1,7 @@
 #include "api/proxy/grpc/pages.h"
 
 #include "base/go_json.h"
+#include "base/status.h"
 #include "fmt/format.h"
 #include "net/grpc/metadata.h"
 #include "proto/rpc.pb.h"
@@ -62,14 +63,13 @@ void CheckGet(http::Loop& loop, grpc::Channel& channel, const KeyPrefix& prefix,
               absl::AnyInvocable<void(std::string failure)> done) {
   etcdserverpb::RangeRequest request;
   request.set_key(prefix.Key("a"));
-  channel.Unary(
-      "/etcdserverpb.KV/Range", request.SerializeAsString(), loop.clock().Now() + kGetTimeout,
-      [done = std::move(done)](const absl::Status& status, std::string_view) mutable {
-        // The key may be nobody's to read, and the cluster be sound.
-        if (status.ok() || absl::IsPermissionDenied(status)) return done({});
-        const bool late = absl::IsDeadlineExceeded(status) || absl::IsUnavailable(status);
-        done(fmt::format("GET ERROR:{}", late ? "context deadline exceeded" : grpc::Message(status)));
-      });
+  channel.Unary("/etcdserverpb.KV/Range", request.SerializeAsString(), loop.clock().Now() + kGetTimeout,
+                [done = std::move(done)](const absl::Status& status, std::string_view) mutable {
+                  // The key may be nobody's to read, and the cluster be sound.
+                  if (status.ok() || absl::IsPermissionDenied(status)) return done({});
+                  const bool late = absl::IsDeadlineExceeded(status) || absl::IsUnavailable(status);
+                  done(fmt::format("GET ERROR:{}", late ? "context deadline exceeded" : MessageView(status)));
+                });
 }
 
 /// A watch that is to be created; keeps itself until then.

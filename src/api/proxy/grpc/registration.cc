@@ -153,7 +153,7 @@ class Registration::Impl : public std::enable_shared_from_this<Impl> {
   void Again(const absl::Status& why) {
     if (again_ != 0) return;
     KVORUM_LOG(*upstream_.logger, kWarn, "failed to register session with lease",
-               {"addr", options_.advertise_url}, {"error", grpc::Message(why)});
+               {"addr", options_.advertise_url}, {"error", why});
     keep_alive_.reset();
     Cancel(&beat_);
     Cancel(&expiry_);

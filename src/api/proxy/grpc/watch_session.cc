@@ -331,8 +331,7 @@ void WatchSession::FinishCheck(Watcher* watcher, const absl::Status& status) {
   WatchOperation& operation = *watcher->operation;
   operation.header = header_;
   if (!status.ok()) {
-    return Refuse(watcher, fmt::format("rpc error: code = {} desc = {}", CodeName(status.code()),
-                                       std::string_view(status.message().data(), status.message().size())));
+    return Refuse(watcher, fmt::format("rpc error: code = {} desc = {}", CodeName(status.code()), status));
   }
   if (!operation.refusal.empty()) return Refuse(watcher, std::move(operation.refusal));
   Join(watcher);

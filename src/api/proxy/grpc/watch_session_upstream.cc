@@ -104,8 +104,7 @@ void WatchSession::Dispatch(std::string_view message, UpstreamResponse response)
 }
 
 void WatchSession::OnEnd(const absl::Status& status) {
-  KVORUM_LOG(logger_, kWarn, "watch stream to the cluster ended",
-             {"error", std::string(status.message().data(), status.message().size())});
+  KVORUM_LOG(logger_, kWarn, "watch stream to the cluster ended", {"error", status});
   Reopen();
   if (IsPassing(status)) return;
   for (const WatchClient* client : clients_) client->sink->End(status);

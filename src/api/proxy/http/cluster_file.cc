@@ -35,8 +35,7 @@ absl::StatusOr<std::vector<std::string>> ReadClusterFile(Env& env, const std::st
   KVORUM_ASSIGN_OR_RETURN(const std::string text, env.ReadFile(path));
   absl::StatusOr<std::vector<std::string>> urls = ParseClusterFile(text);
   if (urls.ok()) return urls;
-  return absl::InvalidArgumentError(
-      fmt::format("cannot use cluster file \"{}\": {}", path, std::string(urls.status().message())));
+  return absl::InvalidArgumentError(fmt::format("cannot use cluster file \"{}\": {}", path, urls.status()));
 }
 
 absl::Status WriteClusterFile(Env& env, const std::string& path, const std::vector<std::string>& peer_urls) {

@@ -15,8 +15,7 @@ void Director::Replace(const std::vector<std::string>& urls) {
   for (std::string url : urls) {
     if (url.ends_with('/')) url.pop_back();
     if (const auto parsed = http::ParseHttpUrl(url); !parsed.ok()) {
-      KVORUM_LOG(*options_.logger, kWarn, "upstream URL invalid", {"url", url},
-                 {"error", std::string(parsed.status().message())});
+      KVORUM_LOG(*options_.logger, kWarn, "upstream URL invalid", {"url", url}, {"error", parsed.status()});
       continue;
     }
     fresh->push_back(std::make_shared<Endpoint>(std::move(url)));

@@ -149,7 +149,7 @@ class Forwarding final : public http::ResponseSink, public std::enable_shared_fr
     http::ResponseWriter& writer = *std::exchange(writer_, nullptr);
     if (status.ok()) return writer.End();
     KVORUM_LOG(*shared_.logger, kWarn, "failed to forward a response", {"path", request_->path},
-               {"error", std::string(status.message())});
+               {"error", status});
     // A part of an answer must not look like all of it.
     if (IsWatch(*request_) && !has_length_ && last_ == '\n') return writer.End();
     writer.Abort(kHttp2InternalError);
@@ -186,7 +186,7 @@ class Forwarding final : public http::ResponseSink, public std::enable_shared_fr
     if (absl::IsCancelled(status)) return Refuse(503, "the proxy is stopping");
     const std::shared_ptr<Endpoint>& endpoint = (*endpoints_)[next_++];
     KVORUM_LOG(*shared_.logger, kWarn, "failed to direct request", {"endpoint", endpoint->url},
-               {"error", std::string(status.message())});
+               {"error", status});
     shared_.metrics->OnDropped(request_->method, "failed_sending_request");
     shared_.director->MarkFailed(endpoint);
     if (may_be_executed && !exchange_options_.repeat)

@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include "base/status.h"
 #include "net/grpc/test_client.h"
 #include "proto/rpc.pb.h"
 
@@ -45,7 +46,7 @@ TEST_F(GrpcForwarderTest, PassesOnlyReadsOnWhereItIsReadOnly) {
   forwarder_->SetEndpoints({"http://" + member.address});
   const auto is_refused = [this](const std::string& method, const std::string& request) {
     const absl::Status status = client_->Call(method, request).status;
-    return absl::IsUnimplemented(status) && grpc::Message(status).find("read-only") != std::string::npos;
+    return absl::IsUnimplemented(status) && MessageView(status).find("read-only") != std::string::npos;
   };
   for (const char* method :
        {"/etcdserverpb.KV/Put", "/etcdserverpb.KV/Compact", "/etcdserverpb.Lease/LeaseKeepAlive",

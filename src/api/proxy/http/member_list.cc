@@ -70,7 +70,7 @@ void MemberList::OnAnswer(const absl::StatusOr<http::ClientResponse>& response) 
   const std::string address = peer_urls_[next_++] + "/members";
   if (!found.ok()) {
     KVORUM_LOG(*options_.logger, kWarn, "failed to get cluster response", {"address", address},
-               {"error", std::string(found.status().message())});
+               {"error", found.status()});
     return AskNext();
   }
   const bool has_both = !found->peer_urls.empty() && !found->client_urls.empty();
@@ -87,7 +87,7 @@ void MemberList::Take(MemberUrls found) {
   const absl::Status written = WriteClusterFile(*options_.env, options_.cluster_file, found.peer_urls);
   if (!written.ok()) {
     KVORUM_LOG(*options_.logger, kWarn, "proxy failed to write cluster file", {"path", options_.cluster_file},
-               {"error", std::string(written.message())});
+               {"error", written});
   }
   if (found.peer_urls != peer_urls_) {
     KVORUM_LOG(*options_.logger, kInfo, "proxy updated peer URLs", {"from", peer_urls_},

@@ -278,8 +278,7 @@ class Core final : public std::enable_shared_from_this<Core> {
     const std::string& address = options_.remotes[remote].address;
     if (!stream.ok()) {
       KVORUM_LOG(*options_.logger, kWarn, "failed to activate endpoint (stay inactive for another interval)",
-                 {"address", address}, {"interval", retry_delay_},
-                 {"error", std::string(stream.status().message())});
+                 {"address", address}, {"interval", retry_delay_}, {"error", stream.status()});
       return;
     }
     (*stream)->Close();

@@ -1,5 +1,6 @@
 #include "net/http/client/exchange.h"
 
+#include "base/status.h"
 #include "fmt/format.h"
 #include "net/http/client/connection.h"
 #include "net/http/client/shared_dials.h"
@@ -122,7 +123,7 @@ void ClientExchange::Tunnel(std::unique_ptr<ByteStream> stream, MonotonicTime de
 
 void ClientExchange::FailToDial(const absl::Status& status) {
   if (!proxy_) return Fail(status);
-  Fail(absl::Status(status.code(), fmt::format("proxyconnect tcp: {}", std::string(status.message()))));
+  Fail(absl::Status(status.code(), fmt::format("proxyconnect tcp: {}", MessageView(status))));
 }
 
 void ClientExchange::Attach(std::shared_ptr<ExchangeConnection> connection) {

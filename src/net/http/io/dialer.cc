@@ -1,5 +1,6 @@
 #include "net/http/io/dialer.h"
 
+#include "base/status.h"
 #include "fmt/format.h"
 #include "net/http/io/listener.h"
 #include "net/http/io/unix_address.h"
@@ -72,8 +73,7 @@ void Dialer::Resolve() {
 
 void Dialer::OnResolved(const absl::StatusOr<std::vector<std::string>>& addresses, uint16_t port) {
   if (!addresses.ok()) {
-    return Finish(
-        absl::UnavailableError(fmt::format("dial tcp: {}", std::string(addresses.status().message()))));
+    return Finish(absl::UnavailableError(fmt::format("dial tcp: {}", MessageView(addresses.status()))));
   }
   for (const std::string& text : *addresses) {
     const std::optional<TcpAddress> address = TcpAddressOf(text, port);

@@ -296,7 +296,7 @@ SslContext::Loaded SslContext::Current() const {
   } else {
     current_.is_outdated = true;
     KVORUM_LOG(*options_.logger, kWarn, "failed to read changed TLS files; still using the previous ones",
-               {"error", std::string(loaded.status().message())});
+               {"error", loaded.status()});
   }
   return current_;
 }

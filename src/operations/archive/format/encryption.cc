@@ -145,8 +145,7 @@ absl::StatusOr<std::vector<std::string>> ReadKeys(Env& env, const std::string& p
   const absl::Status read = env.ReadRange(path, 0, kMaxKeyFileBytes + 1, &content);
   absl::StatusOr<std::vector<std::string>> keys = read.ok() ? ParseKeys(content) : read;
   if (keys.ok()) return keys;
-  return absl::InvalidArgumentError(
-      fmt::format("{} {}: {}", flag, path, std::string(keys.status().message())));
+  return absl::InvalidArgumentError(fmt::format("{} {}: {}", flag, path, keys.status()));
 }
 
 absl::StatusOr<std::string> Encrypt(std::string_view key, std::string_view name, std::string_view content) {

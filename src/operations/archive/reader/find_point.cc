@@ -181,7 +181,7 @@ absl::Status CheckIsNewest(Target& target, const std::vector<Catalog>& timelines
     if (ConditionOf(head.status()) == Condition::kUnreadable) {
       return absl::UnavailableError(fmt::format(
           "cannot tell whether timeline {} is still being written, so choose a timeline with {}: {}",
-          catalog.timeline.Name(), flags.timeline, std::string(head.status().message())));
+          catalog.timeline.Name(), flags.timeline, head.status()));
     }
     const int64_t written = head.ok() ? head->complete_unix_ms() : 0;
     const int64_t seen =

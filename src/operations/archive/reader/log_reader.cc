@@ -71,8 +71,7 @@ absl::StatusOr<std::optional<LogPart>> LogReader::Next() {
     if (ConditionOf(status) == Condition::kCorrupt) {  // another piece may have the same entries
       const LogPiece& piece = planned_[next_];
       unusable_.push_back(piece.name);
-      last_error_ = fmt::format("log entries {} to {}: {}", piece.first, piece.last.index,
-                                std::string(status.message()));
+      last_error_ = fmt::format("log entries {} to {}: {}", piece.first, piece.last.index, status);
       continue;
     }
     if (++listings_ > kMaxListings) return GapError();

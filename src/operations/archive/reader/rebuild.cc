@@ -159,9 +159,8 @@ absl::StatusOr<Rebuilt> Replay(backend::Backend& database, ReplayStart replay_st
     const absl::StatusOr<std::optional<LogPart>> next = replay_start.next();
     if (absl::IsDataLoss(next.status())) {
       return absl::DataLossError(
-          fmt::format("{}. To restore the last state before that, use {} {} (revision {})",
-                      std::string(next.status().message()), flags.index, database.applied().index,
-                      state.store().current_revision()));
+          fmt::format("{}. To restore the last state before that, use {} {} (revision {})", next.status(),
+                      flags.index, database.applied().index, state.store().current_revision()));
     }
     KVORUM_RETURN_IF_ERROR(next.status());
     const std::optional<LogPart>& part = *next;
@@ -195,8 +194,7 @@ absl::StatusOr<ReplayStart> PrepareReplay(Target& target, const Point& point, Lo
     absl::StatusOr<BaseInfo> base = ReadBaseInfo(target, catalog.cluster, copy);
     status = base.ok() ? fill(*base) : base.status();
     if (IsLost(status)) {
-      KVORUM_LOG(logger, kWarn, "skipping an unusable base backup", {"name", copy.folder},
-                 {"error", std::string(status.message())});
+      KVORUM_LOG(logger, kWarn, "skipping an unusable base backup", {"name", copy.folder}, {"error", status});
       continue;
     }
     KVORUM_RETURN_IF_ERROR(status);

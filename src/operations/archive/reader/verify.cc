@@ -52,7 +52,7 @@ class Verifier {
     if (is_pruned) {
       catalog_.Erase(base.folder);
     } else {
-      problems_.push_back(fmt::format("{}{}", subject, std::string(status.message())));
+      problems_.push_back(fmt::format("{}{}", subject, status));
     }
     return absl::OkStatus();
   }

@@ -140,8 +140,7 @@ void Archiver::Report(const absl::Status& status) {
     resume_at_ = waiting_since_ + kTurnInterval * (1 << std::min(failures_, kMaxDoublings));
     state_.SetError(status);
     if (failures_++ > 0) return;
-    KVORUM_LOG(*options_.logger, kError, "cannot write to the archive; trying again",
-               {"error", std::string(status.message())});
+    KVORUM_LOG(*options_.logger, kError, "cannot write to the archive; trying again", {"error", status});
   } else if (failures_ > 0 && is_done && (Is<Following>() || (Is<Writing>() && timeline_.IsHeadStored()))) {
     failures_ = 0;
     state_.SetError(status);
@@ -202,7 +201,7 @@ void Archiver::CheckWriting() {
     KVORUM_LOG(*options_.logger, kInfo, "this member can write to the archive again");
   if (status.ok() || had_failed) return;
   KVORUM_LOG(*options_.logger, kWarn, "this member could not write the archive as the leader",
-             {"error", std::string(status.message())});
+             {"error", status});
 }
 
 void Archiver::ForgetWriteCheck() {

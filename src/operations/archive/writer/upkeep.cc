@@ -27,8 +27,7 @@ constexpr std::chrono::milliseconds kMaxBackupDuration = std::chrono::hours(24);
 constexpr std::chrono::milliseconds kMaxIdleTime = std::chrono::hours(24);
 
 void Discard(Timeline* timeline, const std::string& name, const absl::Status& reason, Logger& logger) {
-  KVORUM_LOG(logger, kError, "a part of the archive cannot be read", {"name", name},
-             {"error", std::string(reason.message())});
+  KVORUM_LOG(logger, kError, "a part of the archive cannot be read", {"name", name}, {"error", reason});
   timeline->Discard(name);
 }
 

@@ -31,8 +31,8 @@ class RetryLimitTarget final : public Target {
     Suspect& suspect = suspects_[name];
     const bool has_read_another = std::exchange(suspect.answers, answers_) != answers_;
     if (!has_read_another || ++suspect.failures < kMaxFailures) return content;
-    return absl::DataLossError(fmt::format("the object is still unreadable after several attempts: {}",
-                                           std::string(content.status().message())));
+    return absl::DataLossError(
+        fmt::format("the object is still unreadable after several attempts: {}", content.status()));
   }
   absl::StatusOr<std::vector<Object>> List(const std::string& prefix) override {
     return inner_->List(prefix);
