@@ -131,7 +131,7 @@ bool Receive(int fd) {
     }
     if (eventfd_t count; ready[3].revents != 0 && eventfd_read(done, &count) == 0) acknowledged[2] += count;
     const auto has_it = [asked](uint64_t number) { return number == asked; };
-    if (answered < asked && std::count_if(acknowledged.begin(), acknowledged.end(), has_it) >= 2) {
+    if (answered < asked && std::ranges::count_if(acknowledged, has_it) >= 2) {
       answered = asked;
       Send(client);
     }

@@ -17,7 +17,7 @@ std::vector<std::filesystem::path> ControlGroupFolders(const std::string& root, 
     std::filesystem::path mount = root + "/sys/fs/cgroup";
     if (!fields[1].empty()) {
       const std::vector<std::string> names = absl::StrSplit(fields[1], ',');
-      if (std::find(names.begin(), names.end(), controller) == names.end()) continue;
+      if (!std::ranges::contains(names, controller)) continue;
       mount /= controller;
     }
     for (std::filesystem::path group = fields[2];; group = group.parent_path()) {

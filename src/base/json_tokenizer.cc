@@ -153,7 +153,7 @@ JsonTokenizer::Token JsonTokenizer::ScanString() {
         if (HexDigit(Peek()) < 0) return Unexpected("in \\u hexadecimal character escape");
       }
     } else {
-      if (kEscapeLetters.find(Peek()) == std::string_view::npos) return Unexpected("in string escape code");
+      if (!kEscapeLetters.contains(Peek())) return Unexpected("in string escape code");
       ++position_;
     }
   }

@@ -18,7 +18,7 @@ inline std::string WithoutPassword(std::string_view url) {
 /// Whether the location of an archive is a URL with a password. That would be sent and logged as a part of
 /// the bucket's name.
 inline bool HasUrlPassword(std::string_view location) {
-  return location.find("://") != std::string_view::npos && WithoutPassword(location) != location;
+  return location.contains("://") && WithoutPassword(location) != location;
 }
 inline constexpr std::string_view kUrlPasswordError =
     "the URL of an archive must not contain credentials: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY";

@@ -78,7 +78,7 @@ ConnectionLimits LimitsOf(int descriptors, uint64_t memory_bytes, bool with_tls)
 bool ServesOthersPlainly(const config::Config& config) {
   const auto& urls =
       config.listen_client_http_urls.empty() ? config.listen_client_urls : config.listen_client_http_urls;
-  return std::any_of(urls.begin(), urls.end(), [](const config::Url& url) {
+  return std::ranges::any_of(urls, [](const config::Url& url) {
     const std::string host = url.Hostname();
     const bool local = host == "localhost" || host == "::1" || host.starts_with("127.") || url.IsSocket();
     return !url.IsSecure() && !local;

@@ -31,9 +31,7 @@ constexpr char kAuthenticate[] = "/etcdserverpb.Auth/Authenticate";
 constexpr char kUncertain[] = "kvorum/may-have-happened";
 
 /// Errors are matched by text, because their codes and prefixes vary between RPCs and etcd releases.
-bool HasText(const absl::Status& status, std::string_view text) {
-  return MessageView(status).find(text) != std::string_view::npos;
-}
+bool HasText(const absl::Status& status, std::string_view text) { return MessageView(status).contains(text); }
 
 /// Whether a retry may succeed, later or on another member.
 bool IsTransient(const absl::Status& status) {

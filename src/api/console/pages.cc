@@ -26,12 +26,12 @@ std::string_view TypeOf(std::string_view name) {
 
 bool Lists(const http::Request& request, std::string_view header, std::string_view item) {
   const std::string_view* value = request.Find(header);
-  return value != nullptr && value->find(item) != std::string_view::npos;
+  return value != nullptr && value->contains(item);
 }
 
 /// Some browsers do not count WebSockets of the same host as 'self'.
 std::string WebSocketSource(const http::Request& request) {
-  const bool plain = std::all_of(request.authority.begin(), request.authority.end(), [](char c) {
+  const bool plain = std::ranges::all_of(request.authority, [](char c) {
     return std::string_view(".-:[]").contains(c) || (c >= '0' && c <= '9') || (c >= 'a' && c <= 'z') ||
            (c >= 'A' && c <= 'Z');
   });
@@ -60,8 +60,7 @@ class Pages final : public http::Handler {
     std::string_view name = request.path.substr(kRoot.size() + 1);
     if (name.empty()) name = "index.html";
     const std::span<const File> files = Files();
-    const auto file =
-        std::find_if(files.begin(), files.end(), [name](const File& f) { return f.name == name; });
+    const auto file = std::ranges::find_if(files, [name](const File& f) { return f.name == name; });
     if (file == files.end()) return writer.ReplyError(404, "404 page not found");
     Send(*file, request, writer);
   }

@@ -74,7 +74,7 @@ std::optional<Integer> ParseInteger(std::string_view number) {
 
 /// Returns the number at the start of `text`, by Go's rules, or an empty string.
 std::string_view NumberIn(std::string_view text) {
-  if (text.empty() || (text[0] != '-' && kDigits.find(text[0]) == std::string_view::npos)) return {};
+  if (text.empty() || (text[0] != '-' && !kDigits.contains(text[0]))) return {};
   const absl::StatusOr<size_t> length = JsonValueLength(text);
   if (!length.ok() || (*length < text.size() && IsWordCharacter(text[*length])) || IsSpace(text.back())) {
     return {};
@@ -150,10 +150,10 @@ std::string AbbreviateToken(std::string_view token) {
 
 std::string Decoder::Location(std::string_view token) const {
   const std::string_view before = json_.substr(0, static_cast<size_t>(token.data() - json_.data()));
-  const auto line = 1 + std::count(before.begin(), before.end(), '\n');
+  const auto line = 1 + std::ranges::count(before, '\n');
   const std::string_view in_line = before.substr(before.rfind('\n') + 1);
-  const auto column = 1 + std::count_if(in_line.begin(), in_line.end(),
-                                        [](char c) { return (static_cast<uint8_t>(c) & 0xc0) != 0x80; });
+  const auto column =
+      1 + std::ranges::count_if(in_line, [](char c) { return (static_cast<uint8_t>(c) & 0xc0) != 0x80; });
   return fmt::format("(line {}:{}): ", line, column);
 }
 

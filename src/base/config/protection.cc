@@ -167,8 +167,8 @@ bool IsProtection(const Flag& flag) {
 
 bool MeansProtection(std::string_view written, const Flag& similar) {
   // Many configurations still have the ca-file and peer-ca-file of etcd 3.3, which resemble crl-file.
-  const bool is_old_ca_file = similar.name.ends_with("crl-file") &&
-                              absl::AsciiStrToLower(std::string(written)).find("crl") == std::string::npos;
+  const bool is_old_ca_file =
+      similar.name.ends_with("crl-file") && !absl::AsciiStrToLower(std::string(written)).contains("crl");
   return IsProtection(similar) && !is_old_ca_file;
 }
 

@@ -226,7 +226,7 @@ std::optional<double> NamedReal(std::string_view word) {
 /// Parses a decimal floating-point number. Returns nullopt on overflow.
 std::optional<double> DecimalReal(std::string_view word) {
   const std::string_view magnitude = word.substr(word.starts_with('-') || word.starts_with('+') ? 1 : 0);
-  if (magnitude.empty() || std::string_view(".0123456789").find(magnitude[0]) == std::string_view::npos) {
+  if (magnitude.empty() || !std::string_view(".0123456789").contains(magnitude[0])) {
     return std::nullopt;
   }
   if (word.starts_with('+')) word.remove_prefix(1);
@@ -242,7 +242,7 @@ std::optional<double> DecimalReal(std::string_view word) {
 /// Parses a plain scalar as a number, if possible.
 std::optional<YamlValue> Number(std::string_view word) {
   if (const std::optional<double> named = NamedReal(word)) return YamlValue{*named};
-  if (word.empty() || std::string_view("+-.0123456789").find(word[0]) == std::string_view::npos) {
+  if (word.empty() || !std::string_view("+-.0123456789").contains(word[0])) {
     return std::nullopt;
   }
   std::string digits(word);
@@ -346,7 +346,7 @@ class Converter {
 
   template <typename Use>
   absl::Status Follow(const Node& alias, const Use& use) {
-    if (std::find(open_.begin(), open_.end(), &alias) != open_.end()) {
+    if (std::ranges::contains(open_, &alias)) {
       return ErrorAt(alias.line, fmt::format("anchor '{}' value contains itself", alias.text));
     }
     open_.push_back(&alias);

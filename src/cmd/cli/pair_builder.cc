@@ -26,7 +26,7 @@ constexpr std::string_view kPairFields[] = {"key", "value", "key_base64",      "
 constexpr std::string_view kResponseFields[] = {"header", "kvs", "count", "more"};
 
 bool IsAmong(std::span<const std::string_view> names, std::string_view name) {
-  return std::ranges::find(names, name) != names.end();
+  return std::ranges::contains(names, name);
 }
 
 bool IsBase64(const std::string& text) {

@@ -94,7 +94,7 @@ class Indented {
 
  private:
   void SkipSpace() {
-    while (!rest_.empty() && std::string_view(" \t\r\n").find(rest_.front()) != std::string_view::npos) {
+    while (!rest_.empty() && std::string_view(" \t\r\n").contains(rest_.front())) {
       rest_.remove_prefix(1);
     }
   }

@@ -175,7 +175,7 @@ class Adoption {
     }
     const config::Config& config = etcd_.settings.config;
     if (IgnoresEnableV2() &&
-        (!config.config_file.empty() || absl::StrContains(etcd_.files.command, "ETCD_ENABLE_V2"))) {
+        (!config.config_file.empty() || etcd_.files.command.contains("ETCD_ENABLE_V2"))) {
       return absl::FailedPreconditionError(fmt::format(
           "etcd {} ignores enable-v2, but Kvorum would serve the v2 API: remove that setting from {}",
           etcd_.version, config.config_file.empty() ? etcd_.files.command_path : config.config_file));
@@ -194,8 +194,8 @@ class Adoption {
       if (!value.empty()) text += fmt::format("  {:<16}{}\n", name, value);
     };
     std::vector<std::string> files = {etcd_.files.unit_path};
-    files.insert(files.end(), etcd_.files.drop_in_paths.begin(), etcd_.files.drop_in_paths.end());
-    files.insert(files.end(), etcd_.files.environment_paths.begin(), etcd_.files.environment_paths.end());
+    files.append_range(etcd_.files.drop_in_paths);
+    files.append_range(etcd_.files.environment_paths);
     line("settings from", absl::StrJoin(files, ", "));
     line("configuration", config.config_file);
     line("runs as", etcd_.files.has_dynamic_user ? "a dynamic user"

@@ -40,8 +40,8 @@ size_t ProgramAt(std::string_view command, std::string_view program) {
   constexpr std::string_view kBehind = " \t\"'";
   for (size_t at = command.find(program); at != std::string_view::npos; at = command.find(program, at + 1)) {
     const size_t end = at + program.size();
-    const bool begins = at == 0 || kBefore.find(command[at - 1]) != std::string_view::npos;
-    const bool ends = end == command.size() || kBehind.find(command[end]) != std::string_view::npos;
+    const bool begins = at == 0 || kBefore.contains(command[at - 1]);
+    const bool ends = end == command.size() || kBehind.contains(command[end]);
     if (begins && ends) return at;
   }
   return std::string_view::npos;

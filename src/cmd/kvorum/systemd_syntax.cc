@@ -227,7 +227,7 @@ absl::StatusOr<std::vector<std::string>> ExpandVariables(const std::vector<std::
       continue;
     }
     KVORUM_ASSIGN_OR_RETURN(const auto parts, SplitWords(lookup(word.substr(1)), Escapes::kLiteral));
-    expanded.insert(expanded.end(), parts.begin(), parts.end());
+    expanded.append_range(parts);
   }
   return expanded;
 }

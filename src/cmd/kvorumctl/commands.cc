@@ -110,7 +110,7 @@ absl::Status RunFound(const Command& command, const Arguments& arguments, std::o
 absl::Status ParseAndRun(const Command& command, Words words, std::string_view program, std::ostream& out,
                          Logger& logger) {
   std::vector<CommandFlag> flags = command.flags;
-  flags.insert(flags.end(), cli::GlobalFlags().begin(), cli::GlobalFlags().end());
+  flags.append_range(cli::GlobalFlags());
   const absl::StatusOr<Arguments> arguments = Arguments::Parse(flags, words);
   if (!arguments.ok())
     return cli::ExitWith(cli::kExitError, MessageView(arguments.status()), CommandHelp(program, command));
@@ -127,8 +127,7 @@ absl::Status ParseAndRun(const Command& command, Words words, std::string_view p
 const std::vector<CommandFlag>& AllFlags() {
   static const auto& flags = *new std::vector<CommandFlag>([] {
     std::vector<CommandFlag> all = cli::GlobalFlags();
-    for (const Command& command : Commands())
-      all.insert(all.end(), command.flags.begin(), command.flags.end());
+    for (const Command& command : Commands()) all.append_range(command.flags);
     return all;
   }());
   return flags;

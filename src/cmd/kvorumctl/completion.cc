@@ -89,8 +89,7 @@ Candidates Complete(Logger& logger, std::vector<std::string> before, const std::
   const absl::StatusOr<Found> found = FindCommand("", &before);
   if (!found.ok()) return {};
   std::vector<CommandFlag> flags = cli::GlobalFlags();
-  if (found->command != nullptr)
-    flags.insert(flags.end(), found->command->flags.begin(), found->command->flags.end());
+  if (found->command != nullptr) flags.append_range(found->command->flags);
   before.insert(before.begin(), "--command-timeout=1s");  // a shell waits for this
   const absl::StatusOr<Arguments> arguments = Arguments::Parse(flags, before);
   if (!arguments.ok()) return {};

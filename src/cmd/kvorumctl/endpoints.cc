@@ -17,7 +17,7 @@ absl::StatusOr<std::vector<std::string>> EndpointsOf(Session& session) {
   }
   std::vector<std::string> endpoints;
   for (const etcdserverpb::Member& member : response->members()) {
-    endpoints.insert(endpoints.end(), member.clienturls().begin(), member.clienturls().end());
+    endpoints.append_range(member.clienturls());
   }
   return endpoints;
 }

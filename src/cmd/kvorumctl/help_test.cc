@@ -13,7 +13,7 @@ using ::testing::Not;
 TEST(KvorumctlHelp, ListsEveryCommandExceptTheHooksOfTheChart) {
   const std::string overview = Overview("kvorumctl");
   for (const Command& command : Commands()) {
-    const bool is_listed = overview.find("\n  " + std::string(command.name) + " ") != std::string::npos;
+    const bool is_listed = overview.contains("\n  " + std::string(command.name) + " ");
     EXPECT_EQ(is_listed, !command.name.starts_with("pod ")) << command.name;
   }
   EXPECT_THAT(overview, Not(HasSubstr("Helm")));

@@ -78,8 +78,8 @@ Loads MergeLoads(std::span<const MemberProbe> probes) {
       continue;
     }
     const kvorumpb::ClientsResponse& report = *probe.clients;
-    loads.clients.insert(loads.clients.end(), report.clients().begin(), report.clients().end());
-    loads.prefixes.insert(loads.prefixes.end(), report.prefixes().begin(), report.prefixes().end());
+    loads.clients.append_range(report.clients());
+    loads.prefixes.append_range(report.prefixes());
     loads.seconds = std::max(loads.seconds, report.seconds());
     ++loads.reports;
   }

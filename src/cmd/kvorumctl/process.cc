@@ -105,7 +105,7 @@ absl::StatusOr<pid_t> StartProgram(const std::vector<std::string>& words, const 
                                  Pointers(environment).data());
   posix_spawnattr_destroy(&attributes);
   posix_spawn_file_actions_destroy(&actions);
-  if (error == ENOENT && words[0].find('/') == std::string::npos) {
+  if (error == ENOENT && !words[0].contains('/')) {
     return cli::ExitWith(cli::kExitError,
                          fmt::format("exec: {}: executable file not found in $PATH", Quoted(words[0])));
   }

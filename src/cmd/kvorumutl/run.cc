@@ -58,8 +58,7 @@ std::set<std::string> NextWords(const std::vector<std::string>& name) {
 /// Moves the words of a command's name from `*words` to `*name`. Returns null if they name no command.
 const Command* TakeCommand(std::vector<std::string>* words, std::vector<std::string>* name) {
   std::vector<CommandFlag> flags;
-  for (const Command& command : Commands())
-    flags.insert(flags.end(), command.flags.begin(), command.flags.end());
+  for (const Command& command : Commands()) flags.append_range(command.flags);
   while (!NextWords(*name).empty()) {
     std::string word = cli::TakeCommandName(words, flags);
     if (word.empty()) return nullptr;

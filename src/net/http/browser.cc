@@ -23,9 +23,7 @@ class BrowserFilter final : public Handler {
 
 bool IsFromBrowser(const Request& request) {
   const std::string_view* const agent = request.Find("user-agent");
-  if (agent != nullptr && agent->starts_with("Mozilla/") &&
-      agent->find("PowerShell/") == std::string_view::npos)
-    return true;
+  if (agent != nullptr && agent->starts_with("Mozilla/") && !agent->contains("PowerShell/")) return true;
   // WebSocket libraries send an Origin too, and a page cannot change the user agent of a WebSocket.
   if (request.Find("origin") != nullptr) return request.Find("sec-websocket-key") == nullptr;
   // Some browsers let a page change the user agent of a GET, but still send the languages. So does Node's

@@ -38,7 +38,7 @@ class RouteTable {
 };
 
 inline void AppendRoutes(std::vector<std::string>& routes, const std::vector<std::string>& more) {
-  routes.insert(routes.end(), more.begin(), more.end());
+  routes.append_range(more);
 }
 
 }  // namespace kvorum::http

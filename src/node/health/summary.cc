@@ -24,7 +24,7 @@ std::vector<std::string> Activities(const ClusterHealth& health) {
   }
   if (health.is_paused()) activities.emplace_back("autopilot is paused");
   if (const MemberHealth* const leader = health.leader(); leader->report)
-    activities.insert(activities.end(), leader->report->activities.begin(), leader->report->activities.end());
+    activities.append_range(leader->report->activities);
   if (!activities.empty() || !health.runs_itself()) return activities;
   // A new leader may not have examined the members yet, so no activity does not prove that it is idle.
   const auto is_settled = [&health](const MemberHealth& member) {

@@ -28,7 +28,7 @@ absl::Status Refused(const std::string& text) { return absl::FailedPreconditionE
 Urls OtherUrls(const Options& options) {
   Urls urls;
   for (const auto& [name, of_name] : options.initial_cluster) {
-    if (name != options.name) urls.insert(urls.end(), of_name.begin(), of_name.end());
+    if (name != options.name) urls.append_range(of_name);
   }
   std::sort(urls.begin(), urls.end());
   return urls;
@@ -120,8 +120,7 @@ bool IsDowngrading(const Options& options, const std::vector<cluster::Member>& o
     options.calls->DowngradeEnabled(others[i].peer_urls, deadline, downgrades->Taker(i, downgrades));
   }
   const auto answers = downgrades->All();
-  return std::any_of(answers.begin(), answers.end(),
-                     [](const auto& answer) { return answer.ok() && *answer; });
+  return std::ranges::any_of(answers, [](const auto& answer) { return answer.ok() && *answer; });
 }
 
 using VersionAnswers = std::vector<absl::StatusOr<member::PeerVersions>>;
@@ -212,9 +211,8 @@ absl::StatusOr<Place> AskRunningCluster(const Options& options) {
   const bool is_new = std::ranges::find(joined.members, joined.id, &cluster::Member::id)->client_urls.empty();
   if (options.needs_etcd_quota && is_new)
     KVORUM_RETURN_IF_ERROR(CheckEtcdQuotaIsKnown(options, others, versions));
-  const auto learners =
-      std::count_if(joined.members.begin(), joined.members.end(),
-                    [](const cluster::Member& member) { return member.role == cluster::Role::kLearner; });
+  const auto learners = std::ranges::count_if(
+      joined.members, [](const cluster::Member& member) { return member.role == cluster::Role::kLearner; });
   if (static_cast<size_t>(learners) > options.max_learners && !options.is_shadow) {
     return Refused("membership: too many learner members in cluster");
   }

@@ -254,7 +254,7 @@ constexpr std::array kStartupTable = {
 
 std::vector<std::string> JoinList::all() const {
   std::vector<std::string> urls = machines;
-  urls.insert(urls.end(), others.begin(), others.end());
+  urls.append_range(others);
   std::ranges::copy_if(fixed, std::back_inserter(urls),
                        [this](const std::string& url) { return !std::ranges::contains(machines, url); });
   return urls;

@@ -89,8 +89,7 @@ bool Allows(const RightsAt& rights, const std::string& user, const Needs& needs)
   if (!rights.enabled || needs.empty() || rights.roots.contains(user)) return true;
   const auto found = rights.users.find(user);
   if (found == rights.users.end()) return false;
-  return std::all_of(needs.begin(), needs.end(),
-                     [&](const Need& need) { return Covers(found->second, need); });
+  return std::ranges::all_of(needs, [&](const Need& need) { return Covers(found->second, need); });
 }
 
 class Checker {
@@ -133,8 +132,8 @@ class Checker {
 
   void CheckDenial(size_t i, const Needs& needs) {
     const Operation& op = history_.operations[i];
-    const bool ever = std::any_of(history_.rights.begin(), history_.rights.end(),
-                                  [&](const RightsAt& rights) { return !Allows(rights, op.user, needs); });
+    const bool ever = std::ranges::any_of(
+        history_.rights, [&](const RightsAt& rights) { return !Allows(rights, op.user, needs); });
     if (!ever) reports_.Add("{} was denied to {}, who always might do it", Describe(history_, i), op.user);
   }
 

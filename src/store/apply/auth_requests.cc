@@ -57,7 +57,7 @@ absl::StatusOr<std::string> GetRole(const auth::Store& store, const EntryView& e
   absl::Status admin = store.CheckAdmin(entry.username);
   if (!admin.ok()) {
     const std::optional<auth::User> user = store.FindUser(entry.username);
-    if (!user || std::find(user->roles.begin(), user->roles.end(), name) == user->roles.end()) return admin;
+    if (!user || !std::ranges::contains(user->roles, name)) return admin;
   }
   const std::shared_ptr<const auth::Role> role = store.FindRole(name);
   if (!role) return auth::RoleNotFoundError();

@@ -29,7 +29,7 @@ bool Quota::Fits(PlainBytes cost) {
   if (raising_.exchange(true, std::memory_order_acq_rel)) return false;
   const std::vector<Alarm> raised = alarms_->List(AlarmType::kNoSpace);
   const Alarm own{.member = local_, .type = AlarmType::kNoSpace};
-  if (std::find(raised.begin(), raised.end(), own) != raised.end()) {
+  if (std::ranges::contains(raised, own)) {
     RaiseEnded();
   } else {
     raise_();

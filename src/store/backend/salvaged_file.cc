@@ -238,7 +238,7 @@ class SalvagedView final : public ReadView {
     } else if (!is_ordered || unknown == 0) {
       holes.push_back({.bucket = bucket});
     }
-    file.holes.insert(file.holes.end(), holes.begin(), holes.end());
+    file.holes.append_range(holes);
   }
 
   /// Adds the node's record to its table, or describes the remains in `hole` and returns false.

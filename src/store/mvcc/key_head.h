@@ -1,6 +1,7 @@
 #pragma once
 
 #include <algorithm>
+#include <bit>
 #include <cstddef>
 #include <cstdint>
 #include <cstring>
@@ -20,7 +21,7 @@ inline uint64_t KeyHead(std::string_view key, size_t prefix) {
   } else if (key.size() > prefix) {
     std::memcpy(&head, key.data() + prefix, key.size() - prefix);
   }
-  return __builtin_bswap64(head);
+  return std::byteswap(head);
 }
 
 inline size_t CommonPrefix(std::string_view a, std::string_view b) {

@@ -160,8 +160,7 @@ void Http2ClientConnection::OnGoAway() {
 
 void Http2ClientConnection::CloseIfDone() {
   if (closed() || !retired_) return;
-  const bool done =
-      std::all_of(requests_.begin(), requests_.end(), [](const auto& open) { return open->finished; });
+  const bool done = std::ranges::all_of(requests_, [](const auto& open) { return open->finished; });
   if (done) Close(absl::UnavailableError("the server is going away"));
 }
 

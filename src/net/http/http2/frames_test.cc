@@ -103,7 +103,7 @@ class RawClient {
     block_ += payload;
     if ((flags & http2::kEndHeaders) == 0) return;
     const Headers fields = decoder_.Decode(std::exchange(block_, {})).value_or(Headers{});
-    stream.fields.insert(stream.fields.end(), fields.begin(), fields.end());
+    stream.fields.append_range(fields);
   }
 
   SystemLoop loop_{"test"};
@@ -148,7 +148,7 @@ RC_GTEST_PROP(Http2Frames, RepeatedBytesMeanWhatTheTableSaysThen, ()) {
         *rc::gen::element<Headers>(Headers{}, Headers{{"token", "alice"}}, Headers{{"token", "bob"}},
                                    Headers{{"token", "bob"}, {"x", std::to_string(id)}},
                                    Headers{{"token", "alice"}, {"connection", "close"}});
-    fields.insert(fields.end(), own.begin(), own.end());
+    fields.append_range(own);
     const std::string block = encoder.Encode(fields);
     const size_t cut =
         *rc::gen::arbitrary<bool>() ? block.size() : *rc::gen::inRange<size_t>(0, block.size());

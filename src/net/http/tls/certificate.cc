@@ -54,7 +54,7 @@ bool IsHostName(const std::vector<std::string_view>& labels, bool pattern) {
   for (size_t i = 0; i < labels.size(); ++i) {
     if (pattern && i == 0 && labels[i] == "*") continue;
     if (labels[i].empty() || labels[i][0] == '-') return false;
-    const bool good = std::all_of(labels[i].begin(), labels[i].end(), [](char c) {
+    const bool good = std::ranges::all_of(labels[i], [](char c) {
       return (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') || c == '-' || c == '_';
     });
     if (!good) return false;
@@ -120,11 +120,11 @@ TlsPeer PeerOf(const X509* certificate) {
 bool IsFor(const TlsPeer& names, const std::string& host) {
   const std::string address = AddressBytes(host);
   if (address.empty()) {
-    return std::any_of(names.dns_names.begin(), names.dns_names.end(),
-                       [&](const std::string& name) { return IsNameOf(name, host); });
+    return std::ranges::any_of(names.dns_names,
+                               [&](const std::string& name) { return IsNameOf(name, host); });
   }
-  return std::any_of(names.addresses.begin(), names.addresses.end(),
-                     [&](const std::string& text) { return AddressBytes(text) == address; });
+  return std::ranges::any_of(names.addresses,
+                             [&](const std::string& text) { return AddressBytes(text) == address; });
 }
 
 std::string WrongNameText(const X509* certificate, const std::string& host) {

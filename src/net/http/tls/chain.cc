@@ -61,7 +61,7 @@ bool HasUnhandledCriticalExtension(const X509* certificate) {
     X509_EXTENSION* const extension = X509_get_ext(certificate, i);
     if (X509_EXTENSION_get_critical(extension) == 0) continue;
     const int kind = OBJ_obj2nid(X509_EXTENSION_get_object(extension));
-    if (std::find(kKnown.begin(), kKnown.end(), kind) == kKnown.end()) return true;
+    if (!std::ranges::contains(kKnown, kind)) return true;
     if (kind == NID_name_constraints && !SupportsConstraints(certificate)) return true;
   }
   return false;
@@ -212,8 +212,7 @@ class Search {
     if (candidates_ == kMaxCandidates || (!is_trusted && sent_candidates_ == kMaxSentCandidates))
       return false;
     ++candidates_;
-    if (std::any_of(chain_.begin(), chain_.end(),
-                    [&](X509* candidate) { return IsSameSubject(candidate, issuer); })) {
+    if (std::ranges::any_of(chain_, [&](X509* candidate) { return IsSameSubject(candidate, issuer); })) {
       return false;
     }
     if (!is_trusted) ++sent_candidates_;
@@ -259,7 +258,7 @@ class Search {
   /// The checks that apply to the chain as a whole.
   bool CheckChain() {
     Refusal refusal;
-    const bool usable = std::all_of(chain_.begin(), chain_.end(), [&](X509* candidate) {
+    const bool usable = std::ranges::all_of(chain_, [&](X509* candidate) {
       return (X509_get_extended_key_usage(candidate) & (usage_ | XKU_ANYEKU)) != 0;
     });
     if (!usable) {
@@ -278,7 +277,7 @@ class Search {
 
   /// Policies matter only if a CA has policy constraints (RFC 5280 §4.2.1.11).
   bool MeetsPolicies() const {
-    const bool constrained = std::any_of(chain_.begin(), chain_.end(), [](const X509* candidate) {
+    const bool constrained = std::ranges::any_of(chain_, [](const X509* candidate) {
       return X509_get_ext_by_NID(candidate, NID_policy_constraints, -1) >= 0;
     });
     if (!constrained || chain_.size() == 1) return true;

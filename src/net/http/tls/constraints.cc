@@ -78,7 +78,7 @@ bool IsUnder(std::string_view domain, std::string_view name) {
 
 /// Whether constraints can be matched against `text`, which must have no empty label and no space.
 bool IsDomain(std::string_view text) {
-  const bool printable = std::all_of(text.begin(), text.end(), [](char c) { return c > ' ' && c <= '~'; });
+  const bool printable = std::ranges::all_of(text, [](char c) { return c > ' ' && c <= '~'; });
   return printable && !text.starts_with('.') && !text.ends_with('.') && !text.contains("..");
 }
 
@@ -172,9 +172,9 @@ std::string NameConstraintError(const std::vector<X509*>& chain) {
 
 bool HasMalformedNames(const X509* certificate) {
   const std::vector<Name> names = NamesOf(certificate);
-  return std::any_of(names.begin(), names.end(), [](const Name& name) {
+  return std::ranges::any_of(names, [](const Name& name) {
     if (name.kind == GEN_IPADD) return name.value.size() != 4 && name.value.size() != 16;
-    return std::any_of(name.value.begin(), name.value.end(), [](char c) { return (c & '\x80') != 0; });
+    return std::ranges::any_of(name.value, [](char c) { return (c & '\x80') != 0; });
   });
 }
 

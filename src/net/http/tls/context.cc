@@ -107,8 +107,8 @@ bool IsAllowed(const TlsOptions& options, const TlsPeer& peer) {
   const auto& names = options.allowed_common_names;
   const auto& hosts = options.allowed_hostnames;
   if (names.empty() && hosts.empty()) return true;
-  return std::find(names.begin(), names.end(), peer.common_name) != names.end() ||
-         std::any_of(hosts.begin(), hosts.end(), [&](const std::string& host) { return IsFor(peer, host); });
+  return std::ranges::contains(names, peer.common_name) ||
+         std::ranges::any_of(hosts, [&](const std::string& host) { return IsFor(peer, host); });
 }
 
 /// Returns the first revoked serial number among the peer's certificates, or an empty string. The issuer and
@@ -191,7 +191,7 @@ RevokedSerials SerialsOf(const std::vector<CrlPtr>& lists) {
 bool IsRevokedByIssuer(X509* ca, const std::vector<CrlPtr>& lists) {
   const X509_NAME* const issuer = X509_get_issuer_name(ca);
   if (X509_NAME_cmp(issuer, X509_get_subject_name(ca)) == 0) return false;
-  return std::any_of(lists.begin(), lists.end(), [&](const CrlPtr& list) {
+  return std::ranges::any_of(lists, [&](const CrlPtr& list) {
     X509_REVOKED* entry = nullptr;
     return X509_NAME_cmp(issuer, X509_CRL_get_issuer(list.get())) == 0 &&
            X509_CRL_get0_by_cert(list.get(), &entry, ca) != 0;

@@ -143,7 +143,7 @@ absl::StatusOr<std::vector<X509Ptr>> ReadChain(const std::string& path, Logger& 
 absl::StatusOr<KeyPtr> ReadKey(const std::string& path, Logger& logger) {
   KVORUM_ASSIGN_OR_RETURN(const std::string content, ReadWhole(path));
   const std::vector<PemBlock> blocks = ReadBlocks(path, content, logger);
-  const auto block = std::find_if(blocks.begin(), blocks.end(), IsKey);
+  const auto block = std::ranges::find_if(blocks, IsKey);
   if (block == blocks.end()) return Missing(blocks, /*key=*/true, path, content);
   KeyPtr key(Parsed<d2i_AutoPrivateKey>(block->der).first);
   if (key != nullptr) return key;
@@ -165,7 +165,7 @@ absl::StatusOr<CertificateAndKey> ReadCertificateAndKey(const std::string& cert_
   KVORUM_ASSIGN_OR_RETURN(both.key, ReadKey(key_file, logger));
   const std::string files = fmt::format("{}, {}", cert_file, key_file);
   const EVP_PKEY* const public_key = X509_get0_pubkey(both.chain.front().get());
-  const auto owner = std::find_if(both.chain.begin(), both.chain.end(), [&](const X509Ptr& parsed) {
+  const auto owner = std::ranges::find_if(both.chain, [&](const X509Ptr& parsed) {
     return X509_check_private_key(parsed.get(), both.key.get()) == 1;
   });
   ERR_clear_error();

@@ -32,7 +32,7 @@ absl::StatusOr<Link> LinkAtEnd(Target& target, const Catalog& catalog, LogPart l
     if (IsLost(earlier.status())) break;
     KVORUM_RETURN_IF_ERROR(earlier.status());
     earlier->entries.resize(before - piece->first + 1);
-    earlier->entries.insert(earlier->entries.end(), last.entries.begin(), last.entries.end());
+    earlier->entries.append_range(last.entries);
     last = *std::move(earlier);
     link = last.LinkAt(link.index);
   }

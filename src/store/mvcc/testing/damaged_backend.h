@@ -73,7 +73,7 @@ class DamagedBackend final : public backend::Backend {
 
   absl::Status Check(std::string_view record) const {
     if (on_read) on_read();
-    return error_.ok() || record.find(text_) == std::string_view::npos ? absl::OkStatus() : error_;
+    return error_.ok() || !record.contains(text_) ? absl::OkStatus() : error_;
   }
 
   const std::unique_ptr<backend::MemoryBackend> inner_ = backend::MemoryBackend::Create();
