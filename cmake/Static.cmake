@@ -1,5 +1,6 @@
 # The target `static_programs` links the programs' objects a second time, statically, into static/. The component `static`
-# installs them, stripped, for the tarball. packaging/static_link.py puts archives in place of the shared libraries.
+# installs them for the tarball, without debug information but with the names that a crash report needs.
+# packaging/static_link.py puts archives in place of the shared libraries.
 
 set(folder ${PROJECT_BINARY_DIR}/static)
 set(script ${PROJECT_SOURCE_DIR}/packaging/static_link.py)
@@ -18,7 +19,7 @@ foreach(program kvorum kvorumctl kvorumutl)
   add_executable(${target} EXCLUDE_FROM_ALL $<TARGET_OBJECTS:${program}>)
   get_target_property(libraries ${program} LINK_LIBRARIES)
   target_link_libraries(${target} PRIVATE static_runtime ${libraries} ${LIBCRYPTO_STATIC_LIBRARIES})
-  target_link_options(${target} PRIVATE LINKER:--wrap=dlopen,--build-id,-z,noexecstack,-z,now)
+  target_link_options(${target} PRIVATE LINKER:--wrap=dlopen,--build-id)
   set_target_properties(${target} PROPERTIES
                         RUNTIME_OUTPUT_DIRECTORY ${folder} SKIP_BUILD_RPATH ON
                         CXX_LINKER_LAUNCHER "${KVORUM_PYTHON};-B;${script};link;${PROJECT_BINARY_DIR}"
@@ -30,7 +31,7 @@ foreach(program kvorum kvorumctl kvorumutl)
   add_dependencies(static_programs ${target})
   install(CODE "set(bin \"\$ENV{DESTDIR}\${CMAKE_INSTALL_PREFIX}/${CMAKE_INSTALL_BINDIR}\")
                 file(MAKE_DIRECTORY \"\${bin}\")
-                execute_process(COMMAND \"${CMAKE_STRIP}\" -o \"\${bin}/${program}\" \"${folder}/${program}\" COMMAND_ERROR_IS_FATAL ANY)
+                execute_process(COMMAND \"${CMAKE_STRIP}\" --strip-debug -o \"\${bin}/${program}\" \"${folder}/${program}\" COMMAND_ERROR_IS_FATAL ANY)
                 file(CHMOD \"\${bin}/${program}\" PERMISSIONS OWNER_READ OWNER_WRITE OWNER_EXECUTE GROUP_READ GROUP_EXECUTE WORLD_READ WORLD_EXECUTE)"
           COMPONENT static EXCLUDE_FROM_ALL)
 endforeach()

@@ -11,6 +11,7 @@ if(PROJECT_IS_TOP_LEVEL)
   # Nothing here catches an exception, and the code to clean up after one takes a sixth of the build's time. Tests and
   # the client library turn them on again.
   add_compile_options(-fno-exceptions)
+  include(Hardening)  # a project that embeds the client library chooses its own protections
 endif()
 # Warnings are errors only in CI (.ci/run), because other compilers warn of other things. Designated initialisers leave out
 # what is to be default. Newer Abseil and c-ares deprecate calls whose replacements Debian 12's versions lack.
@@ -25,10 +26,7 @@ endif()
 if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
   add_compile_options(-Werror=thread-safety)
 else()
-  # False positives of GCC inside the standard library at -O2.
-  add_compile_options(-Wno-restrict -Wno-stringop-overflow -Wno-array-bounds
-                      -Wno-stringop-overread -Wno-maybe-uninitialized
-                      -Wno-interference-size)
+  add_compile_options(-Wno-interference-size)
   # It collects garbage when it has taken half a gigabyte, not an eighth: a tenth of its time.
   add_compile_options(--param=ggc-min-heapsize=524288)
   if(KVORUM_UNITY)

@@ -1,5 +1,12 @@
 #pragma once
 
+// Abseil's bounds checks have no other switch than this macro of its installed header.
+#ifdef KVORUM_HARDENED
+#include "absl/base/options.h"
+#undef ABSL_OPTION_HARDENED
+#define ABSL_OPTION_HARDENED 1
+#endif
+
 #include <algorithm>
 #include <array>
 #include <atomic>

@@ -11,8 +11,9 @@ import debian_sources
 from contents import GCC_RUNTIME, Build
 
 JOBS = str(len(os.sched_getaffinity(0)))
-# Debian's hardening. The compiler makes position-independent code by default.
-FLAGS = ["-O2", "-DNDEBUG", "-fstack-protector-strong", "-D_FORTIFY_SOURCE=2"]
+# The flags of cmake/Hardening.cmake that every architecture has. The compiler makes position-independent code by default.
+FLAGS = ["-O2", "-DNDEBUG", "-fstack-protector-strong", "-fstack-clash-protection", "-ftrivial-auto-var-init=zero",
+         "-D_FORTIFY_SOURCE=3", "-D_GLIBCXX_ASSERTIONS"]
 
 
 def quietly(*words: str | Path, cwd: Path) -> None:

@@ -40,7 +40,7 @@ def link(build: Build, command: list[str]) -> None:
     # A cross compiler would prefer its own copy of the C library, which gets no security updates.
     system = build.root / "usr/lib" / build.triplet
     folders = [f"-B{system}", *(f"-L{folder}" for folder in (*(path.parent for path in built), system))]
-    arguments = [re.sub(r"^/.*/(lib[^/]*?)\.so[.\d]*$", r"-l:\1.a", word) for word in command[1:]]
+    arguments = [re.sub(r"^/.*/(lib[^/]*?)\.so[.\d]*$", r"-l:\1.a", word) for word in command[1:] if word != "-pie"]
     arguments += [f"-Wl,--undefined={name}" for name in thread_functions(build)]
     trace = run(command[0], "-static-pie", "-Wl,--trace", *folders, "-Wl,--start-group", *arguments, "-Wl,--end-group")
     used = {Path(path).resolve() for path in re.findall(r"(?m)^/.*?\.a(?=\(|$)", trace)}

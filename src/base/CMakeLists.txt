@@ -40,6 +40,7 @@ kvorum_library(base
     shell_word.cc
     standard_streams.cc
     text.cc
+    this_thread.cc
     thread_executor.cc
     url_parts.cc
     utf8.cc
@@ -82,5 +83,8 @@ if(KVORUM_SANITIZE STREQUAL "thread")
 endif()
 
 if(NOT KVORUM_CLIENT_ONLY)
+  # Only for the programs: the client library leaves signals to its user.
+  kvorum_library(crash_report SRCS crash_report.cc USES base LIBS absl::symbolize)
+  add_dependencies(kvorum_crash_report git_revision)
   kvorum_add_folders()
 endif()

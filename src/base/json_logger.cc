@@ -1,12 +1,12 @@
 #include "base/json_logger.h"
 
-#include <pthread.h>
 #include <stdlib.h>
 #include <unistd.h>
 
 #include "absl/hash/hash.h"
 #include "absl/synchronization/mutex.h"
 #include "base/cond_var.h"
+#include "base/this_thread.h"
 
 namespace kvorum {
 namespace {
@@ -143,7 +143,7 @@ JsonLogger::JsonLogger(JsonLoggerOptions options, std::vector<std::unique_ptr<Lo
       level_(options.level),
       shared_(std::make_shared<Shared>(options, std::move(sinks))),
       writer_([shared = shared_] {
-        pthread_setname_np(pthread_self(), "log");
+        BeginThread("log");
         shared->Run();
       }) {}
 

@@ -1,14 +1,13 @@
 #include "base/thread_executor.h"
 
-#include <pthread.h>
-
 #include "base/check.h"
+#include "base/this_thread.h"
 
 namespace kvorum {
 
 ThreadExecutor::ThreadExecutor(std::string name)
     : thread_([this, name = std::move(name)] {
-        pthread_setname_np(pthread_self(), name.substr(0, 15).c_str());
+        BeginThread(name);
         Run();
       }) {}
 

@@ -33,8 +33,8 @@ add_dependencies(interop_test kvorum kvorumutl)
 kvorum_cluster_tests(discovery discovery_test.py PART features)
 kvorum_cluster_tests(cluster cluster_test.py SANITIZED BUSY come_and_go)
 if(KVORUM_HAS_UNSANITIZED_TESTS)
-  kvorum_add_test(kvorum_release_1.1.0 COMMAND python3 -B ${CMAKE_SOURCE_DIR}/tests/support/kvorum_release.py 1.1.0
-                  PROVIDES kvorum_release_1.1.0 PART releases ALONE TIMEOUT 1800)
+  kvorum_add_test(last_release COMMAND python3 -B ${CMAKE_SOURCE_DIR}/tests/support/kvorum_release.py
+                  PROVIDES last_release PART releases ALONE TIMEOUT 1800)
 endif()
 kvorum_cluster_tests(v2_access v2_access_test.py BUSY enabled_auth_lets)
 
@@ -108,6 +108,9 @@ endif()
 if(KVORUM_SANITIZE)
   return()  # nobody installs those builds
 endif()
+
+# For deployment/hardening_test.py.
+kvorum_program(memory_errors SRCS deployment/memory_errors.cc LIBS kvorum_crash_report)
 
 kvorum_add_test(corruption.many_flipped_bits PART sweeps ALONE TIMEOUT 1800 ENVIRONMENT KVORUM_TEST_FLIPS=200 KVORUM_TEST_SEED=2
                 COMMAND ${KVORUM_PYTEST} ${CMAKE_CURRENT_SOURCE_DIR}/storage/corruption_test.py::test_flipped_bits_give_no_wrong_answer_and_lose_nothing)

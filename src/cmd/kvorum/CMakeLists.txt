@@ -46,6 +46,6 @@ kvorum_library(cmd_kvorum COLD
     watchdog_test.cc)
 add_dependencies(kvorum_cmd_kvorum git_revision)
 
-kvorum_program(kvorum SRCS main.cc LIBS kvorum_cmd_kvorum)
+kvorum_program(kvorum SRCS main.cc LIBS kvorum_cmd_kvorum kvorum_crash_report)
 kvorum_link_allocator(kvorum)
 kvorum_fuzzer(systemd_syntax_fuzzer SRCS systemd_syntax_fuzzer.cc LIBS kvorum_cmd_kvorum CORPUS corpus)

@@ -2,6 +2,7 @@
 #include <iostream>
 
 #include "base/config/config.h"
+#include "base/crash_report.h"
 #include "base/env.h"
 #include "base/json_logger.h"
 #include "base/standard_streams.h"
@@ -116,6 +117,7 @@ const char* malloc_conf =
 
 int main(int argc, char** argv) {
   kvorum::OpenStandardStreams();
+  kvorum::ReportCrashes();
   kvorum::cmd::BlockSignals();
   return kvorum::cmd::Run({argv, argv + argc});
 }

@@ -86,6 +86,6 @@ kvorum_library(cmd_kvorumctl UNSANITIZED COLD
     txn_text_test.cc
   TEST_LIBS kvorum_base_testing)
 
-kvorum_program(kvorumctl SRCS main.cc LIBS kvorum_cmd_kvorumctl UNSANITIZED)
+kvorum_program(kvorumctl SRCS main.cc LIBS kvorum_cmd_kvorumctl kvorum_crash_report UNSANITIZED)
 
 kvorum_fuzzer(kubernetes_object_fuzzer SRCS kubernetes_object_fuzzer.cc LIBS kvorum_cmd_kvorumctl CORPUS corpus)

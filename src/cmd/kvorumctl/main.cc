@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "base/crash_report.h"
 #include "base/standard_streams.h"
 #include "cmd/cli/exit.h"
 #include "cmd/cli/line_logger.h"
@@ -13,6 +14,7 @@
 
 int main(int argc, char** argv) {
   kvorum::OpenStandardStreams();
+  kvorum::ReportCrashes();
   std::ios::sync_with_stdio(false);
   std::cin.tie(nullptr);  // another thread may be printing
   // Programs get etcdctl's JSON lines. A person gets only warnings, in plain text.

@@ -12,5 +12,5 @@ kvorum_library(cmd_kvorumutl COLD
     commands_test.cc
   TEST_LIBS kvorum_base_testing)
 
-kvorum_program(kvorumutl SRCS main.cc LIBS kvorum_cmd_kvorumutl)
+kvorum_program(kvorumutl SRCS main.cc LIBS kvorum_cmd_kvorumutl kvorum_crash_report)
 kvorum_link_allocator(kvorumutl)

@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "base/crash_report.h"
 #include "base/env.h"
 #include "base/json_logger.h"
 #include "base/standard_streams.h"
@@ -22,6 +23,7 @@ const char* malloc_conf = "dirty_decay_ms:-1,thp:never,narenas:1,retain:false";
 
 int main(int argc, char** argv) {
   kvorum::OpenStandardStreams();
+  kvorum::ReportCrashes();
   std::vector<std::unique_ptr<kvorum::LogSink>> sinks;
   sinks.push_back(kvorum::NewDescriptorSink(2));
   kvorum::JsonLogger logger({}, std::move(sinks));

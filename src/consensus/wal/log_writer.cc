@@ -1,7 +1,5 @@
 #include "consensus/wal/log_writer.h"
 
-#include <pthread.h>
-
 #include <algorithm>
 #include <atomic>
 #include <chrono>
@@ -11,6 +9,7 @@
 
 #include "absl/synchronization/mutex.h"
 #include "base/clock.h"
+#include "base/this_thread.h"
 #include "base/thread_executor.h"
 
 namespace kvorum::wal {
@@ -24,7 +23,7 @@ class LogWriter::Impl {
         wal_(std::move(wal)),
         helper_("wal-segments"),
         thread_([this] {
-          pthread_setname_np(pthread_self(), "wal-writer");
+          BeginThread("wal-writer");
           Run();
         }) {
     helper_.Post([this] { PurgeSegments(); });

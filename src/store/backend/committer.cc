@@ -1,7 +1,5 @@
 #include "store/backend/committer.h"
 
-#include <pthread.h>
-
 #include <algorithm>
 #include <utility>
 
@@ -9,6 +7,7 @@
 #include "absl/synchronization/notification.h"
 #include "base/env.h"
 #include "base/status.h"
+#include "base/this_thread.h"
 #include "base/vital_metrics.h"
 #include "base/yielder.h"
 #include "fmt/format.h"
@@ -77,7 +76,7 @@ absl::Status Committer::Stop() {
 }
 
 void Committer::Run() {
-  pthread_setname_np(pthread_self(), "kv-commit");
+  BeginThread("kv-commit");
   while (auto calls = backlog_.WaitForWork()) {
     for (Backlog::Call& call : *calls) call();
     CommitSealed();

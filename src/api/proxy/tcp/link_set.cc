@@ -3,7 +3,6 @@
 #include <errno.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
-#include <pthread.h>
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
 #include <sys/socket.h>
@@ -14,6 +13,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/this_thread.h"
 
 namespace kvorum::proxy_tcp {
 namespace {
@@ -82,7 +82,7 @@ LinkSet::LinkSet(std::string name, std::function<void()> closed)
   event.events = EPOLLIN;
   KVORUM_CHECK(epoll_ctl(epoll_, EPOLL_CTL_ADD, wake_, &event) == 0, "epoll_ctl: {}", std::strerror(errno));
   thread_ = std::thread([this, name = std::move(name)] {
-    pthread_setname_np(pthread_self(), name.substr(0, 15).c_str());
+    BeginThread(name);
     Run();
   });
 }

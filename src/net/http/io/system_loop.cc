@@ -1,7 +1,5 @@
 #include "net/http/io/system_loop.h"
 
-#include <pthread.h>
-
 #include <algorithm>
 #include <chrono>
 #include <deque>
@@ -13,6 +11,7 @@
 #include "absl/synchronization/mutex.h"
 #include "absl/synchronization/notification.h"
 #include "base/check.h"
+#include "base/this_thread.h"
 #include "fmt/format.h"
 #include "net/http/io/connecting.h"
 #include "net/http/io/file_reads.h"
@@ -155,7 +154,7 @@ struct SystemLoop::Impl {
 
 SystemLoop::SystemLoop(std::string name) : impl_(std::make_unique<Impl>(this)) {
   impl_->thread = std::thread([this, name = std::move(name)] {
-    pthread_setname_np(pthread_self(), name.substr(0, 15).c_str());
+    BeginThread(name);
     const OwnThread own(this);
     impl_->Run();
   });
