@@ -87,7 +87,7 @@ TEST(SimFaults, TheClusterGoesUpAndDownWithItsMembers) {
   plan.upgrade_every = kSecond / 2;
   plan.first_release = 0;
   EXPECT_TRUE(InSomeRun(plan, [](const Told& told) {
-    return told.Times("m1 is to be of release 3.7.1") > 0 && told.Times("is asked to downgrade to") > 0;
+    return told.Times("m1 is to be of release 3.7.5") > 0 && told.Times("is asked to downgrade to") > 0;
   }));
 }
 

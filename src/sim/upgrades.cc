@@ -14,7 +14,7 @@ struct Release {
   std::string_view cluster;
 };
 constexpr std::array<Release, Upgrades::kReleases> kKnown = {
-    {{"3.4.34", "3.4.0"}, {"3.5.21", "3.5.0"}, {"3.6.1", "3.6.0"}, {"3.7.1", "3.7.0"}}};
+    {{"3.4.34", "3.4.0"}, {"3.5.21", "3.5.0"}, {"3.6.1", "3.6.0"}, {"3.7.5", "3.7.0"}}};
 /// Longer than any request lives.
 constexpr Instant kPatience = 12'000'000'000;
 

@@ -205,11 +205,11 @@ TEST_F(ApiAdmin, ALearnerIsNotReady) {
 
 TEST_F(ApiAdmin, TellsItsVersions) {
   const Response response = Get("/version");
-  EXPECT_EQ(response.body, R"({"etcdserver":"3.7.1","etcdcluster":"3.7.0","storage":"3.7.0"})");
+  EXPECT_EQ(response.body, R"({"etcdserver":"3.7.5","etcdcluster":"3.7.0","storage":"3.7.0"})");
   EXPECT_THAT(response.head, HasSubstr("content-type: application/json\r\n"));
   member_.mutable_cluster().SetVersion("", cluster::Cluster::Persist::kNo);
   EXPECT_EQ(Get("/version").body,
-            R"({"etcdserver":"3.7.1","etcdcluster":"not_decided","storage":"unknown"})");
+            R"({"etcdserver":"3.7.5","etcdcluster":"not_decided","storage":"unknown"})");
 }
 
 TEST_F(ApiAdmin, RefusesOtherMethods) {
@@ -395,7 +395,7 @@ TEST_F(ApiAdmin, MeasuresTheProcess) {
   EXPECT_GE(age, -2);
   EXPECT_LT(age, 86400);
   EXPECT_THAT(text, HasSubstr("# TYPE process_cpu_seconds_total counter\n"));
-  EXPECT_THAT(text, HasSubstr("\netcd_server_version{server_version=\"3.7.1\"} 1\n"));
+  EXPECT_THAT(text, HasSubstr("\netcd_server_version{server_version=\"3.7.5\"} 1\n"));
 }
 
 }  // namespace

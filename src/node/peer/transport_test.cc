@@ -357,7 +357,7 @@ TEST_F(TransportTest, RefusesStreamsInTheOrderOfTheChecks) {
   EXPECT_EQ(Answer(Ask("GET", "/raft/stream/msgapp/zz")), "404 invalid from\n");
   const http::ClientResponse unknown = Ask("GET", "/raft/stream/msgapp/2");
   EXPECT_EQ(Answer(unknown), "404 error sender not found\n");
-  EXPECT_EQ(*unknown.Find("x-server-version"), "3.7.1");
+  EXPECT_EQ(*unknown.Find("x-server-version"), "3.7.5");
   one_.transport->AddPeer(NodeId(2), {two_.url()});
   EXPECT_EQ(Answer(Ask("GET", "/raft/stream/msgapp/2", "", {{"x-raft-to", "7"}})), "412 to field mismatch\n");
   one_.cluster.AddMember({.id = MemberId(2)}, cluster::Cluster::Persist::kNo);
