@@ -17,7 +17,7 @@ from v2 import v2
 import cluster
 from cluster import wait_until
 
-pytestmark = [pytest.mark.part("releases"), pytest.mark.needs("kvorum_release_1.1.0"), pytest.mark.busy, pytest.mark.time_limit(600)]
+pytestmark = [pytest.mark.part("releases"), pytest.mark.needs("last_release"), pytest.mark.busy, pytest.mark.time_limit(600)]
 
 COMPRESSIBLE_VALUE = " ".join(f"field-{number}" for number in range(200))
 # A member that was down needs a snapshot from the other release, and members compare their hashes while releases are mixed.
@@ -114,7 +114,7 @@ def test_a_cluster_from_setup(new_cluster, tmp_path):
     if ran_in_own_network():
         return
     site, archive, addresses = tmp_path / "site", tmp_path / "archive", ["127.0.1.1", "127.0.1.2", "127.0.1.3"]
-    released_tool = kvorum_release.program(name="kvorumutl")
+    released_tool = kvorum_release.program("kvorumutl")
     run(released_tool, "setup", "--out", site, "--archive", "/srv/archive", *addresses, HOME=str(tmp_path), XDG_CONFIG_HOME=str(tmp_path))
     members = new_cluster([])
     members.member_class = Machine

@@ -192,7 +192,7 @@ def test_a_running_member_passes_and_names_what_it_ignores(new_cluster, tmp_path
 
 
 def test_a_database_without_its_wal_is_an_error():
-    with stored_files.unpacked("release-1.1.0") as folder:
+    with stored_files.unpacked("release-2.0.0") as folder:
         assert_each_once(check(folder, "--data-dir=m1", "--wal-dir=not-mounted")[0], "there is no WAL in not-mounted")
 
 
@@ -224,14 +224,13 @@ def test_a_database_of_etcd_without_its_wal_is_an_error(new_cluster, tmp_path):
     assert_each_once(check(tmp_path, f"--data-dir={member.directory}", "--wal-dir=not-mounted")[0], "there is no WAL in not-mounted")
 
 
-def test_the_steps_of_an_upgrade_are_named(tmp_path):
-    """tests/interop/upgrade_steps_test.py has each step, beside the running release."""
-    with stored_files.unpacked("release-1.1.0") as folder:
-        errors, said = check(folder, "--data-dir=m1")
-        assert not errors and "upgrade from 1.1.0: a full prefix" in said, said
-    certificate, key = Authority(str(tmp_path)).make("proxy", "IP:127.0.0.1")
-    assert "upgrade" not in check(tmp_path, "--proxy=on")[1]
-    assert "upgrade from 1.1.0: a proxy's certificate" in check(tmp_path, "--proxy=on", f"--cert-file={certificate}", f"--key-file={key}")[1]
+def test_the_check_beside_a_running_member_changes_nothing(new_cluster):
+    (member,) = new_cluster(["kvorum"]).start().members
+    trace = subprocess.run(["strace", "-f", "-y", "-etrace=%file,%network,flock,ftruncate,fallocate", "-o/dev/stdout", cluster.KVORUM, "--check-config",
+                            *member.process.args[1:]], capture_output=True, text=True, check=True).stdout
+    assert "data.mdb" in trace and ".wal" in trace
+    for word in ("O_WRONLY", "O_RDWR", "O_CREAT", " flock(", "truncate(", "fallocate(", " mkdir", " rename", " unlink", " listen("):
+        assert word not in trace
 
 
 def test_scripts_run_names_a_port_that_is_in_use(tmp_path):

@@ -62,7 +62,7 @@ def test_only_what_stops_the_member_is_an_error(tmp_path):
 
 
 def test_a_service_with_its_own_mounts_is_checked_on_its_own_files(tmp_path):
-    with stored_files.unpacked("release-1.1.0") as folder:
+    with stored_files.unpacked("release-2.0.0") as folder:
         shutil.copytree(f"{folder}/m1", tmp_path / "m1")
     (tmp_path / "m1/member/wal").rename(tmp_path / "ssd")
     (tmp_path / "wal").mkdir()

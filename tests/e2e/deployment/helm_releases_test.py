@@ -21,10 +21,10 @@ pytestmark = [
 SECRETS = ("kvorum-tls", "kvorum-root", "kvorum-server", "kvorum-peer")
 
 
-def install_old(folder, version, programs, *values):
-    run("sh", "-ec", f"git -C {kvorum_release.ROOT} archive {kvorum_release.COMMITS[version]} packaging/helm | tar -xC {folder}")
+def install_old(folder, programs, *values):
+    run("sh", "-ec", f"git -C {kvorum_release.ROOT} archive {kvorum_release.COMMIT} packaging/helm | tar -xC {folder}")
     tag = re.search(r'^appVersion: "?([\w.-]+)', (folder / "packaging/helm/kvorum/Chart.yaml").read_text(), re.MULTILINE)[1]
-    image = image_of(folder / "old.tar", f"localhost/old:{tag}", {f"/usr/bin/{name}": kvorum_release.program(version, name) for name in programs})
+    image = image_of(folder / "old.tar", f"localhost/old:{tag}", {f"/usr/bin/{name}": kvorum_release.program(name) for name in programs})
     release = release_on(folder, *values, more_images=[image])
     arguments = ["kvorum", folder / "packaging/helm/kvorum", *(f"--set={value}" for value in ("image.repository=localhost/old", *values))]
     assert not helm("install", *arguments)
@@ -46,7 +46,7 @@ def upgrade_with_old_values(release):
 def test_a_release_keeps_its_secrets_and_moves_to_rendered_manifests():
     def test(folder):
         values = ("tls.extraNames={etcd.example.com}", "tls.days=90", "commonLabels.team=a", "podAnnotations.a=b")
-        release = install_old(folder, "1.1.0", ["kvorum", "kvorumctl"], *values, "tls.authorities={3}")
+        release = install_old(folder, ["kvorum", "kvorumctl"], *values, "tls.authorities={3}")
         secrets = [release.secret(name) for name in SECRETS]
         with Witness(release):
             upgrade_with_old_values(release)

@@ -10,11 +10,12 @@ from installation import PRELUDE, bare_system, packages
 pytestmark = [pytest.mark.part("containers-packages"), pytest.mark.no_tsan, pytest.mark.needs("bare_system"),
               pytest.mark.time_limit(1800)]  # the first run builds the release
 
-# The package of 1.1.0 had no preinst, and the same service, postinst and prerm.
+# The last release's package has the same service and scripts.
 FUNCTIONS = """
 dpkg-deb --raw-extract kvorum_*.deb old
-rm old/DEBIAN/preinst old/DEBIAN/server old/DEBIAN/md5sums
+rm old/DEBIAN/md5sums
 cp /released/kvorum old/usr/bin/kvorum
+cp /released/kvorum old/DEBIAN/server
 dpkg-deb -Znone --build old old.deb
 process() { systemctl show "$service" --property MainPID --value; }
 runs() { cmp "$1" /usr/bin/kvorum && cmp "$1" "/proc/$(process)/exe" && kvorumctl get greeting | grep hello; }
@@ -55,16 +56,14 @@ apt install ./old.deb
 kvorumctl put greeting hello
 printf 'snapshot-cuont: 5\\nclient-cert-auth: true\\n' >> /etc/kvorum/kvorum.yaml
 is_refused 'unknown key "client-cert-auth"'
-systemctl restart kvorum  # as after a reboot
 runs /released/kvorum
 
 install -m 600 <(echo secret) /etc/kvorum/root.password
 sed -i 's|^client-cert-auth.*|root-password-file: /etc/kvorum/root.password|' /etc/kvorum/kvorum.yaml
-is_refused 'Permission denied'  # 1.1.0 would not start with this file either
+is_refused 'Permission denied'
 sed -i /^root-password-file/d /etc/kvorum/kvorum.yaml
 is_upgraded
 grep 'warning: unknown key "snapshot-cuont"' said
-grep 'upgrade from 1.1.0' said
 apt install --allow-downgrades ./old.deb
 runs /released/kvorum
 
@@ -82,19 +81,16 @@ etcdctl put greeting hello
 apt install ./old.deb
 groupadd secrets
 install -d -m 770 -g secrets /var/log/etcd
-printf 'ETCD_CLIENT_CERT_AUTH=true\\nETCD_LOG_OUTPUTS=/var/log/etcd/log\\n' >> /etc/default/etcd
+echo ETCD_LOG_OUTPUTS=/var/log/etcd/log >> /etc/default/etcd
 chmod 600 /etc/default/etcd
 mkdir /etc/systemd/system/etcd.service.d
 printf '[Service]\\nSupplementaryGroups=secrets\\n' > /etc/systemd/system/etcd.service.d/groups.conf
 kvorum adopt --yes
+echo ETCD_CLIENT_CERT_AUTH=true >> /etc/default/etcd
 is_refused 'error: --client-cert-auth'
 runs /released/kvorum
 sed -i /^ETCD_CLIENT_CERT_AUTH/d /etc/default/etcd
 is_upgraded
-grep -F 'run `kvorum adopt --service etcd --yes`' said
-kvorum adopt --service etcd --yes
-kvorum check-service etcd 2>&1 | tee said
-if grep -F 'kvorum adopt' said; then exit 1; fi
 apt install --allow-downgrades ./old.deb
 runs /released/kvorum
 """)

@@ -62,7 +62,7 @@ def test_an_outdated_password_file_brings_no_password_back(new_cluster):
 
 
 def test_the_history_starts_without_a_new_auth_revision(new_cluster, tmp_path):
-    """A new auth revision fails the requests that are in flight, for example during the upgrade from 1.1.0."""
+    """A new auth revision fails the requests that are in flight."""
     (member,) = new_cluster(["kvorum"], ["--bcrypt-cost=4"]).start().members
     secure(member)
     (tmp_path / "password").write_text("root")

@@ -6,7 +6,6 @@ import random
 from collections.abc import Callable, Sequence
 from pathlib import Path
 
-import kvorum_release
 import pytest
 from calls import call
 from tool import alone
@@ -116,25 +115,3 @@ def test_the_file_has_a_limit_of_its_own() -> None:
                 put_all(member, [(f"{batch}/{key}/".ljust(450, "k"), chance.randbytes(1600)) for key in range(100)])
                 compact(member)
         assert in_use(member) < QUOTA and 2 * QUOTA < file_bytes(member) < 2.1 * QUOTA
-
-
-@pytest.mark.part("releases")
-@pytest.mark.needs("kvorum_release_1.1.0")
-@pytest.mark.parametrize("value_bytes", [100, 1980, 4100], ids=lambda size: f"an_upgrade_raises_no_alarm_with_{size}_bytes")
-def test_a_nearly_full_database_of_1_1_0(new_cluster: Callable[..., cluster.Cluster], value_bytes: int) -> None:
-    members, chance = new_cluster(["kvorum"], [FAST, f"--quota-backend-bytes={QUOTA}"]), random.Random(1)
-    (member,) = members.members
-    old = member.program = kvorum_release.program("1.1.0")
-    members.start()
-    batch = 0
-    while in_use(member) < 0.92 * QUOTA:
-        batch += 1
-        put_all(member, [(f"{batch}/{key}", chance.randbytes(value_bytes)) for key in range(200_000 // value_bytes)])
-        compact(member)  # 1.1.0 counts the pages of a write only after the commit
-    for program in (cluster.KVORUM, old, cluster.KVORUM):
-        member.terminate()
-        member.program = program
-        members.start()
-        put_all(member, [(f"1/{key}", chance.randbytes(value_bytes)) for key in range(20)])
-        compact(member)
-        assert 0.6 * QUOTA < in_use(member) < QUOTA and not call(member, "maintenance/alarm").get("alarms")

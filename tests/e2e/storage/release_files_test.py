@@ -26,9 +26,14 @@ from stored_files import (
 
 import cluster
 
-each_release = pytest.mark.parametrize("release", [
-    pytest.param(f"release-{version}", marks=pytest.mark.ctest_prefix(f"release_{version.replace('.', '_')}_files"))
-    for version in ("0.4", "1.0.0-rc.1", "1.0.0", "1.1.0")])
+VERSIONS = ("0.4", "1.0.0-rc.1", "1.0.0", "1.1.0", "2.0.0")
+
+
+def each_release(since=VERSIONS[0]):
+    """Runs a test with the files of each release, beginning with the one that first wrote what the test reads."""
+    return pytest.mark.parametrize("release", [
+        pytest.param(f"release-{version}", marks=pytest.mark.ctest_prefix(f"release_{version.replace('.', '_')}_files"))
+        for version in VERSIONS[VERSIONS.index(since):]])
 
 
 def expected(folder):
@@ -55,7 +60,7 @@ def check_members(members, recorded):
         assert not list(Path(member.directory).rglob("damaged")), f"{member.name} has resynced"
 
 
-@each_release
+@each_release()
 def test_the_cluster_restarts_and_continues_its_archive(release):
     if ran_in_own_network():
         return
@@ -75,7 +80,7 @@ def test_the_cluster_restarts_and_continues_its_archive(release):
         assert subprocess.check_output([BIN / "kvorumutl", "get", archive, "new"]).strip() == b"second"
 
 
-@each_release
+@each_release()
 def test_a_restored_member_restarts(release):
     if ran_in_own_network():
         return
@@ -83,7 +88,7 @@ def test_a_restored_member_restarts(release):
         check_members(single, expected(folder / "restored"))
 
 
-@each_release
+@each_release()
 def test_both_archives_are_restored(release):
     with unpacked(release) as folder:
         for source, keys in ((folder, "none"), (folder / "restored", folder / "restored/archive.keys")):
@@ -95,13 +100,26 @@ def test_both_archives_are_restored(release):
                 check_v2(member)
 
 
-@each_release
+@each_release()
 def test_the_snapshot_is_restored(release):
     with unpacked(release) as folder, cluster.Cluster(["kvorum"]) as single:
         (member,) = single.members
         restore(single, member, folder / "snapshot.db", "--bump-revision=0")
         single.start()
         check_responses(member, expected(folder)["snapshot"])
+        if release >= "release-2.0.0":  # earlier snapshots have no v2 keys
+            check_v2(member)
+
+
+@each_release(since="2.0.0")
+def test_the_record_totals_give_the_same_size(release):
+    if ran_in_own_network():
+        return
+    with unpacked(release) as folder, stored_members(folder / "totals", size=1) as single:
+        (member,) = single.members
+        assert b"record_totals" in Path(member.directory, "member/backend/data.mdb").read_bytes()
+        single.start()
+        assert int(member.status()["dbSizeInUse"]) == expected(folder / "totals")["in_use"]
 
 
 def test_the_release_candidate_has_epochs_and_parity():
@@ -120,11 +138,11 @@ def test_the_revision_ages_of_the_release_candidate_continue():
             cluster.wait_until(lambda: revision_ages(member.directory).get(revision, 0) > stored_age, "the age has grown")
 
 
-@pytest.mark.parametrize("version", ["1.0.0", "1.1.0"], ids=["the_forced_starts_of_1_0_0_are_remembered", "the_forced_starts_of_1_1_0_are_remembered"])
-def test_forced_starts_are_remembered(version):
+@each_release(since="1.0.0")
+def test_forced_starts_are_remembered(release):
     if ran_in_own_network():
         return
-    with unpacked(f"release-{version}") as folder:
+    with unpacked(release) as folder:
         with stored_members(folder / "forced-twice") as three:
             forced, yielded, unaware = three.members
             yielded.start()
@@ -142,10 +160,11 @@ def test_forced_starts_are_remembered(version):
             assert [member.client().get("k") for member in three.members] == ["forced", "old", "old"]
 
 
-def test_a_flag_that_1_1_0_has_refused_is_spent():
+@each_release(since="1.1.0")
+def test_a_refused_flag_is_spent(release):
     if ran_in_own_network():
         return
-    with unpacked("release-1.1.0") as folder, stored_members(folder / "refused") as three:
+    with unpacked(release) as folder, stored_members(folder / "refused") as three:
         refused, *others = three.members
         refused.start(extra=[FORCE])
         logs(refused, "ignoring force-new-cluster")
@@ -155,17 +174,19 @@ def test_a_flag_that_1_1_0_has_refused_is_spent():
         assert refused.client().get("k") == "new"
 
 
-def test_the_prefix_quota_of_1_1_0_holds():
+@each_release(since="1.1.0")
+def test_the_prefix_quota_holds(release):
     if ran_in_own_network():
         return
-    with unpacked("release-1.1.0") as folder, stored_cluster(folder) as three:
+    with unpacked(release) as folder, stored_cluster(folder) as three:
         assert "prefix quota exceeded" in refusal(three.leader(), "kv/put", {"key": cluster.text64("full/2")})
 
 
-def test_the_shadow_of_1_1_0_keeps_its_evidence():
+@each_release(since="1.1.0")
+def test_the_shadow_keeps_its_evidence(release):
     if ran_in_own_network():
         return
-    with unpacked("release-1.1.0") as folder, stored_etcd(folder / "shadow") as etcd:
+    with unpacked(release) as folder, stored_etcd(folder / "shadow") as etcd:
         stored = expected(folder / "shadow")
         (listed,) = (one for one in etcd.start().members_listed() if one.get("isLearner"))
         shadow = etcd.new_member("kvorum", "trial", SHADOW)

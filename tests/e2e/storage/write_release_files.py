@@ -141,6 +141,18 @@ def write_shadow(folder):
         shadow.member.terminate()
 
 
+def write_totals(folder):
+    """A member that has stopped cleanly, and the size that the release reads from the record totals at the next start."""
+    with stored_members(folder / "totals", size=1) as single:
+        (member,) = single.start().members
+        for size in (100, 2000, 20_000):
+            member.client().put(f"noise/{size}", cluster.noise(size))
+        member.terminate()
+        single.start()
+        (folder / "totals/expected.json").write_text(json.dumps({"in_use": int(member.status()["dbSizeInUse"])}), encoding="utf-8")
+        member.terminate()
+
+
 def main():
     if ran_in_own_network():
         return
@@ -165,6 +177,7 @@ def main():
         write_forced_starts(folder)
         write_refusal(folder)
         write_shadow(folder)
+        write_totals(folder)
         subprocess.run(["find", folder, "-size", "+1M", "-exec", "fallocate", "--dig-holes", "{}", ";"], check=True)
         subprocess.run(["tar", "--sparse", "--sort=name", "-I", "xz -9", "-cf", "release.tar.xz", "-C", folder, "."], check=True)
 

@@ -80,7 +80,7 @@ def test_du_agrees_with_a_model():
         assert du(tool)["total"]["history_bytes"] == 0
         # A request without a depth gets the answer of 1.0.0.
         old = client.call("console/usage", {})
-        assert [cluster.plain(one["name"]) for one in old["prefixes"]] == ["/", "a/"] and "has_history" not in old
+        assert [cluster.plain(one["name"]) for one in old["prefixes"]] == ["/", "a/"]
 
 
 def test_du_shows_text_and_only_what_the_caller_may_read():
