@@ -25,6 +25,7 @@ option(KVORUM_ALL_TESTS "With KVORUM_TESTS: not only the quick tier (cmake/Quick
 set(KVORUM_SANITIZE "" CACHE STRING "Sanitizers to build with: address,undefined or thread")
 set(KVORUM_PGO "" CACHE STRING "The step of a profile-guided build (scripts/pgo): generate or use")
 option(KVORUM_UNIT_TESTS "With KVORUM_TESTS: build and run also what the build with sanitizers tests, such as single parts" ON)
+set(KVORUM_RAFT_SCENARIOS "" CACHE PATH "With KVORUM_UNIT_TESTS: a folder of further Raft scenarios (tests/scenarios/README.md)")
 option(KVORUM_FUZZERS "Build the libFuzzer targets (clang only)" OFF)
 option(KVORUM_UNITY "Compile groups of files at once: a whole build takes half the time, a change of one file more" ON)
 option(KVORUM_PLANTED_BUGS "Compile bugs in that the simulator has to find (base/planted_bug.h)" OFF)

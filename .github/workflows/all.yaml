@@ -14,6 +14,7 @@ jobs:
       fail-fast: false
       matrix:
         part: # as in tests/suite/tiers.py
+          - linters
           - features
           - clients
           - etcd

@@ -27,25 +27,29 @@ class Lint(unittest.TestCase):
         self.root, self.cache = pathlib.Path(folder.name, "a project"), pathlib.Path(folder.name, "cache")
         presets = {"version": 6, "configurePresets": [{"name": "quick", "generator": "Ninja"}]}
         for name, text in {"CMakeLists.txt": BUILD, "CMakePresets.json": json.dumps(presets), ".gitignore": "/build/\n", "cmake/pch.h": "",
-                           "definition": "", "include/public.h": "", "src/old.cc": BAD, "scripts/lint": ""}.items():
+                           "definition": "", "include/public.h": "", "src/old.cc": BAD, "scripts/lint": "",
+                           "tests/support/kvorum_release.py": 'COMMIT = "release"\n'}.items():
             self.write(name, text)
         for name in ("scripts/lint", "cmake/unity_groups.py", ".clang-tidy"):
             (self.root / name).unlink(missing_ok=True)
             shutil.copy(ROOT / name, self.root / name)
-        for words in (["init"], ["add", "."], ["-c", "user.name=test", "-c", "user.email=test@example.com", "commit", "-m", "old"],
-                      ["tag", "23b5a82"]):
-            subprocess.run(["git", *words], cwd=self.root, check=True, capture_output=True)
+        self.commit("23b5a82", "release")
         self.write("src/new.cc", SOURCE)
         self.assertEqual(self.findings(), "")
+
+    def commit(self, *tags):
+        for words in (["init"], ["add", "."], ["-c", "user.name=test", "-c", "user.email=test@example.com", "commit", "-m", "old"],
+                      *(["tag", "--force", tag] for tag in tags)):
+            subprocess.run(["git", *words], cwd=self.root, check=True, capture_output=True)
 
     def write(self, name, text):
         (self.root / name).parent.mkdir(parents=True, exist_ok=True)
         (self.root / name).write_text(text, encoding="utf-8")
 
-    def findings(self, *, adds_files=True):
+    def findings(self, *options, adds_files=True):
         if adds_files:
             subprocess.run(["git", "add", "."], cwd=self.root, check=True)
-        done = subprocess.run([self.root / "scripts/lint"], capture_output=True, text=True, check=False,
+        done = subprocess.run([self.root / "scripts/lint", *options], capture_output=True, text=True, check=False,
                               env=os.environ | {"XDG_CACHE_HOME": str(self.cache)})
         self.assertIn(done.returncode, (0, 1), done)
         return done.stdout + done.stderr if done.returncode else ""
@@ -75,6 +79,26 @@ class Lint(unittest.TestCase):
         self.assertIn("src/alone.h:1:8: error", self.findings())
         self.write("src/below/other.cc", '#include "../alone.h"\n')
         self.assertIn("alone.h:1:8: error", self.findings())
+
+    def test_files_of_the_last_release_are_checked_only_when_they_change(self):
+        self.write("src/released.cc", BAD)
+        self.write("released.sh", "#!/bin/sh\nrm $1\n")
+        self.commit("release")
+        self.assertEqual(self.findings(), "")
+        findings = self.findings("--all")
+        self.assertTrue("released.cc:1:8: error" in findings and "SC2086" in findings and "old.cc" not in findings, findings)
+        self.write("src/released.cc", "\n" + BAD)
+        self.write("src/old.cc", "\n" + BAD)
+        findings = self.findings()
+        self.assertTrue("released.cc:2:8: error" in findings and "SC2086" not in findings and "old.cc" not in findings, findings)
+
+    def test_a_changed_header_is_checked_with_a_source_that_uses_it(self):
+        self.write("src/sum.h", "template <typename T>\ndouble Half(T number) { return number / 2.0; }\n")
+        self.write("src/old.cc", '#include "sum.h"\n' + BAD + "double half = Half(1);\n")
+        self.commit("release")
+        self.write("src/sum.h", "template <typename T>\ndouble Half(T number) { return 1.0 * (number / 2); }\n")
+        findings = self.findings()
+        self.assertTrue("bugprone-integer-division" in findings and "invalid case style" not in findings, findings)
 
     def test_files_that_do_not_compile_together_are_checked_apart(self):
         self.write("src/a.cc", "#define Name 1\n")

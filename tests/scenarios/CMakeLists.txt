@@ -14,19 +14,18 @@ if(NOT KVORUM_UNIT_TESTS OR NOT KVORUM_ALL_TESTS)
 endif()
 add_dependencies(unit_tests raft_scenario)
 
-# One test a file. Those of ../shared are run on top, where that folder is there.
+# One test for each file.
 function(raft_scenarios prefix folder)
   file(GLOB_RECURSE scenarios CONFIGURE_DEPENDS RELATIVE ${folder} ${folder}/*.txt)
   foreach(scenario ${scenarios})
     kvorum_add_test(${prefix}.${scenario} PART unit COMMAND raft_scenario ${folder}/${scenario})
   endforeach()
-  if(NOT scenarios)
-    kvorum_add_test(${prefix} PART unit COMMAND sh -c "echo 'there are no scenarios in ${folder}' && exit 77")
-  endif()
 endfunction()
 
 raft_scenarios(raft_scenario ${CMAKE_CURRENT_SOURCE_DIR}/raft)
-raft_scenarios(raft_scenario.shared ${CMAKE_SOURCE_DIR}/../shared/raft-scenarios)
+if(KVORUM_RAFT_SCENARIOS)
+  raft_scenarios(raft_scenario.more ${KVORUM_RAFT_SCENARIOS})
+endif()
 
 kvorum_add_test(raft_scenario.tells_a_difference PART unit COMMAND raft_scenario ${CMAKE_CURRENT_SOURCE_DIR}/testdata/wrong.txt)
 set_tests_properties(raft_scenario.tells_a_difference PROPERTIES WILL_FAIL TRUE)

@@ -5,8 +5,6 @@ import dataclasses
 import pathlib
 from typing import Literal
 
-import lists
-
 SLOWEST = 15
 
 Outcome = Literal["passed", "failed", "skipped", "left out"]
@@ -22,16 +20,14 @@ class Result:
 
 
 class Summary:
-    def __init__(self, may_skip: lists.Reasons) -> None:
-        self.may_skip = may_skip
+    def __init__(self) -> None:
         self.steps: list[tuple[str, float]] = []  # with their seconds
         self.results: list[tuple[str, Result]] = []  # with their parts
 
     def add(self, part: str, results: list[Result]) -> None:
         for result in results:
-            if result.outcome == "skipped" and not lists.reason_for(result.name, self.may_skip):
-                note = f"skipped, which tests/suite/may_skip.txt does not allow: {result.note}"
-                result = dataclasses.replace(result, outcome="failed", note=note)
+            if result.outcome == "skipped":
+                result = dataclasses.replace(result, outcome="failed", note=f"no test may be skipped: {result.note}")
             self.results.append((part, result))
 
     def counts(self) -> collections.Counter[Outcome]:
@@ -55,11 +51,11 @@ class Summary:
         lines += ["", "The steps:"]
         lines += [f"{seconds:7.0f} s  {name}" for name, seconds in self.steps]
         lines += [f"{sum(seconds for _, seconds in self.steps):7.0f} s  in all", ""]
-        for outcome in ("left out", "skipped", "failed"):
+        for outcome in ("left out", "failed"):
             lines += [f"{outcome}: {part}: {result.name}: {result.note}" for part, result in self.results
                       if result.outcome == outcome]
         counts = self.counts()
         if not counts["passed"] and not counts["failed"]:
             lines.append("No test has run.")
-        lines.append(f"{counts['passed']} passed, {counts['failed']} failed, {counts['skipped'] + counts['left out']} skipped")
+        lines.append(f"{counts['passed']} passed, {counts['failed']} failed, {counts['left out']} skipped")
         return "\n".join(lines)

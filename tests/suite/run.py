@@ -8,6 +8,7 @@
     scripts/test src/FOLDER...    the unit tests of these folders, built with clang and without optimisation
     scripts/test tests/FOLDER...  the tests of these folders that CI or the part `features` runs
     scripts/test --release-only   the tests of CI and of the parts `features` and `clients`, all with the release build
+    scripts/test --affected REV   runs nothing, and prints the parts that cover the files changed since that commit
 """
 
 import argparse
@@ -19,6 +20,7 @@ import sys
 import textwrap
 import time
 
+import affected
 import ctest
 import lists
 import prerequisites
@@ -53,7 +55,7 @@ class Run:
         self.ctest_arguments = ctest_arguments
         self.only_lists = only_lists
         self.shares_tests = shares_tests  # between the two builds of CI: see cmake/Tests.cmake
-        self.summary = Summary(lists.read(ROOT / "tests/suite/may_skip.txt"))
+        self.summary = Summary()
         self.built: set[tuple[str, ...]] = set()
 
     def install(self, parts: list[Part]) -> None:
@@ -166,12 +168,22 @@ def main() -> int:
     parser.add_argument("names", nargs="*", metavar="FOLDER|STAGE|PART", help=argparse.SUPPRESS)
     for mode in ("--ci", "--all", "--release-only"):
         parser.add_argument(mode, action="store_true", help=argparse.SUPPRESS)
+    parser.add_argument("--affected", metavar="REV", help=argparse.SUPPRESS)
     for option, purpose in CTEST_OPTIONS.items():
         parser.add_argument(option, dest=option, metavar="VALUE", help=purpose)
     parser.add_argument("-V", action="store_true", help="print what the tests print")
     parser.add_argument("-N", action="store_true", help="name the tests, and run none")
     parser.add_argument("--prepare", action="store_true", help="only check the prerequisites and install the packages")
+    parser.add_argument("--raft-scenarios", metavar="FOLDER", type=pathlib.Path, help="also run these Raft scenarios with the unit tests")
     given = parser.parse_intermixed_args()
+    if given.affected is not None:
+        if given.release_only or given.ci or given.all or given.names:
+            parser.error("--affected only prints parts: pass those to --all")
+        print(end="".join(f"{part}\n" for part in affected.parts_covering(ROOT, affected.changed_files(ROOT, given.affected))))
+        return 0
+    if given.raft_scenarios and not any(given.raft_scenarios.rglob("*.txt")):
+        parser.error(f"{given.raft_scenarios} has no scenarios")
+    os.environ["KVORUM_RAFT_SCENARIOS"] = str(given.raft_scenarios.resolve()) if given.raft_scenarios else ""  # for scripts/build
     if given.release_only + given.ci + given.all > 1 or (given.release_only and given.names):
         parser.error("give only one of --ci, --all and --release-only, and no name with --release-only")
     chosen = choose(given)

@@ -11,6 +11,7 @@ import tempfile
 import textwrap
 import unittest
 
+import affected
 import ctest
 import lists
 import tiers
@@ -35,14 +36,14 @@ class Judging(unittest.TestCase):
         (self.build / "CTestTestfile.cmake").write_text(self.text, encoding="utf-8")
         return ctest.Suite(self.build.with_name("test"), self.build, (".",), list(arguments))
 
-    def summary(self, *arguments, may_skip=None):
-        suite, summary = self.suite(*arguments), Summary(may_skip or {})
+    def summary(self, *arguments):
+        suite, summary = self.suite(*arguments), Summary()
         with contextlib.redirect_stdout(io.StringIO()):
             summary.add("part", suite.run(suite.tests, 2))
         return summary
 
-    def outcomes(self, *arguments, **options):
-        return {result.name: result.outcome for _, result in self.summary(*arguments, **options).results}
+    def outcomes(self, *arguments):
+        return {result.name: result.outcome for _, result in self.summary(*arguments).results}
 
     def shard(self, name, result):
         case = f'<testcase classname="Suite" name="Case" time="7" result="{result}"/>'
@@ -65,22 +66,14 @@ class Judging(unittest.TestCase):
         self.assertEqual(outcomes.pop("passes"), "passed")
         self.assertEqual(list(outcomes.values()), ["failed"] * 11, outcomes)
 
-    def test_the_list_allows_a_skip_and_nothing_else(self):
-        self.add("a.skips", "echo no such device; exit 77")
-        self.add("a.fails", "false")
-        self.add("a.needs_it", "true", "FIXTURES_REQUIRED it")
-        self.add("b.skips", "exit 77")
-        self.add("fixture", "false", "FIXTURES_SETUP it")
-        summary = self.summary(may_skip={"a.*": "a reason"})
-        self.assertIn("skipped: part: a.skips: no such device\n", summary.text())
-        self.assertTrue(summary.text().endswith("\n0 passed, 4 failed, 1 skipped"), summary.text())
+    def test_a_skip_fails_with_its_reason(self):
+        self.add("skips", "echo no such device; exit 77")
+        self.assertIn("failed: part: skips: no test may be skipped: no such device\n", self.summary().text())
 
     def test_a_run_without_a_pass_is_not_good(self):
-        self.assertFalse(Summary({}).is_good())
-        self.add("skips", "exit 77")
-        self.assertFalse(self.summary(may_skip={"skips": "a reason"}).is_good())
+        self.assertFalse(Summary().is_good())
         self.add("passes", "true")
-        self.assertTrue(self.summary(may_skip={"skips": "a reason"}).is_good())
+        self.assertTrue(self.summary().is_good())
 
     def test_an_earlier_run_does_not_count(self):
         self.add("once", "if test -e done; then kill -9 $PPID; else touch done; fi")
@@ -165,8 +158,20 @@ class Parts(unittest.TestCase):
 
     def test_the_test_map_lists_each_stage_and_part(self):
         first_cells = re.findall(r"^\|[^|]*", (ROOT / "tests/README.md").read_text(encoding="utf-8"), re.MULTILINE)
-        for name in tiers.STAGES | tiers.PARTS:
+        for name in tiers.STAGES:
             self.assertIn(f"`{name}`", "".join(first_cells))
+        self.assertCountEqual(affected.read_coverage(ROOT), tiers.PARTS)
+
+    def test_each_part_covers_paths_that_exist(self):
+        for part, covered in affected.read_coverage(ROOT).items():
+            self.assertTrue(covered, part)
+            self.assertEqual([path for path in covered if not (ROOT / path).exists()], [], part)
+
+    def test_each_fuzzer_and_injected_bug_is_covered(self):
+        for path in ROOT.glob("src/**/*.cc"):
+            for part, word in (("fuzzers", b"LLVMFuzzerTestOneInput"), ("planted", b"IsPlanted(")):
+                if word in path.read_bytes():
+                    self.assertIn(part, affected.parts_covering(ROOT, [str(path.relative_to(ROOT))]), path)
 
 
 class Folders(unittest.TestCase):
@@ -240,9 +245,30 @@ class Folders(unittest.TestCase):
         self.assertFalse(self.passes("--ci"))
         self.assertTrue(self.passes("one"))
 
+    def test_affected_prints_the_parts_that_cover_the_changes(self):
+        def run_affected(*arguments):
+            done = subprocess.run([sys.executable, "-B", self.root / "tests/suite/run.py", "--affected", *arguments],
+                                  capture_output=True, text=True, check=False)
+            return done.stdout.split() if done.returncode == 0 else done.stderr
+
+        self.write("tests/README.md", "\n## Parts\n| `a-1`, `a-2` | `src/two` | `src/{one,on}` |\n| `b` | | `src/two`, `top` |\n| `c` | | `x` |\n")
+        for words in (["init"], ["add", "."], ["-c", "user.name=test", "-c", "user.email=test@example.com", "commit", "-m", "old"]):
+            subprocess.run(["git", *words], cwd=self.root, check=True, capture_output=True)
+        for name in ("src/one/README.md", "src/only/source", "topic"):
+            self.write(name, "new")
+        self.assertEqual(run_affected("HEAD"), [])
+        self.write("tests/a_test.py", '@pytest.mark.part("c")')
+        self.write("src/two/source", "changed")
+        self.assertEqual(run_affected("HEAD"), ["b", "c"])
+        subprocess.run(["git", "mv", "src/one/source", "moved"], cwd=self.root, check=True)
+        self.assertEqual(run_affected("HEAD"), ["a-1", "a-2", "b", "c"])
+        self.assertFalse((self.root / "build").exists())
+        self.assertIn("changed since missing", run_affected("missing"))
+        self.assertIn("only prints", run_affected("HEAD", "--all"))
+
     def test_what_has_no_tests_does_not_pass(self):
         for arguments in (["one", "none"], ["one", "missing"], ["one", "-R", "other"], ["--all", "missing"],
-                          ["one", "--rerun-failed"]):
+                          ["one", "--rerun-failed"], ["one", "--raft-scenarios", "missing"]):
             self.assertFalse(self.passes(*arguments), arguments)
 
 

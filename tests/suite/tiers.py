@@ -58,6 +58,7 @@ FOR_RELEASE = ("all", "static_programs")
 IN_CONTAINERS = {"targets": FOR_RELEASE, "installs": ("--containers",), "needs": (*PROCESS_NEEDS, CONTROL_GROUPS, MICROMAMBA, HISTORY)}
 ON_MACHINES = {"targets": NO_BUILD, "installs": ("--machines",), "needs": (APT, ROOT_USER, NAMESPACES, MICROMAMBA, HISTORY)}
 UNDER_DOCKER = ON_MACHINES | {"needs": (APT, ROOT_USER, NAMESPACES, CONTROL_GROUPS, TAP_DEVICES, MICROMAMBA)}
+LINTING = {"targets": NO_BUILD, "needs": (DEBIAN_12, HISTORY, GO, NPM)}
 TSAN_SHARDS = 3
 
 QUICK = Part("unit tests of the core, the simulator, and real clusters under kill -9", ("",), quick=True, targets=("quick_tests",),
@@ -68,7 +69,7 @@ UNIT_TESTS = Part("", ("", "unit"), "quick", installs=("--build",), needs=())
 # The cheapest stages come first. .ci/run repeats this order.
 STAGES = {
     **labelled("checks", "formatting, layering, links and the scripts", targets=NO_BUILD, needs=(DEBIAN_12, HISTORY, GO)),
-    **labelled("lint", "the linter of each language, and mypy", targets=NO_BUILD, needs=(DEBIAN_12, HISTORY, GO, NPM)),
+    **labelled("lint", "the linter of each language, and mypy, on the files that changed since the last release", **LINTING),
     "simulator": Part("the simulator's scenarios, the explorer, and the unit tests that run without sanitizers", ("",), folders=("src",),
                       quick=False, targets=("src/all",)),
     "processes": Part("real processes: durability, access control, restores, stored releases, clusters with etcd 3.7", ("",),
@@ -77,6 +78,7 @@ STAGES = {
 }
 
 PARTS = {
+    **labelled("linters", "the linters on all files that are newer than the first release", **LINTING),
     **labelled("features", "the process tests that take too long for CI", needs=PROCESS_NEEDS),
     **labelled("clients", "other people's programs: client libraries, a browser, shells, S3, Prometheus", **WITH_CLIENTS),
     **labelled("etcd", "clusters with etcd 3.4, 3.5, 3.6 and 3.8", needs=(DEBIAN_12, GO)),

@@ -80,7 +80,7 @@ def wait_until(condition, what, patience=PATIENCE):
 
 
 def skip_unless(condition, reason):
-    """Ends the test with the status that ctest reports as skipped, which tests/suite/may_skip.txt has to allow."""
+    """Ends the test with the status that ctest reports as skipped, which fails a run of scripts/test."""
     if not condition:
         print(reason)
         sys.exit(77)
