@@ -70,13 +70,12 @@ function(kvorum_add_folders)
   endforeach()
 endfunction()
 
-# kvorum_library(NAME SRCS… USES folders… LIBS system libraries… TESTS foo_test.cc… TEST_LIBS … [UNSANITIZED] [SLOW] [COLD])
+# kvorum_library(NAME SRCS… USES folders… LIBS system libraries… TESTS foo_test.cc… TEST_LIBS … [UNSANITIZED] [COLD])
 # The library of one folder of src/ (target kvorum_NAME), and one program with the tests beside it (NAME_test). Where it is
 # UNSANITIZED, the build with the address sanitizer leaves out the tests, and the library too unless something else needs it.
-# SLOW tests need an optimised library, so CI runs them in the release build.
 # COLD is what no request of a client passes: with -O1 it is compiled in two thirds of the time.
 function(kvorum_library name)
-  cmake_parse_arguments(ARG "UNSANITIZED;SLOW;COLD" "" "SRCS;USES;LIBS;TESTS;TEST_LIBS" ${ARGN})
+  cmake_parse_arguments(ARG "UNSANITIZED;COLD" "" "SRCS;USES;LIBS;TESTS;TEST_LIBS" ${ARGN})
   list(TRANSFORM ARG_USES PREPEND kvorum_)
   add_library(kvorum_${name} STATIC ${ARG_SRCS})
   if(TARGET kvorum_member_pch AND ARG_USES MATCHES "kvorum_(member|server|bootstrap)(;|$)")
@@ -100,10 +99,8 @@ function(kvorum_library name)
   if(NOT KVORUM_ALL_TESTS)
     set_target_properties(kvorum_${name} PROPERTIES EXCLUDE_FROM_ALL ON)
   endif()
-  set(kind UNIT)
-  if(ARG_SLOW)
-    set(kind)
-  elseif(ARG_UNSANITIZED)
+  set(kind)
+  if(ARG_UNSANITIZED)
     set(kind UNSANITIZED)
     if(NOT KVORUM_HAS_UNSANITIZED_TESTS)
       set_target_properties(kvorum_${name} PROPERTIES EXCLUDE_FROM_ALL ON)

@@ -2,14 +2,11 @@
 
 include(QuickTests)
 
-# CI builds the unit tests with sanitizers, so its release build leaves them out (KVORUM_UNIT_TESTS). Builds with the address
-# sanitizer leave out the tests that are UNSANITIZED.
+# Builds with the address sanitizer leave out the tests that are UNSANITIZED.
 set(KVORUM_HAS_UNSANITIZED_TESTS ON)
 if(KVORUM_SANITIZE MATCHES "address")
   set(KVORUM_HAS_UNSANITIZED_TESTS OFF)
 endif()
-
-add_custom_target(unit_tests)  # what the tests of the part `unit` need
 
 # Sets `result` to whether this build runs `name` as a part of the quick tier. Builds with sanitizers have no such tier.
 function(kvorum_runs_as_quick name result)
@@ -69,11 +66,11 @@ function(kvorum_add_test name)
   endif()
 endfunction()
 
-# kvorum_test(NAME SRCS… LIBS… [WAITS] [UNIT] [UNSANITIZED] [PART name]): a GoogleTest program whose tests are registered with ctest.
+# kvorum_test(NAME SRCS… LIBS… [WAITS] [UNSANITIZED] [PART name]): a GoogleTest program whose tests are registered with ctest.
 # With sanitizers a process takes longer to start than most tests take, so ctest runs the program in four shards, which try
 # fewer cases of each rule. A program with a PART is also sharded, because gtest_discover_tests cannot set a second label.
 function(kvorum_test name)
-  cmake_parse_arguments(ARG "UNIT;UNSANITIZED;WAITS" "PART" "SRCS;LIBS" ${ARGN})
+  cmake_parse_arguments(ARG "UNSANITIZED;WAITS" "PART" "SRCS;LIBS" ${ARGN})
   add_executable(${name} ${ARG_SRCS})
   target_precompile_headers(${name} REUSE_FROM kvorum_test_pch)
   target_link_libraries(${name} PRIVATE ${ARG_LIBS} kvorum_test_pch GTest::gtest_main)
@@ -83,18 +80,12 @@ function(kvorum_test name)
   set(waits)
   if(is_quick)
     set(label LABELS quick)
-  elseif(NOT KVORUM_ALL_TESTS OR (ARG_UNIT AND NOT KVORUM_UNIT_TESTS)
-         OR (ARG_UNSANITIZED AND NOT KVORUM_HAS_UNSANITIZED_TESTS))
+  elseif(NOT KVORUM_ALL_TESTS OR (ARG_UNSANITIZED AND NOT KVORUM_HAS_UNSANITIZED_TESTS))
     set_target_properties(${name} PROPERTIES EXCLUDE_FROM_ALL ON)
     return()
   elseif(ARG_WAITS)
     set(label LABELS waits)
     set(waits WAITS)
-  endif()
-  set(part ${ARG_PART})
-  if(ARG_UNIT)
-    set(part unit)
-    add_dependencies(unit_tests ${name})
   endif()
   set(cases "")
   if(KVORUM_SANITIZE)
@@ -105,7 +96,7 @@ function(kvorum_test name)
     return()
   endif()
   foreach(shard 0 1 2 3)
-    kvorum_add_test(${name}.${shard} ${waits} TIMEOUT 600 PART ${part}
+    kvorum_add_test(${name}.${shard} ${waits} TIMEOUT 600 PART ${ARG_PART}
       COMMAND ${name} --gtest_output=xml:${PROJECT_BINARY_DIR}/shards/${name}.${shard}.xml
       ENVIRONMENT GTEST_TOTAL_SHARDS=4 GTEST_SHARD_INDEX=${shard} "RC_PARAMS=seed=2379${cases}")
   endforeach()

@@ -5,14 +5,13 @@ kvorum_program(raft_scenario
   LIBS kvorum_raft)
 target_include_directories(raft_scenario PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
 
-kvorum_test(scenarios_test UNIT SRCS datadriven_test.cc datadriven.cc describe.cc LIBS kvorum_raft)
+kvorum_test(scenarios_test PART unit SRCS datadriven_test.cc datadriven.cc describe.cc LIBS kvorum_raft)
 target_include_directories(scenarios_test PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
 
-if(NOT KVORUM_UNIT_TESTS OR NOT KVORUM_ALL_TESTS)
+if(NOT KVORUM_ALL_TESTS)
   set_target_properties(raft_scenario PROPERTIES EXCLUDE_FROM_ALL ON)
   return()
 endif()
-add_dependencies(unit_tests raft_scenario)
 
 # One test for each file.
 function(raft_scenarios prefix folder)

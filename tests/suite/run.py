@@ -51,10 +51,9 @@ def quietly(*command: str | pathlib.Path) -> None:
 class Run:
     """One call of the script."""
 
-    def __init__(self, ctest_arguments: list[str], *, only_lists: bool, shares_tests: bool) -> None:
+    def __init__(self, ctest_arguments: list[str], *, only_lists: bool) -> None:
         self.ctest_arguments = ctest_arguments
         self.only_lists = only_lists
-        self.shares_tests = shares_tests  # between the two builds of CI: see cmake/Tests.cmake
         self.summary = Summary()
         self.built: set[tuple[str, ...]] = set()
 
@@ -86,8 +85,6 @@ class Run:
         self.summary.steps.append((name, time.monotonic() - begin))
 
     def build(self, name: str, preset: str, *targets: str) -> None:
-        # In the environment, because some tests call scripts that build.
-        os.environ["KVORUM_UNIT_TESTS"] = "OFF" if preset == "release" and self.shares_tests else "ON"
         if (preset, *targets) not in self.built:
             self.step(f"{name}: building {preset}", ROOT / "scripts/build", preset, *targets)
             self.built.add((preset, *targets))
@@ -193,7 +190,7 @@ def main() -> int:
         del os.environ[name]  # a filter would make tests pass that have not run
     os.environ.setdefault("ASAN_OPTIONS", "abort_on_error=1:detect_stack_use_after_return=1")
     os.environ.setdefault("UBSAN_OPTIONS", "print_stacktrace=1")
-    run = Run(options + ["-V"] * given.V, only_lists=given.N, shares_tests=not given.release_only)
+    run = Run(options + ["-V"] * given.V, only_lists=given.N)
     run.install(list(chosen.values()))
     if given.prepare:
         return 0

@@ -70,11 +70,12 @@ UNIT_TESTS = Part("", ("", "unit"), "quick", installs=("--build",), needs=())
 STAGES = {
     **labelled("checks", "formatting, layering, links and the scripts", targets=NO_BUILD, needs=(DEBIAN_12, HISTORY, GO)),
     **labelled("lint", "the linter of each language, and mypy, on the files that changed since the last release", **LINTING),
-    "simulator": Part("the simulator's scenarios, the explorer, and the unit tests that run without sanitizers", ("",), folders=("src",),
-                      quick=False, targets=("src/all",)),
+    "unit": Part("the other unit tests, the Raft scenarios, the simulator's scenarios and the explorer", ("", "unit"),
+                 folders=("src", "tests/scenarios"), quick=False, targets=("src/all", "tests/scenarios/all")),
     "processes": Part("real processes: durability, access control, restores, stored releases, clusters with etcd 3.7", ("",),
                       folders=("tests", "bench"), quick=False, needs=PROCESS_NEEDS),
-    **labelled("unit", "the unit tests, with the address and undefined-behaviour sanitizers", preset="unit", targets=("unit_tests",)),
+    "sanitized": Part("the unit tests of HTTP and gRPC, with the address and undefined-behaviour sanitizers", ("",), "unit",
+                      folders=("src/net/http", "src/net/grpc"), targets=("http_test", "grpc_test")),
 }
 
 PARTS = {

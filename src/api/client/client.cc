@@ -127,9 +127,8 @@ void ScanOn(const std::shared_ptr<Client::Impl>& impl, const std::shared_ptr<cli
 Call<int64_t> Client::Scan(const KeyRange& keys, OnPage on_page, int64_t page_size, GetOptions options) {
   page_size = std::max<int64_t>(page_size, 1);
   if (options.sort_by != SortBy::kKey || options.descending || options.limit != 0 || options.count_only) {
-    return Call<int64_t>([](Call<int64_t>::Done done) {
-      done(absl::InvalidArgumentError("Scan cannot sort, limit or count the keys"));
-    });
+    return Call<int64_t>([error = absl::InvalidArgumentError("Scan cannot sort, limit or count the keys")](
+                             Call<int64_t>::Done done) { done(error); });
   }
   auto pages = std::make_shared<client::Pages>(
       impl_->cluster, impl_->encoder.Range(keys, options),

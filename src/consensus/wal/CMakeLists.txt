@@ -28,6 +28,6 @@ kvorum_library(wal
 if(KVORUM_TESTS)
   target_compile_definitions(wal_test PRIVATE KVORUM_TESTDATA="${CMAKE_CURRENT_SOURCE_DIR}/testdata")
   # Starts the etcd of the PATH; fails where there is none.
-  kvorum_test(wal_interop_test UNIT SRCS wal_interop_test.cc LIBS kvorum_wal kvorum_base_testing OpenSSL::Crypto)
+  kvorum_test(wal_interop_test SRCS wal_interop_test.cc LIBS kvorum_wal kvorum_base_testing OpenSSL::Crypto)
   kvorum_fuzzer(wal_fuzz SRCS wal_fuzz.cc LIBS kvorum_wal kvorum_base_testing CORPUS corpus)
 endif()

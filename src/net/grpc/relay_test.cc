@@ -151,9 +151,9 @@ TEST(RelayTest, EndsCallsWhoseServerDies) {
 TEST(RelayTest, RefusesMessagesThatAreTooLarge) {
   TestServer server;
   RelayServer relay(server.address, {.max_message_bytes = 2000, .max_request_bytes = 100});
-  EXPECT_EQ(Message(relay.client->Call("/test.Echo/Say", std::string(101, 'x')).status),
+  EXPECT_EQ(MessageView(relay.client->Call("/test.Echo/Say", std::string(101, 'x')).status),
             "grpc: received message larger than max (101 vs. 100)");
-  EXPECT_EQ(Message(relay.client->Call("/test.Echo/Big", "2").status),
+  EXPECT_EQ(MessageView(relay.client->Call("/test.Echo/Big", "2").status),
             "grpc: received message larger than max (2004 vs. 2000)");
   EXPECT_TRUE(relay.client->Call("/test.Echo/Big", "1").status.ok());
 }

@@ -1,4 +1,4 @@
-kvorum_library(sim_scenarios SLOW
+kvorum_library(sim_scenarios
   SRCS scene.cc
   USES sim archive restore
   TESTS

@@ -9,7 +9,7 @@ kvorum_library(mvcc
     sizes_test.cc watch_property_test.cc watcher_table_test.cc)
 
 if(KVORUM_TESTS)
-  kvorum_test(mvcc_interop_test UNIT WAITS
+  kvorum_test(mvcc_interop_test WAITS
     SRCS mvcc_interop_test.cc
     LIBS kvorum_mvcc)
 endif()

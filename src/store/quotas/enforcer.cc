@@ -127,13 +127,16 @@ class Enforcer::Rules {
     }
     if (each.size() <= 1) return each;
     std::ranges::sort(each, {}, [](const Demand& demand) { return demand.match.prefix; });
-    Demands sums;
-    for (const Demand& demand : each) {
-      if (sums.empty() || sums.back().match.prefix != demand.match.prefix)
-        sums.push_back({.match = demand.match, .usage = {}});
-      sums.back().usage = sums.back().usage + demand.usage;
+    size_t last = 0;
+    for (size_t i = 1; i < each.size(); ++i) {
+      if (each[i].match.prefix == each[last].match.prefix) {
+        each[last].usage = each[last].usage + each[i].usage;
+      } else {
+        each[++last] = each[i];
+      }
     }
-    return sums;
+    each.resize(last + 1);
+    return each;
   }
 
   /// Too high while the index lacks the key's size.

@@ -100,7 +100,8 @@ void KeepAliveSession::SendNext(int64_t id) {
     if (one_by_one_ > 0) --one_by_one_;
     return;
   }
-  lease.asked = std::exchange(lease.waiting, {});
+  lease.asked = std::move(lease.waiting);
+  lease.waiting.clear();
   lease.under_way = true;
   under_way_.push_back(id);
   if (stream_ == nullptr) Open();
@@ -155,7 +156,9 @@ void KeepAliveSession::AskAgain(const std::deque<int64_t>& ids) {
 }
 
 void KeepAliveSession::Refuse(int64_t id, const absl::Status& status) {
-  for (const ClientId waiter : std::exchange(leases_.at(id).asked, {})) {
+  const Waiters asked = std::move(leases_.at(id).asked);
+  leases_.at(id).asked.clear();
+  for (const ClientId waiter : asked) {
     if (const Client* client = Find(waiter)) client->sink->End(status);
   }
   Settle(id);
