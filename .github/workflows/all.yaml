@@ -15,6 +15,7 @@ jobs:
       matrix:
         part: # as in tests/suite/tiers.py
           - linters
+          - slow
           - features
           - clients
           - etcd

@@ -22,3 +22,8 @@ def read(path: pathlib.Path) -> Reasons:
 def reason_for(name: str, reasons: Reasons) -> str:
     """Empty for a test that is not listed."""
     return next((reason for pattern, reason in reasons.items() if fnmatch.fnmatchcase(name, pattern)), "")
+
+
+def unused(reasons: Reasons, names: list[str]) -> list[str]:
+    """The patterns that match none of the names."""
+    return [pattern for pattern in reasons if not fnmatch.filter(names, pattern)]

@@ -6,8 +6,8 @@
     scripts/test --all            both of these, and then every part that is listed below
     scripts/test --all PART...    these parts alone; `containers`, `machines` and `tsan` stand for all parts that begin so
     scripts/test src/FOLDER...    the unit tests of these folders, built with clang and without optimisation
-    scripts/test tests/FOLDER...  the tests of these folders that CI or the part `features` runs
-    scripts/test --release-only   the tests of CI and of the parts `features` and `clients`, all with the release build
+    scripts/test tests/FOLDER...  the tests of these folders that CI and the parts `slow` and `features` run
+    scripts/test --release-only   the tests of CI and of the parts `slow`, `features` and `clients`, with the release build
     scripts/test --affected REV   runs nothing, and prints the parts that cover the files changed since that commit
 """
 
@@ -53,6 +53,7 @@ class Run:
 
     def __init__(self, ctest_arguments: list[str], *, only_lists: bool) -> None:
         self.ctest_arguments = ctest_arguments
+        self.selects_tests = bool({"-R", "-E"} & set(ctest_arguments))
         self.only_lists = only_lists
         self.summary = Summary()
         self.built: set[tuple[str, ...]] = set()
@@ -95,6 +96,8 @@ class Run:
             raise Failure(f"no part runs {', '.join(strays)}")
         if part.needs_pytest() and (log := suite.build / "pytest/failure.log").exists():
             raise Failure(f"pytest could not collect the tests:\n{log.read_text(encoding='utf-8', errors='replace')}")
+        if part.slow and not self.selects_tests and (unused := lists.unused(tiers.SLOW_TESTS, [test.name for test in suite.tests])):
+            raise Failure(f"tests/suite/slow.txt lists tests that do not exist: {', '.join(unused)}")
         left_out = lists.read(ROOT / "tests/suite" / part.left_out) if part.left_out else {}
         chosen = []
         for test in filter(part.has, suite.tests):
@@ -102,7 +105,7 @@ class Run:
                 self.summary.add(name, [Result(test.name, "left out", note=reason)])
             else:
                 chosen.append(test)
-        if not chosen and not {"-R", "-E"} & set(self.ctest_arguments):
+        if not chosen and not self.selects_tests:
             raise Failure(f"{name} has no tests")
         if self.only_lists:
             print(*(test.name for test in chosen), sep="\n")

@@ -152,6 +152,13 @@ class Parts(unittest.TestCase):
         shards = tiers.named(tiers.PARTS, ["tsan"]).values()
         self.assertEqual({sum(shard.has(ctest.Test(f"test{number}", False, "")) for shard in shards) for number in range(100)}, {1})
 
+    def test_each_test_without_a_part_runs_in_ci_or_in_the_part_slow(self):
+        for name, is_slow in (("porcupine.a_history", True), ("sweep.sample", False)):
+            test = ctest.Test(name, True, "")
+            self.assertEqual([tiers.STAGES["processes"].has(test), tiers.PARTS["slow"].has(test), tiers.RELEASE_ONLY.has(test)],
+                             [not is_slow, is_slow, True])
+        self.assertEqual(lists.unused({"a.*": "why", "b": "why"}, ["a.one"]), ["b"])
+
     def test_each_part_has_a_scheduled_job(self):
         workflow = (ROOT / ".github/workflows/all.yaml").read_text(encoding="utf-8")
         self.assertEqual(re.findall(r"^ +- ([\w-]+)$", workflow, re.MULTILINE), list(tiers.PARTS))

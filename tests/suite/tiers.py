@@ -1,8 +1,10 @@
 """The quick tier, the stages of CI and the parts of --all: what each builds, needs and runs."""
 
 import dataclasses
+import pathlib
 import zlib
 
+import lists
 from ctest import Test
 from prerequisites import (
     AMD64,
@@ -19,6 +21,8 @@ from prerequisites import (
     Prerequisite,
 )
 
+SLOW_TESTS = lists.read(pathlib.Path(__file__).with_name("slow.txt"))
+
 
 @dataclasses.dataclass(frozen=True)
 class Part:
@@ -29,6 +33,7 @@ class Part:
     preset: str = "release"
     folders: tuple[str, ...] = (".",)  # where CMake defines the tests
     quick: bool | None = None  # only the tests of the quick tier, or only the others; None for both
+    slow: bool | None = None  # the same for the tests that slow.txt lists
     shard: tuple[int, int] = (0, 1)  # this part's index, and the number of parts that share the tests
     targets: tuple[str, ...] = ()  # what to build; empty for everything
     installs: tuple[str, ...] = ("--ci",)  # arguments of scripts/install
@@ -42,7 +47,8 @@ class Part:
 
     def has(self, test: Test) -> bool:
         index, count = self.shard
-        return test.part in self.labels and self.quick in (None, test.is_quick) and zlib.crc32(test.name.encode()) % count == index
+        return (test.part in self.labels and self.quick in (None, test.is_quick) and zlib.crc32(test.name.encode()) % count == index
+                and self.slow in (None, bool(lists.reason_for(test.name, SLOW_TESTS))))
 
 
 def labelled(label: str, purpose: str, **options) -> dict[str, Part]:
@@ -71,16 +77,17 @@ STAGES = {
     **labelled("checks", "formatting, layering, links and the scripts", targets=NO_BUILD, needs=(DEBIAN_12, HISTORY, GO)),
     **labelled("lint", "the linter of each language, and mypy, on the files that changed since the last release", **LINTING),
     "unit": Part("the other unit tests, the Raft scenarios, the simulator's scenarios and the explorer", ("", "unit"),
-                 folders=("src", "tests/scenarios"), quick=False, targets=("src/all", "tests/scenarios/all")),
+                 folders=("src", "tests/scenarios"), quick=False, slow=False, targets=("src/all", "tests/scenarios/all")),
     "processes": Part("real processes: durability, access control, restores, stored releases, clusters with etcd 3.7", ("",),
-                      folders=("tests", "bench"), quick=False, needs=PROCESS_NEEDS),
+                      folders=("tests", "bench"), quick=False, slow=False, needs=PROCESS_NEEDS),
     "sanitized": Part("the unit tests of HTTP and gRPC, with the address and undefined-behaviour sanitizers", ("",), "unit",
                       folders=("src/net/http", "src/net/grpc"), targets=("http_test", "grpc_test")),
 }
 
 PARTS = {
     **labelled("linters", "the linters on all files that are newer than the first release", **LINTING),
-    **labelled("features", "the process tests that take too long for CI", needs=PROCESS_NEEDS),
+    "slow": Part("the slowest tests of CI's subjects, which slow.txt lists", ("",), quick=False, slow=True, needs=PROCESS_NEEDS),
+    **labelled("features", "the process tests of the other features", needs=PROCESS_NEEDS),
     **labelled("clients", "other people's programs: client libraries, a browser, shells, S3, Prometheus", **WITH_CLIENTS),
     **labelled("etcd", "clusters with etcd 3.4, 3.5, 3.6 and 3.8", needs=(DEBIAN_12, GO)),
     **labelled("releases", "clusters with the last release, which is built from git", needs=(DEBIAN_12, GO, HISTORY)),

@@ -2,7 +2,7 @@ if(KVORUM_SANITIZE)
   return()
 endif()
 
-# CI runs a small, fixed sample. The part `files` draws a new sample each time.
+# CI and the part `slow` run a small, fixed sample. The part `files` draws a new sample each time.
 set(sweep python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/sweep.py)
 kvorum_add_test(sweep.sample COMMAND ${sweep} --sample 1 --seed 1 ALONE TIMEOUT 900)
 kvorum_add_test(sweep.large_sample COMMAND ${sweep} --sample 50 PART files ALONE TIMEOUT 5400)

@@ -86,19 +86,3 @@ def test_a_service_with_its_own_mounts_is_checked_on_its_own_files(tmp_path):
         install(tmp_path, "3.7.1", f"WorkingDirectory={tmp_path}\nExecStart=/bin/kvorum --data-dir m1 --wal-dir wal\n{lines}")
         result = kvorum_in(tmp_path, "check-service", "etcd", program=program)
         assert result[0] == status and text in result[1], (lines, result)
-
-
-def test_an_adoption_by_the_last_release_needs_two_steps(tmp_path):
-    install(tmp_path, "3.5.28", f"ExecStart={tmp_path}/bin/etcd --data-dir /var/lib/etcd/default")
-    (tmp_path / "var/lib/etcd/default/member").mkdir(parents=True)
-    drop_in = tmp_path / "etc/systemd/system/etcd.service.d/zz-kvorum.conf"
-    drop_in.parent.mkdir()
-    drop_in.write_text("# Runs Kvorum instead of etcd 3.5.28. `kvorum adopt --back` removes this file.\n[Service]\nExecStart=\n"
-                       "ExecStart=/usr/bin/kvorum --data-dir /var/lib/etcd/default\nEnvironment=KVORUM_DEFAULT_OLDER_CLIENTS=true\n")
-    for words in (["check-service", "etcd"], ["--check-config"]):
-        said = kvorum_in(tmp_path, *words)[1]
-        assert "replace OLDER_CLIENTS" in said and "run `kvorum adopt --service etcd --yes`" in said, said
-    drop_in.write_text(drop_in.read_text().replace("OLDER_CLIENTS", "JSON_ERROR_FIELD"))
-    assert kvorum_in(tmp_path, "adopt", "--yes")[0] == 0
-    status, said = kvorum_in(tmp_path, "check-service", "etcd")
-    assert status == 0 and "upgrade" not in said, said

@@ -28,7 +28,7 @@ IN_CODE = {
     "bounds checks": r"__glibcxx_assert_fail",
 }
 IN_X86_CODE = {
-    "stack clash protection": r"orq +\$0x0,(0x\w+)?\(%rsp\)",
+    "stack clash protection": r"or[bq] +\$0x0,\(%rsp\)",
     "control-flow protection": r"endbr64",
 }
 
@@ -99,7 +99,8 @@ def test_each_memory_error_stops_the_program_with_a_stack():
         ("recursion", signal.SIGSEGV, "", "OverflowStack"),
     ]:
         done = make_error(error)
-        assert done.returncode == -number, done
+        # The report itself faults at an overwritten return address.
+        assert -done.returncode in ((number, signal.SIGSEGV) if error == "frame" else (number,)), done
         before, _, stack = done.stderr.partition(f" has crashed: {number.name} in the thread worker\n")
         assert cause in before and function in stack and "secret" not in done.stderr, done
 

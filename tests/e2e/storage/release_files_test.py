@@ -119,7 +119,8 @@ def test_the_record_totals_give_the_same_size(release):
         (member,) = single.members
         assert b"record_totals" in Path(member.directory, "member/backend/data.mdb").read_bytes()
         single.start()
-        assert int(member.status()["dbSizeInUse"]) == expected(folder / "totals")["in_use"]
+        # Each start rewrites a few records of its own, whose numbers vary in length.
+        assert int(member.status()["dbSizeInUse"]) == pytest.approx(expected(folder / "totals")["in_use"], abs=50)
 
 
 def test_the_release_candidate_has_epochs_and_parity():

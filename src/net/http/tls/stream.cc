@@ -469,8 +469,8 @@ void TlsCore::AdaptInput(size_t size) {
 size_t TlsCore::EncryptFrom(const iovec* pieces, int count, int* piece, size_t* offset) {
   const char* data = static_cast<const char*>(pieces[*piece].iov_base) + *offset;
   size_t size = std::min(pieces[*piece].iov_len - *offset, kRecordBytes);
-  // Small pieces share a record.
-  char joined[kRecordBytes];
+  // Small pieces share a record. Zeroing the buffer would cost more than copying a small response.
+  __attribute__((uninitialized)) char joined[kRecordBytes];
   if (size < kRecordBytes && *piece + 1 < count) {
     std::memcpy(joined, data, size);
     data = joined;
