@@ -57,8 +57,12 @@ _Unwind_Reason_Code PrintFrame(_Unwind_Context* context, void* printed) {
   return ++count < kMaxFrames ? _URC_NO_REASON : _URC_END_OF_STACK;
 }
 
+/// Exits with the status that a shell shows for the signal. The first process of a container needs this,
+/// because the kernel ignores the default action of a signal that is sent to that process.
+[[noreturn]] void ExitAsIfKilled(int number) { _exit(128 + number); }
+
 void EndAfterTimeout() {
-  signal(SIGALRM, SIG_DFL);
+  signal(SIGALRM, [](int) { ExitAsIfKilled(SIGABRT); });
   sigset_t alarms;
   sigemptyset(&alarms);
   sigaddset(&alarms, SIGALRM);
@@ -80,7 +84,9 @@ void OnFatalSignal(int number, siginfo_t* info, void* /*context*/) {
     while (true) pause();  // until the first thread ends the process
   }
   sigaction(number, &actions_before_report[number], nullptr);
-  if (info->si_code <= 0 || number == SIGTRAP) raise(number);  // other faults recur when the handler returns
+  if (info->si_code > 0 && number != SIGTRAP) return;  // the fault recurs
+  if (getpid() == 1) ExitAsIfKilled(number);
+  raise(number);
 }
 
 }  // namespace

@@ -218,7 +218,7 @@ std::optional<Store::Impl::Change> Store::Impl::ExpireFirst(WallTime cutoff) {
   if (tree.expiring().empty() || tree.expiring().begin()->at > cutoff) return std::nullopt;
   const std::string path = tree.expiring().begin()->path;
   const Tree::Found found = tree.Find(path);
-  KVORUM_CHECK(found.node != nullptr, "{} expires and is not there", path);
+  KVORUM_CHECK(found.node != nullptr, "an expiring key is not in the tree");
   return Remove(Action::kExpire, path, *found.node);
 }
 

@@ -1,5 +1,7 @@
 """The programs have the protections of cmake/Hardening.cmake, and a crash explains itself."""
 
+import fcntl
+import os
 import re
 import resource
 import signal
@@ -103,6 +105,16 @@ def test_each_memory_error_stops_the_program_with_a_stack():
         assert -done.returncode in ((number, signal.SIGSEGV) if error == "frame" else (number,)), done
         before, _, stack = done.stderr.partition(f" has crashed: {number.name} in the thread worker\n")
         assert cause in before and function in stack and "secret" not in done.stderr, done
+
+
+def test_the_first_process_of_a_container_ends_even_if_nobody_reads_the_report():
+    resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
+    command = ["unshare", "--map-root-user", "--pid", "--kill-child", Path(BUILD, "bin/memory_errors")]
+    assert subprocess.run([*command, "check"], check=False, timeout=cluster.PATIENCE).returncode == 128 + signal.SIGABRT
+    unread, full = os.pipe()
+    with open(unread, "rb"), open(full, "wb", buffering=0) as errors:
+        errors.write(bytes(fcntl.fcntl(full, fcntl.F_GETPIPE_SZ)))
+        assert subprocess.run([*command, "recursion"], stderr=errors, check=False, timeout=cluster.PATIENCE).returncode == 128 + signal.SIGABRT
 
 
 def test_a_variable_without_a_value_is_zero():
