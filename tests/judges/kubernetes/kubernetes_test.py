@@ -19,14 +19,14 @@ STORAGE = "k8s.io/apiserver/pkg/storage"
 # Without optimisation and debug information, the build is much shorter.
 GO_TEST = ("test", "-json", "-mod=readonly", "-vet=off", "-gcflags=k8s.io/...=-N -l -dwarf=false", "-ldflags=-s -w", "-count=1", "-timeout=15m")
 # The packages, and the files whose tests run. The cache's other files test its internals, mostly without a server.
-SUITES = {"etcd3": "*_test.go", "cacher": "cacher_test.go"}
+SUITES = {"etcd3": "*_test.go", "cacher": "watcher_test.go", "cacher/delegator": "delegator_test.go"}
 NOT_APPLICABLE = {
     "RunBenchmarkStoreList": "a benchmark",
     "RunBenchmarkStoreStats": "a benchmark",
     "RunBenchmarkWriteThroughput": "a benchmark",
 }
-# Kubernetes skips some cases of RunTestList for the cache. The driver's tests run these cases.
-MAY_SKIP = re.compile(r"TestLists/ListFromCacheSnapshot=\w+/List/.+")
+# Kubernetes skips some cases of RunTestList for the cache. The driver's tests run these cases. For RunTestWatchResync, it is the reverse.
+MAY_SKIP = re.compile(r"TestLists/ListFromCacheSnapshot=\w+/List/.+|TestWatch/WatchResync/.+")
 # These tests switch RangeStream on for themselves.
 ALWAYS_STREAMS = re.compile(r"Stream(?!=false)")
 MUST_STREAM = {"TestGetListRecursivePrefix", "TestNamespaceScopedList", "TestCompactRevision"}
@@ -77,13 +77,14 @@ def run(package, tests, *, streams, is_faulty=False):
 
 def test_every_exported_test_is_called():
     exported = {name for name in functions("testing", "*.go") if name.startswith("Run")}
-    called = {name for package in SUITES for body in chosen_tests(package).values()
-              for name in re.findall(r"^\s*storagetesting\.(Run\w+)\(", body, re.MULTILINE)}
+    called = {name for package, files in SUITES.items() for caller, body in functions(package, files).items()
+              if caller.lower().startswith("test") for name in re.findall(r"^\s*storagetesting\.(Run\w+)\(", body, re.MULTILINE)}
     assert exported - called == set(NOT_APPLICABLE)
+    assert MUST_STREAM <= set(chosen_tests("etcd3")) & set(chosen_tests("cacher/delegator"))
     print(f"{len(called)} of {len(exported)} exported functions are called")
 
 
-@pytest.mark.parametrize(("package", "streams"), [pytest.param(package, streams, id=f"{package}_{'streamed' if streams else 'paged'}")
+@pytest.mark.parametrize(("package", "streams"), [pytest.param(package, streams, id=f"{Path(package).name}_{'streamed' if streams else 'paged'}")
                                                   for package in SUITES for streams in (True, False)])
 def test_storage_tests_pass(package, streams):
     tests = chosen_tests(package)
@@ -93,7 +94,7 @@ def test_storage_tests_pass(package, streams):
     assert not [name for name in outcome.having("skip") if not MAY_SKIP.fullmatch(name)]
     streamed = {name for name in outcome.stream_calls if not ALWAYS_STREAMS.search(name)}
     if streams:
-        assert MUST_STREAM <= streamed
+        assert streamed and MUST_STREAM & set(tests) <= streamed
     else:
         assert not streamed
     print(f"{len(tests)} tests, {len(outcome.having('pass'))} with subtests, {len(outcome.having('skip'))} skipped; "
