@@ -80,9 +80,9 @@ def data_of(member: Member) -> tuple[object, ...] | None:
     """The revision, the auth revision and all keys, or None if the member does not serve."""
     try:
         found = call(member, "kv/range", ALL_KEYS, login(member, "root"), timeout=10)
+        return found["header"]["revision"], metric(member, "etcd_debugging_auth_revision"), found.get("kvs")
     except (cluster.Refused, *cluster.LOST):
         return None
-    return found["header"]["revision"], metric(member, "etcd_debugging_auth_revision"), found.get("kvs")
 
 
 class RootMember(Member):
