@@ -45,8 +45,10 @@ kvorum_library(base
     url_parts.cc
     utf8.cc
     wire.cc
+    wrong_total.cc
   LIBS Boost::headers isal ZLIB::ZLIB
   TESTS
+    buffer_test.cc
     bytes_test.cc
     cond_var_test.cc
     crc32c_test.cc
@@ -75,6 +77,7 @@ kvorum_library(base
 
 # What only tests and the simulator link.
 kvorum_library(base_testing SRCS testing/fault_env.cc USES base)
+kvorum_library(replay_main SRCS testing/replay_main.cc USES base)
 
 # The system's Abseil is not instrumented.
 if(KVORUM_SANITIZE STREQUAL "thread")

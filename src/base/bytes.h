@@ -3,9 +3,11 @@
 #include <atomic>
 #include <cstdint>
 #include <cstring>
+#include <span>
 #include <string_view>
 #include <utility>
 
+#include "base/buffer.h"
 #include "base/check.h"
 
 namespace kvorum {
@@ -20,9 +22,7 @@ class Bytes {
 
   /// A non-null copy of `data`, at most 4 GiB - 1 long.
   static Bytes Copy(std::string_view data) {
-    return Build(data.size(), [&](char* out) {
-      if (!data.empty()) std::memcpy(out, data.data(), data.size());
-    });
+    return Build(data.size(), [&](char* out) { data.copy(out, data.size()); });
   }
 
   /// A non-null string of `size` bytes, written once by `fill(char*)`.
@@ -33,6 +33,16 @@ class Bytes {
     auto* block = new (memory) Block{.references = 1, .size = static_cast<uint32_t>(size)};
     fill(block->data());
     return Bytes(block);
+  }
+
+  /// Like Build, but `fill(BufferWriter&)` can neither write too much nor leave bytes unwritten.
+  template <typename Fill>
+  static Bytes Write(size_t size, Fill fill) {
+    return Build(size, [&](char* begin) {
+      BufferWriter out({begin, size});
+      fill(out);
+      KVORUM_CHECK(out.room() == 0);
+    });
   }
 
   Bytes(const Bytes& other) : block_(other.block_) {

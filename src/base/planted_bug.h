@@ -100,6 +100,7 @@
   X(kReplicaWitnesses, "replica-witnesses", "a replica's word confirms a read")                              \
   X(kShadowProposes, "shadow-proposes", "a shadow proposes the entries that other members propose")          \
   X(kScannedValueBorrowed, "scanned-value-borrowed", "old events point into a buffer that is used again")    \
+  X(kLengthTrusted, "length-trusted", "a parser reads beyond the end of a message that is cut short")        \
   X(kAppliesOutOfTurn, "applies-out-of-turn", "an entry that is quick to apply overtakes those before it")
 // clang-format on
 

@@ -89,7 +89,7 @@ class PosixWritableFile final : public WritableFile {
         first_done = 0;
         continue;
       }
-      iovec vector[kMaxVector];
+      __attribute__((uninitialized)) iovec vector[kMaxVector];  // usually only a few are needed
       const size_t count = std::min(pieces.size(), kMaxVector);
       for (size_t i = 0; i < count; ++i) {
         vector[i] = {const_cast<char*>(pieces[i].data()), pieces[i].size()};

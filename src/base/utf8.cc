@@ -9,9 +9,9 @@ namespace kvorum {
 namespace utf = boost::locale::utf;
 
 size_t Utf8SequenceLength(std::string_view text) {
-  const char* end = text.data();
-  const utf::code_point code = utf::utf_traits<char>::decode(end, text.data() + text.size());
-  return utf::is_valid_codepoint(code) ? static_cast<size_t>(end - text.data()) : 0;
+  auto end = text.begin();
+  const utf::code_point code = utf::utf_traits<char>::decode(end, text.end());
+  return utf::is_valid_codepoint(code) ? static_cast<size_t>(end - text.begin()) : 0;
 }
 
 bool IsUtf8(std::string_view text) {

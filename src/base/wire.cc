@@ -1,6 +1,8 @@
 #include "base/wire.h"
 
-#include <cstring>
+#include <bit>
+
+#include "base/planted_bug.h"
 
 namespace kvorum::wire {
 
@@ -44,17 +46,16 @@ bool Reader::Next(Field* field) {
       return TakeShortVarint(&rest_, &field->varint) || Fail();
     case Type::kFixed64:
       if (rest_.size() < 8) return Fail();
-      std::memcpy(&field->varint, rest_.data(), 8);
-      rest_.remove_prefix(8);
+      field->varint = std::byteswap(TakeBigEndian(rest_, 8));
       return true;
     case Type::kFixed32:
       if (rest_.size() < 4) return Fail();
-      std::memcpy(&field->varint, rest_.data(), 4);
-      rest_.remove_prefix(4);
+      field->varint = std::byteswap(static_cast<uint32_t>(TakeBigEndian(rest_, 4)));
       return true;
     case Type::kLength: {
       uint64_t size = 0;
-      if (!TakeShortVarint(&rest_, &size) || size > rest_.size()) return Fail();
+      if (!TakeShortVarint(&rest_, &size)) return Fail();
+      if (size > rest_.size() && !IsPlanted(PlantedBug::kLengthTrusted)) return Fail();
       field->bytes = rest_.substr(0, size);
       rest_.remove_prefix(size);
       return true;

@@ -4,6 +4,8 @@
 #include <string>
 #include <string_view>
 
+#include "base/buffer.h"
+
 namespace kvorum::wire {
 
 // The Protocol Buffers wire format (https://protobuf.dev/programming-guides/encoding), for the hot paths that
@@ -30,11 +32,13 @@ constexpr size_t VarintSize(uint64_t v) {
 
 /// Writes `v` at `out`, which has room for it, and returns the byte after it.
 inline char* PutVarint(char* out, uint64_t v) {
+  KVORUM_UNCHECKED_BUFFER_BEGIN;  // reads no input, and the caller has reserved the room
   while (v >= 0x80) {
     *out++ = static_cast<char>(v | 0x80);
     v >>= 7;
   }
   *out++ = static_cast<char>(v);
+  KVORUM_UNCHECKED_BUFFER_END;
   return out;
 }
 
@@ -42,6 +46,8 @@ inline void AppendVarint(std::string& out, uint64_t v) {
   char buffer[kMaxVarintBytes];
   out.append(buffer, PutVarint(buffer, v) - buffer);
 }
+
+inline void AppendVarint(BufferWriter& out, uint64_t v) { PutVarint(out.Take(VarintSize(v)).data(), v); }
 
 /// `field: v`, written even where v is 0.
 inline void AppendUint(std::string& out, uint32_t field, uint64_t v) {

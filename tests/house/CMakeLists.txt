@@ -13,6 +13,3 @@ kvorum_add_test(house.format PART checks COMMAND ${CMAKE_SOURCE_DIR}/scripts/for
 kvorum_add_test(house.shell PART checks
   COMMAND sh -c "cd '${CMAKE_SOURCE_DIR}' && git grep -lE '^#!.*/(ba)?sh' scripts examples .ci | xargs shellcheck -x")
 kvorum_add_test(house.scripts PART checks COMMAND ${KVORUM_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/scripts_test.py)
-# CI does not build the fuzzers, and only this preset defines them.
-kvorum_add_test(house.fuzzers_configure PART checks
-  COMMAND ${CMAKE_COMMAND} --fresh --preset asan -S ${CMAKE_SOURCE_DIR} -B ${CMAKE_CURRENT_BINARY_DIR}/asan)

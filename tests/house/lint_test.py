@@ -27,10 +27,10 @@ class Lint(unittest.TestCase):
         self.root, self.cache = pathlib.Path(folder.name, "a project"), pathlib.Path(folder.name, "cache")
         presets = {"version": 6, "configurePresets": [{"name": "quick", "generator": "Ninja"}]}
         for name, text in {"CMakeLists.txt": BUILD, "CMakePresets.json": json.dumps(presets), ".gitignore": "/build/\n", "cmake/pch.h": "",
-                           "definition": "", "include/public.h": "", "src/old.cc": BAD, "scripts/lint": "",
+                           "definition": "", "include/public.h": "", "src/old.cc": BAD, "scripts/lint": "", "cmake/checked_buffers.txt": "",
                            "tests/support/kvorum_release.py": 'COMMIT = "release"\n'}.items():
             self.write(name, text)
-        for name in ("scripts/lint", "cmake/unity_groups.py", ".clang-tidy"):
+        for name in ("scripts/lint", "cmake/unity_groups.py", "tests/support/checked_buffers.py", ".clang-tidy"):
             (self.root / name).unlink(missing_ok=True)
             shutil.copy(ROOT / name, self.root / name)
         self.commit("23b5a82", "release")
@@ -53,6 +53,12 @@ class Lint(unittest.TestCase):
                               env=os.environ | {"XDG_CACHE_HOME": str(self.cache)})
         self.assertIn(done.returncode, (0, 1), done)
         return done.stdout + done.stderr if done.returncode else ""
+
+    def test_only_a_listed_parser_may_not_index_a_pointer(self):
+        self.write("src/old.cc", "char Second(const char* bytes) { return bytes[1]; }\n")
+        self.assertEqual(self.findings(), "")
+        self.write("cmake/checked_buffers.txt", "# Parsers.\n[unsafe-buffer-usage]\nsrc:*\nsrc:*/src/{new,old}.cc=emit\n")
+        self.assertRegex(self.findings(), "old.cc:1:.*unsafe buffer access")
 
     def test_all_that_the_compiler_sees_counts(self):
         for name, text in (("include/public.h", "#define PUBLIC\n"), ("definition", "#define GENERATED\n"),

@@ -175,9 +175,8 @@ class CallSink final : public http::RequestSink, private http::ResponseWriter {
   void SendToCall(std::string_view message) {
     ++messages_;
     if (call_ended_) return;
-    std::string frame(grpc::kPrefixBytes, '\0');
-    grpc::WritePrefix(frame.data(), message.size());
-    frame += message;
+    std::string frame;
+    grpc::AppendMessage(frame, message);
     if (kept_ > 0) writer_.Keep(-static_cast<ptrdiff_t>(std::exchange(kept_, 0)));
     call_->OnData(frame);
   }

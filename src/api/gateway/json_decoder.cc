@@ -1,12 +1,12 @@
 #include "api/gateway/json_decoder.h"
 
 #include <algorithm>
-#include <charconv>
 #include <cstdint>
 #include <optional>
 #include <string>
 
 #include "absl/status/statusor.h"
+#include "base/buffer.h"
 #include "base/check.h"
 #include "base/go_json.h"
 #include "base/go_json_reader.h"
@@ -47,8 +47,9 @@ std::optional<std::string> ToIntegerText(std::string_view number) {
   if (mark < number.size()) {
     std::string_view text = number.substr(mark + 1);
     if (text.starts_with('+')) text.remove_prefix(1);
-    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), exponent);
-    if (error != std::errc()) return std::nullopt;
+    const std::optional<int32_t> parsed = ParseDigits<int32_t>(text);
+    if (!parsed) return std::nullopt;
+    exponent = *parsed;
   }
   // The number of digits before the decimal point.
   const int64_t whole = static_cast<int64_t>(point) + exponent;
@@ -64,12 +65,7 @@ std::optional<std::string> ToIntegerText(std::string_view number) {
 template <typename Integer>
 std::optional<Integer> ParseInteger(std::string_view number) {
   const std::optional<std::string> digits = number.empty() ? std::nullopt : ToIntegerText(number);
-  if (!digits) return std::nullopt;
-  Integer value = 0;
-  const char* const end = digits->data() + digits->size();
-  const auto [parsed, error] = std::from_chars(digits->data(), end, value);
-  if (error != std::errc() || parsed != end) return std::nullopt;
-  return value;
+  return digits.and_then([](std::string_view text) { return ParseDigits<Integer>(text); });
 }
 
 /// Returns the number at the start of `text`, by Go's rules, or an empty string.
@@ -86,9 +82,7 @@ std::string_view NumberIn(std::string_view text) {
 /// after that escape.
 std::optional<std::string_view> LoneSurrogate(std::string_view content) {
   const auto unit = [content](size_t at) {
-    uint32_t value = 0;
-    std::from_chars(content.data() + at + 2, content.data() + at + 6, value, 16);
-    return value;
+    return ParseDigits<uint32_t>(content.substr(at + 2, 4), 16).value_or(0);
   };
   for (size_t at = content.find('\\'); at != std::string_view::npos; at = content.find('\\', at)) {
     if (content[at + 1] != 'u') {

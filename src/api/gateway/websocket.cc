@@ -117,8 +117,7 @@ class WebSocket final : public http::RequestSink, private http::ResponseWriter {
       wslay_event_set_error(frames, WSLAY_ERR_WOULDBLOCK);
       return -1;
     }
-    const size_t taken = std::min(size, input.size());
-    std::memcpy(buffer, input.data(), taken);
+    const size_t taken = input.copy(reinterpret_cast<char*>(buffer), size);
     input.remove_prefix(taken);
     return static_cast<ssize_t>(taken);
   }

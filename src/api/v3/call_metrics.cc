@@ -130,7 +130,7 @@ void CallMetrics::AddMethods(const ServicesOptions& options) {
       stats->failed = &duration.With({std::string(type), "false"});
     }
     const std::string_view path = stats->method->name;
-    methods_.emplace(path, std::move(stats));
+    methods_.emplace(absl::string_view(path.data(), path.size()), std::move(stats));
   };
 
   for (const auto* file :

@@ -48,9 +48,8 @@ class Exchange final : public InnerCall, private http::ResponseWriter {
              bool last) {
     request_ = std::move(request);
     sink_ = server.Start(*request_, *this);
-    std::string frame(grpc::kPrefixBytes, '\0');
-    grpc::WritePrefix(frame.data(), message.size());
-    frame += message;
+    std::string frame;
+    grpc::AppendMessage(frame, message);
     if (!finished_) sink_->OnData(frame);
     if (!finished_ && last) sink_->OnEnd();
   }

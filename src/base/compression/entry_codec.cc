@@ -104,8 +104,10 @@ Bytes EntryEncoder::Encode(std::string_view plain, const CompressedValues& value
 
   std::string head(kTag);
   wire::AppendVarint(head, body.size());
-  return Bytes::Build(head.size() + body.size(),
-                      [&](char* out) { body.copy(out + head.copy(out, head.size()), body.size()); });
+  return Bytes::Write(head.size() + body.size(), [&](BufferWriter& out) {
+    out.Append(head);
+    out.Append(body);
+  });
 }
 
 absl::StatusOr<EncodedEntry> EntryDecoder::Open(std::string_view data) {
@@ -132,8 +134,9 @@ absl::Status EncodedEntry::Decompress(Bytes* plain, SharedValues* values) const 
   if (!wire::TakeVarint(&pieces, &crc)) return Malformed();
   auto found = std::make_shared<CompressedValues>();
   bool is_whole = false;
-  Bytes data = Bytes::Build(
-      plain_bytes, [&](char* out) { is_whole = Expand(pieces, dictionary, {out, plain_bytes}, *found); });
+  Bytes data = Bytes::Write(plain_bytes, [&](BufferWriter& out) {
+    is_whole = Expand(pieces, dictionary, out.Take(plain_bytes), *found);
+  });
   if (!is_whole) return Malformed();
   if (Crc32c(0, data.view()) != crc) return absl::DataLossError("checksum mismatch in a decompressed entry");
   *plain = std::move(data);

@@ -64,7 +64,7 @@ class PieceReader {
       data.remove_prefix(1);
       if (have_ < kPrefixBytes) continue;
       if (prefix_[0] != 0) return absl::InternalError("a compressed response that is wanted in pieces");
-      left_ = ReadMessageSize(prefix_);
+      left_ = ReadMessageSize(std::string_view(prefix_));
     }
     if (data.size() > left_) return absl::InternalError("more than one message in response");
     left_ -= data.size();
@@ -74,7 +74,7 @@ class PieceReader {
   bool complete() const { return have_ == kPrefixBytes && left_ == 0; }
 
  private:
-  char prefix_[kPrefixBytes];
+  std::array<char, kPrefixBytes> prefix_;
   size_t have_ = 0;
   size_t left_ = 0;
 };
@@ -446,9 +446,9 @@ void ClientCore::Queue(ClientCall* call, std::string_view message) {
   if (call->stream_callbacks.as_bytes) {
     call->queue.Push(Bytes::Copy(message));
   } else {
-    call->queue.Push(Bytes::Build(kPrefixBytes + message.size(), [&](char* out) {
+    call->queue.Push(Bytes::Write(kPrefixBytes + message.size(), [&](BufferWriter& out) {
       WritePrefix(out, message.size());
-      if (!message.empty()) std::memcpy(out + kPrefixBytes, message.data(), message.size());
+      out.Append(message);
     }));
   }
   if (call->queue.size() >= kHighWater) call->over_high_water = true;

@@ -23,14 +23,11 @@ size_t Payload::size() const {
   return size;
 }
 
-size_t ReadMessageSize(const char* prefix) {
-  const auto* bytes = reinterpret_cast<const unsigned char*>(prefix);
-  return size_t{bytes[1]} << 24 | size_t{bytes[2]} << 16 | size_t{bytes[3]} << 8 | bytes[4];
-}
-
-void WritePrefix(char* out, size_t message_size) {
-  out[0] = 0;
-  for (int i = 0; i < 4; ++i) out[1 + i] = static_cast<char>(message_size >> (24 - 8 * i));
+void AppendMessage(std::string& out, std::string_view message) {
+  char prefix[kPrefixBytes];
+  BufferWriter writer(prefix);
+  WritePrefix(writer, message.size());
+  out.append(prefix, kPrefixBytes).append(message);
 }
 
 void SendMessage(http::ResponseWriter& writer, Payload message) {
@@ -38,16 +35,11 @@ void SendMessage(http::ResponseWriter& writer, Payload message) {
   KVORUM_CHECK(size <= INT32_MAX, "a message of {} bytes", size);
   const bool join = size <= kJoinBelow;
   const size_t first = kPrefixBytes + (join ? size : message.head.size());
-  writer.Send(Bytes::Build(first, [&](char* out) {
+  writer.Send(Bytes::Write(first, [&](BufferWriter& out) {
     WritePrefix(out, size);
-    out += kPrefixBytes;
-    std::memcpy(out, message.head.data(), message.head.size());
+    out.Append(message.head);
     if (!join) return;
-    out += message.head.size();
-    for (const Bytes& piece : message.shared) {
-      if (!piece.empty()) std::memcpy(out, piece.data(), piece.size());
-      out += piece.size();
-    }
+    for (const Bytes& piece : message.shared) out.Append(piece.view());
   }));
   if (join) return;
   for (Bytes& piece : message.shared) writer.Send(std::move(piece));
@@ -105,7 +97,7 @@ absl::Status MessageReader::Feed(std::string_view data,
   while (go_on && !data.empty()) {
     // The usual case: the whole message is in this piece.
     if (buffer_.empty() && data.size() >= kPrefixBytes) {
-      const size_t size = ReadMessageSize(data.data());
+      const size_t size = ReadMessageSize(data);
       if (absl::Status status = CheckPrefix(static_cast<unsigned char>(data[0]), size); !status.ok())
         return status;
       if (data.size() - kPrefixBytes >= size) {
@@ -117,13 +109,13 @@ absl::Status MessageReader::Feed(std::string_view data,
     }
     // Memory grows with what comes, not with what a prefix promises.
     const size_t wanted =
-        buffer_.size() < kPrefixBytes ? kPrefixBytes : kPrefixBytes + ReadMessageSize(buffer_.data());
+        buffer_.size() < kPrefixBytes ? kPrefixBytes : kPrefixBytes + ReadMessageSize(buffer_);
     const size_t n = std::min(data.size(), wanted - buffer_.size());
     if (buffer_.size() + n > buffer_.capacity()) buffer_.reserve(std::min(wanted, 2 * (buffer_.size() + n)));
     buffer_.append(data.substr(0, n));
     data.remove_prefix(n);
     if (buffer_.size() < kPrefixBytes) return absl::OkStatus();
-    const size_t size = ReadMessageSize(buffer_.data());
+    const size_t size = ReadMessageSize(buffer_);
     if (absl::Status status = CheckPrefix(static_cast<unsigned char>(buffer_[0]), size); !status.ok())
       return status;
     if (buffer_.size() < kPrefixBytes + size) continue;
@@ -147,7 +139,7 @@ bool Gunzip(std::string_view compressed, size_t limit, std::string* out) {
     const size_t before = out->size();
     const size_t room = std::min(limit + 1 - before, std::max<size_t>(4096, before));
     out->resize(before + room);
-    stream.next_out = reinterpret_cast<Bytef*>(out->data() + before);
+    stream.next_out = reinterpret_cast<Bytef*>(&(*out)[before]);
     stream.avail_out = static_cast<uInt>(room);
     result = inflate(&stream, Z_NO_FLUSH);
     out->resize(before + room - stream.avail_out);

@@ -14,8 +14,17 @@ namespace kvorum::grpc {
 /// Bytes before each message: a flag byte (1: compressed) and the length, big-endian.
 constexpr size_t kPrefixBytes = 5;
 
-void WritePrefix(char* out, size_t message_size);
-size_t ReadMessageSize(const char* prefix);
+inline void WritePrefix(BufferWriter& out, size_t message_size) {
+  out.AppendBigEndian(0, 1);
+  out.AppendBigEndian(message_size, 4);
+}
+/// Appends the message with its prefix.
+void AppendMessage(std::string& out, std::string_view message);
+/// REQUIRES: `framed` begins with a whole prefix
+inline size_t ReadMessageSize(std::string_view framed) {
+  framed.remove_prefix(1);
+  return TakeBigEndian(framed, 4);
+}
 
 /// Sends a message as pieces: small ones joined, large shared ones as they are.
 void SendMessage(http::ResponseWriter& writer, Payload message);
@@ -34,7 +43,7 @@ class MessageReader {
   size_t kept() const { return buffer_.size(); }
   /// Bytes that this message still lacks, as far as is known.
   size_t missing() const {
-    return kept() < kPrefixBytes ? 0 : kPrefixBytes + ReadMessageSize(buffer_.data()) - kept();
+    return kept() < kPrefixBytes ? 0 : kPrefixBytes + ReadMessageSize(buffer_) - kept();
   }
 
  private:

@@ -9,10 +9,10 @@ namespace kvorum::grpc {
 namespace {
 
 std::string Framed(std::string_view message, char flag = 0) {
-  std::string framed(kPrefixBytes, '\0');
-  WritePrefix(framed.data(), message.size());
+  std::string framed;
+  AppendMessage(framed, message);
   framed[0] = flag;
-  return framed.append(message);
+  return framed;
 }
 
 struct Result {
@@ -76,7 +76,8 @@ TEST(GrpcFraming, SaysWhyItCannotRead) {
 TEST(GrpcFraming, MemoryFollowsWhatCameNotWhatIsPromised) {
   MessageReader reader(1 << 30, "");
   std::string prefix(kPrefixBytes, '\0');
-  WritePrefix(prefix.data(), 1 << 29);
+  BufferWriter out(prefix);
+  WritePrefix(out, 1 << 29);
   ASSERT_TRUE(reader.Feed(prefix + "abc", [](std::string_view) { return true; }).ok());
   EXPECT_EQ(reader.kept(), 8u);
 }

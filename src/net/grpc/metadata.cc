@@ -19,12 +19,12 @@ struct Unit {
   char name;
   int64_t nanoseconds;
 };
-constexpr Unit kUnits[] = {{'n', 1},
-                           {'u', 1'000},
-                           {'m', 1'000'000},
-                           {'S', 1'000'000'000},
-                           {'M', 60'000'000'000},
-                           {'H', 3'600'000'000'000}};
+constexpr auto kUnits = std::to_array<Unit>({{'n', 1},
+                                             {'u', 1'000},
+                                             {'m', 1'000'000},
+                                             {'S', 1'000'000'000},
+                                             {'M', 60'000'000'000},
+                                             {'H', 3'600'000'000'000}});
 
 }  // namespace
 
@@ -55,10 +55,13 @@ std::string FormatTimeout(std::chrono::nanoseconds timeout) {
   // With more digits each call would have a text of its own, and push what others share out of HPACK's table.
   constexpr int64_t kMostDigits = 99'999;
   const int64_t count = std::max<int64_t>(0, timeout.count());
-  const Unit* unit = kUnits;
-  const auto value = [&] { return count / unit->nanoseconds + (count % unit->nanoseconds != 0); };
-  while (value() > kMostDigits && unit + 1 != std::end(kUnits)) ++unit;
-  return fmt::format("{}{}", value(), unit->name);
+  const auto value = [count](const Unit& unit) {
+    return count / unit.nanoseconds + (count % unit.nanoseconds != 0);
+  };
+  for (const Unit& unit : kUnits) {
+    if (value(unit) <= kMostDigits) return fmt::format("{}{}", value(unit), unit.name);
+  }
+  return fmt::format("{}{}", value(kUnits.back()), kUnits.back().name);
 }
 
 std::optional<std::string> DecodeBase64(std::string_view text, Base64 alphabet) {

@@ -31,7 +31,7 @@ class SizeCheck {
       data.remove_prefix(1);
       if (have_ < kPrefixBytes) continue;
       have_ = 0;
-      left_ = ReadMessageSize(prefix_.data());
+      left_ = ReadMessageSize(std::string_view(prefix_));
       if (left_ > max_bytes_) {
         return absl::ResourceExhaustedError(
             fmt::format("grpc: received message larger than max ({} vs. {})", left_, max_bytes_));
@@ -62,9 +62,7 @@ class Translator {
       const absl::StatusOr<std::string> translated = translate_(message);
       status = translated.status();
       if (!status.ok()) return false;
-      output_.resize(output_.size() + kPrefixBytes);
-      WritePrefix(&output_[output_.size() - kPrefixBytes], translated->size());
-      output_ += *translated;
+      AppendMessage(output_, *translated);
       return true;
     }));
     *data = output_;

@@ -3,6 +3,7 @@
 #include <set>
 #include <unordered_map>
 
+#include "absl/hash/hash.h"
 #include "base/check.h"
 #include "fmt/format.h"
 #include "net/grpc/metadata.h"
@@ -24,7 +25,9 @@ constexpr std::string_view kBinarySuffix = "-bin";
 
 struct TextHash {
   using is_transparent = void;
-  size_t operator()(std::string_view text) const { return std::hash<std::string_view>()(text); }
+  size_t operator()(std::string_view text) const {
+    return absl::HashOf(absl::string_view(text.data(), text.size()));
+  }
 };
 
 bool IsGrpcType(std::string_view type) {

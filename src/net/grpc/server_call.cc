@@ -225,9 +225,9 @@ class UnaryExchange final : public ServerCall {
   void Answer(size_t size, absl::FunctionRef<void(char* out)> fill) {
     CountSent(size);
     SendHeadOnce();
-    writer_.Send(Bytes::Build(kPrefixBytes + size, [&](char* out) {
+    writer_.Send(Bytes::Write(kPrefixBytes + size, [&](BufferWriter& out) {
       WritePrefix(out, size);
-      fill(out + kPrefixBytes);
+      fill(out.Take(size).data());
     }));
     EndWith(absl::OkStatus());
     call_ = nullptr;
@@ -313,13 +313,10 @@ class UnaryExchange final : public ServerCall {
   absl::Status SendPiece(size_t room) {
     const size_t size = std::min({left_, kPieceBytes, std::max(room, kUncountedBytes)});
     absl::Status status;
-    Bytes piece = Bytes::Build(size, [&](char* out) {
-      const char* const end = out + size;
-      if (left_ == kPrefixBytes + source_->size()) {
-        WritePrefix(out, source_->size());
-        out += kPrefixBytes;
-      }
-      status = source_->Fill(out, static_cast<size_t>(end - out));
+    Bytes piece = Bytes::Write(size, [&](BufferWriter& out) {
+      if (left_ == kPrefixBytes + source_->size()) WritePrefix(out, source_->size());
+      const std::span<char> content = out.Take(out.room());
+      status = source_->Fill(content.data(), content.size());
     });
     if (!status.ok()) return status;
     left_ -= size;
@@ -419,9 +416,9 @@ class StreamExchange final : public ServerCall, public StreamWriter {
     bytes_sent_ += size;
     left_ = more_bytes;
     SendHeadOnce();
-    writer_.Send(Bytes::Build(kPrefixBytes + head.size(), [&](char* out) {
+    writer_.Send(Bytes::Write(kPrefixBytes + head.size(), [&](BufferWriter& out) {
       WritePrefix(out, size);
-      head.copy(out + kPrefixBytes, head.size());
+      out.Append(head);
     }));
   }
 

@@ -252,7 +252,7 @@ void Connection::FinishFlush() {
 
 bool Connection::WriteOutput() {
   OutputQueue& output = session_->output();
-  iovec vectors[kMaxVectors];
+  __attribute__((uninitialized)) iovec vectors[kMaxVectors];  // zeroing would cost more than a small response
   while (!output.empty()) {
     const ssize_t n = stream_->Write(vectors, output.Gather(vectors, kMaxVectors));
     if (n < 0) {

@@ -1,12 +1,14 @@
 #pragma once
 
 #include <algorithm>
+#include <array>
 #include <atomic>
-#include <cstring>
 #include <memory>
+#include <span>
 #include <string_view>
 #include <vector>
 
+#include "base/buffer.h"
 #include "net/http/handler.h"
 #include "net/http/text.h"
 
@@ -37,26 +39,21 @@ class StoredRequest final : public Request {
     for (std::string_view* text : {&method, &path, &query, &authority, &remote}) *text = {};
     headers.clear();
     more_.clear();
-    next_ = inline_;
-    left_ = kInlineBytes;
+    free_ = BufferWriter(inline_);
   }
 
   /// A copy of `text` that lives as long as the request.
   std::string_view Keep(std::string_view text) {
-    if (text.size() > left_) Grow(text.size());
-    char* to = next_;
-    if (!text.empty()) std::memcpy(to, text.data(), text.size());
-    next_ += text.size();
-    left_ -= text.size();
-    return {to, text.size()};
+    const std::span<char> kept = Allocate(text.size());
+    text.copy(kept.data(), kept.size());
+    return std::string_view(kept);
   }
 
   /// The same in lower case.
   std::string_view KeepLowerCase(std::string_view text) {
-    const std::string_view kept = Keep(text);
-    char* const begin = next_ - kept.size();
-    std::transform(begin, next_, begin, [](char c) { return LowerCase(c); });
-    return kept;
+    const std::span<char> kept = Allocate(text.size());
+    std::ranges::transform(text, kept.begin(), [](char c) { return LowerCase(c); });
+    return std::string_view(kept);
   }
 
   /// Takes the head of `other` without copying its texts.
@@ -80,18 +77,16 @@ class StoredRequest final : public Request {
   static constexpr size_t kInlineBytes = 512;
   static constexpr size_t kUsualHeaders = 10;
 
-  void Grow(size_t need) {
-    left_ = std::max(need, 2 * kInlineBytes);
-    more_.push_back(std::make_unique<char[]>(left_));
-    next_ = more_.back().get();
+  std::span<char> Allocate(size_t size) {
+    if (size > free_.room()) free_ = BufferWriter(more_.emplace_back(std::max(size, 2 * kInlineBytes)));
+    return free_.Take(size);
   }
 
-  char* next_ = inline_;
-  size_t left_ = kInlineBytes;
   std::shared_ptr<Count> counted_in_;            // shared with the connection and its other requests
   std::shared_ptr<const StoredRequest> lender_;  // shared with all who borrow from it
-  std::vector<std::unique_ptr<char[]>> more_;
-  char inline_[kInlineBytes];
+  std::vector<std::vector<char>> more_;
+  std::array<char, kInlineBytes> inline_;
+  BufferWriter free_{inline_};
 };
 
 }  // namespace kvorum::http

@@ -1,10 +1,12 @@
 #pragma once
 
 #include <algorithm>
-#include <charconv>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
+
+#include "base/buffer.h"
 
 namespace kvorum::http {
 
@@ -31,9 +33,9 @@ inline bool ConsumePrefix(std::string_view* text, std::string_view prefix) {
 
 /// Decimal digits only. False for anything else and for what does not fit.
 inline bool ParseDecimal(std::string_view text, uint64_t* value) {
-  if (text.empty() || text[0] < '0' || text[0] > '9') return false;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), *value);
-  return error == std::errc() && end == text.data() + text.size();
+  const std::optional<uint64_t> parsed = ParseDigits<uint64_t>(text);
+  if (parsed) *value = *parsed;
+  return parsed.has_value();
 }
 
 }  // namespace kvorum::http

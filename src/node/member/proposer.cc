@@ -149,7 +149,8 @@ void Proposer::ProposeScreened(std::span<Proposal> proposals, bool is_confirmed)
   const bool is_beside_etcd = shared_.beside_etcd.is_active.load(std::memory_order_relaxed);
   const MonotonicTime now = ports_.clock->Now();
   const MonotonicTime latest = now + options_.request_timeout();
-  absl::InlinedVector<replication::Proposal, kUsualBatch> entries;
+  // The constructor sets the size, and the spare room is never read.
+  __attribute__((uninitialized)) absl::InlinedVector<replication::Proposal, kUsualBatch> entries;
   for (Proposal& proposal : proposals) {
     if (absl::Status limits = CheckLimits(proposal); !limits.ok()) {
       Refuse(std::move(limits), std::move(proposal.done));

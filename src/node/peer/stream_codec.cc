@@ -23,7 +23,7 @@ std::string_view StreamPath(StreamType type) { return type == StreamType::kMsgAp
 
 void AppendBigEndian(std::string& out, uint64_t value) {
   char bytes[sizeof value];
-  for (size_t i = 0; i < sizeof value; ++i) bytes[i] = static_cast<char>(value >> (56 - 8 * i));
+  BufferWriter(bytes).AppendBigEndian(value, sizeof value);
   out.append(bytes, sizeof bytes);
 }
 

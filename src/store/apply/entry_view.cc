@@ -291,7 +291,9 @@ std::optional<AuthFields> ParseAuthRequest(std::string_view body) {
   return ok ? std::optional(fields) : std::nullopt;
 }
 
-std::string_view KindName(uint32_t kind) { return IsKnownKind(kind) ? kKinds[Rank(kind)].name : "unknown"; }
+std::string_view KindName(uint32_t kind) {
+  return IsKnownKind(kind) ? std::span(kKinds)[Rank(kind)].name : "unknown";
+}
 
 absl::Status CheckKnown(const raft::Entry& entry) {
   if (entry.type != raft::EntryType::kNormal || entry.data.empty()) return absl::OkStatus();

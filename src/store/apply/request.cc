@@ -11,11 +11,10 @@ size_t FieldSize(uint32_t field, size_t body) {
   return wire::VarintSize(wire::Tag(field, wire::Type::kLength)) + wire::VarintSize(body) + body;
 }
 
-char* PutField(char* out, uint32_t field, std::string_view body) {
-  out = wire::PutVarint(out, wire::Tag(field, wire::Type::kLength));
-  out = wire::PutVarint(out, body.size());
-  body.copy(out, body.size());
-  return out + body.size();
+void AppendField(BufferWriter& out, uint32_t field, std::string_view body) {
+  wire::AppendVarint(out, wire::Tag(field, wire::Type::kLength));
+  wire::AppendVarint(out, body.size());
+  out.Append(body);
 }
 
 }  // namespace
@@ -30,13 +29,11 @@ Bytes BuildEntry(RequestKind kind, std::string_view encoded_request, RequestId i
 
   const auto field = static_cast<uint32_t>(kind);
   const size_t size = FieldSize(field, encoded_request.size()) + FieldSize(kHeaderField, header.size());
-  return Bytes::Build(size, [&](char* out) {
+  return Bytes::Write(size, [&](BufferWriter& out) {
     // Fields in ascending order, as etcd writes them.
-    char* const end = out + size;
-    if (field > kHeaderField) out = PutField(out, kHeaderField, header);
-    out = PutField(out, field, encoded_request);
-    if (field < kHeaderField) out = PutField(out, kHeaderField, header);
-    KVORUM_CHECK(out == end);
+    if (field > kHeaderField) AppendField(out, kHeaderField, header);
+    AppendField(out, field, encoded_request);
+    if (field < kHeaderField) AppendField(out, kHeaderField, header);
   });
 }
 

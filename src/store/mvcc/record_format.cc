@@ -24,11 +24,6 @@ constexpr char kEventPrevTag = wire::Tag(3, wire::Type::kLength);
 constexpr char kResponseEventTag = wire::Tag(11, wire::Type::kLength);
 constexpr char kEventTypeDelete = 1;
 
-void StoreBigEndian(char* out, int64_t v) {
-  const uint64_t swapped = __builtin_bswap64(static_cast<uint64_t>(v));
-  std::memcpy(out, &swapped, sizeof swapped);
-}
-
 int64_t LoadBigEndian(const char* in) {
   uint64_t v = 0;
   std::memcpy(&v, in, sizeof v);
@@ -57,14 +52,6 @@ char* PutBytes(char* out, char tag, std::string_view data) {
 }
 
 }  // namespace
-
-RevisionKey::RevisionKey(Revision revision, bool tombstone)
-    : size_(tombstone ? kTombstoneKeySize : kRevisionKeySize) {
-  StoreBigEndian(bytes_, revision.main);
-  bytes_[8] = '_';
-  StoreBigEndian(bytes_ + 9, revision.sub);
-  bytes_[17] = 't';
-}
 
 std::optional<ParsedRevision> ParseRevisionKey(std::string_view key) {
   const bool tombstone = key.size() == kTombstoneKeySize;

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <boost/endian/conversion.hpp>
 #include <cstdint>
 #include <optional>
 #include <string_view>
@@ -24,7 +25,13 @@ inline constexpr std::string_view kFinishedCompactKey = "finishedCompactRev";
 /// A revision in its stored form, on the stack.
 class RevisionKey {
  public:
-  explicit RevisionKey(Revision revision, bool tombstone = false);
+  explicit RevisionKey(Revision revision, bool tombstone = false)
+      : size_(tombstone ? kTombstoneKeySize : kRevisionKeySize) {
+    boost::endian::store_big_s64(reinterpret_cast<unsigned char*>(bytes_), revision.main);
+    bytes_[8] = '_';
+    boost::endian::store_big_s64(reinterpret_cast<unsigned char*>(&bytes_[9]), revision.sub);
+    bytes_[17] = 't';
+  }
   std::string_view view() const { return {bytes_, size_}; }
 
  private:

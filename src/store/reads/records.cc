@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstring>
+#include <span>
 #include <utility>
 
 #include "base/check.h"
@@ -26,6 +27,18 @@ constexpr size_t kPrefetchKeys = 8;
 char* PutFrame(char* out, std::string_view record) {
   *out++ = static_cast<char>(wire::Tag(kKvs, wire::Type::kLength));
   return wire::PutVarint(out, record.size());
+}
+
+void CopyFramed(std::string_view record, char* out) {
+  std::memcpy(PutFrame(out, record), record.data(), record.size());
+}
+
+/// Fills `out` from `offset` on, which counts the tag and the length too.
+void CopyPartOfFramed(std::string_view record, size_t offset, std::span<char> out) {
+  char buffer[16];
+  const std::string_view frame(buffer, PutFrame(buffer, record) - buffer);
+  const size_t head = offset < frame.size() ? frame.copy(out.data(), out.size(), offset) : 0;
+  if (head < out.size()) record.copy(&out[head], out.size() - head, offset + head - frame.size());
 }
 
 }  // namespace
@@ -117,17 +130,15 @@ absl::Status Records::ReadFromPieces(char* out, size_t bytes) {
       KVORUM_ASSIGN_OR_RETURN(current_, piece.found.Read(record_, decompressed_));
     }
     const std::string_view record = current_;
-    char buffer[16];
-    const std::string_view frame(buffer, PutFrame(buffer, record) - buffer);
-    const size_t copied = std::min(bytes, frame.size() + record.size() - offset_);
+    const size_t framed_bytes = 1 + wire::VarintSize(record.size()) + record.size();
+    const size_t copied = std::min(bytes, framed_bytes - offset_);
     if (out != nullptr) {
-      const size_t head = offset_ < frame.size() ? frame.copy(out, copied, offset_) : 0;
-      if (head < copied) record.copy(out + head, copied - head, offset_ + head - frame.size());
+      copied == framed_bytes ? CopyFramed(record, out) : CopyPartOfFramed(record, offset_, {out, copied});
       out += copied;
     }
     bytes -= copied;
     offset_ += copied;
-    if (offset_ < frame.size() + record.size()) continue;
+    if (offset_ < framed_bytes) continue;
     offset_ = 0;
     ++record_;
     ++finished_;

@@ -51,7 +51,7 @@ std::string_view DateNow(WallTime now) {
 /// The head of a response in the making, or its trailers.
 class HeadText {
  public:
-  void Add(std::string_view text) { text_.append(text.data(), text.data() + text.size()); }
+  void Add(std::string_view text) { text_.append(text); }
   void Add(uint64_t number) {
     const fmt::format_int digits(number);
     Add({digits.data(), digits.size()});
@@ -59,19 +59,14 @@ class HeadText {
   void Add(int number) { Add(static_cast<uint64_t>(number)); }
   /// With the name as people and their scripts know it, "Content-Type", and without what would end the line.
   void AddHeader(std::string_view name, std::string_view value) {
-    const size_t begin = text_.size();
-    text_.resize(begin + name.size() + value.size() + 4);
-    char* to = text_.data() + begin;
     char before = '-';
     for (const char c : name) {
-      *to++ = before == '-' && c >= 'a' && c <= 'z' ? static_cast<char>(c - ('a' - 'A')) : c;
+      text_.push_back(before == '-' && c >= 'a' && c <= 'z' ? static_cast<char>(c - ('a' - 'A')) : c);
       before = c;
     }
-    *to++ = ':';
-    *to++ = ' ';
-    for (const char c : value) *to++ = c == '\r' || c == '\n' || c == '\0' ? ' ' : c;
-    *to++ = '\r';
-    *to++ = '\n';
+    Add(": ");
+    for (const char c : value) text_.push_back(c == '\r' || c == '\n' || c == '\0' ? ' ' : c);
+    Add("\r\n");
   }
   std::string_view view() const { return {text_.data(), text_.size()}; }
 

@@ -59,17 +59,4 @@ enum class Error : uint32_t {
   kEnhanceYourCalm = 11,
 };
 
-/// REQUIRES: size <= 4
-inline uint32_t ReadNumber(const char* bytes, size_t size) {
-  uint32_t number = 0;
-  for (size_t i = 0; i < size; ++i) number = number << 8 | static_cast<unsigned char>(bytes[i]);
-  return number;
-}
-
-/// Returns the end of the written bytes. REQUIRES: size <= 4
-inline char* PutNumber(char* out, uint32_t number, size_t size) {
-  while (size-- > 0) *out++ = static_cast<char>(number >> (8 * size));
-  return out;
-}
-
 }  // namespace kvorum::http::http2

@@ -1,8 +1,10 @@
 #include "net/http/http2/frame_reader.h"
 
 #include <algorithm>
-#include <cstring>
+#include <span>
 #include <utility>
+
+#include "base/buffer.h"
 
 namespace kvorum::http {
 namespace {
@@ -16,24 +18,25 @@ constexpr size_t kSettingBytes = 6;
 constexpr size_t kPingBytes = 8;
 constexpr size_t kGoAwayBytes = 8;
 
+/// A stream ID or a window increment, without the reserved bit.
+uint32_t TakeUint31(std::string_view& fields) { return TakeBigEndian(fields, 4) & http2::kLargestStreamId; }
+
 }  // namespace
 
 void Http2FrameReader::Feed(std::string_view data) {
   while (!data.empty()) {
     switch (part_) {
       case Part::kPreface:
-        if (const char* preface = Take(data, http2::kPreface.size())) {
+        if (const auto preface = Take(data, http2::kPreface.size())) {
           part_ = Part::kHead;
-          if (std::string_view(preface, http2::kPreface.size()) != http2::kPreface) {
-            Fail(http2::Error::kProtocol, "bad_preface");
-          }
+          if (*preface != http2::kPreface) Fail(http2::Error::kProtocol, "bad_preface");
         }
         break;
       case Part::kHead:
-        if (const char* head = Take(data, http2::kFrameHeadBytes)) OnHead(head);
+        if (const auto head = Take(data, http2::kFrameHeadBytes)) OnHead(*head);
         break;
       case Part::kFields:
-        if (const char* fields = Take(data, fields_)) OnFields(fields);
+        if (const auto fields = Take(data, fields_)) OnFields(*fields);
         break;
       case Part::kContent:
       case Part::kPadding: {
@@ -51,23 +54,22 @@ void Http2FrameReader::Feed(std::string_view data) {
   }
 }
 
-const char* Http2FrameReader::Take(std::string_view& data, size_t size) {
-  const char* const begin = data.data();
-  const size_t taken = std::min(size - held_size_, data.size());
-  data.remove_prefix(taken);
-  if (taken == size) return begin;
-  std::memcpy(held_ + held_size_, begin, taken);
-  held_size_ += taken;
-  if (held_size_ < size) return nullptr;
+std::optional<std::string_view> Http2FrameReader::Take(std::string_view& data, size_t size) {
+  const std::string_view taken = data.substr(0, size - held_size_);
+  data.remove_prefix(taken.size());
+  if (taken.size() == size) return taken;
+  BufferWriter(std::span(held_).subspan(held_size_)).Append(taken);
+  held_size_ += taken.size();
+  if (held_size_ < size) return std::nullopt;
   held_size_ = 0;
-  return held_;
+  return std::string_view(held_).substr(0, size);
 }
 
-void Http2FrameReader::OnHead(const char* head) {
-  length_ = http2::ReadNumber(head, 3);
-  type_ = static_cast<http2::FrameType>(head[3]);
-  flags_ = static_cast<uint8_t>(head[4]);
-  id_ = http2::ReadNumber(head + 5, 4) & http2::kLargestStreamId;
+void Http2FrameReader::OnHead(std::string_view head) {
+  length_ = TakeBigEndian(head, 3);
+  type_ = static_cast<http2::FrameType>(TakeBigEndian(head, 1));
+  flags_ = static_cast<uint8_t>(TakeBigEndian(head, 1));
+  id_ = TakeUint31(head);
   if (!CheckOrder() || !CheckShape()) return;
   content_ = length_;
   part_ = Part::kFields;
@@ -77,7 +79,7 @@ void Http2FrameReader::OnHead(const char* head) {
     continuations_ = 0;
     visitor_.OnBlockBegin(id_);
   }
-  if (fields_ == 0 && part_ != Part::kStopped) OnFields(head);
+  if (fields_ == 0 && part_ != Part::kStopped) OnFields({});
 }
 
 bool Http2FrameReader::CheckOrder() {
@@ -143,34 +145,34 @@ bool Http2FrameReader::CheckShape() {
   return right_stream || Fail(http2::Error::kProtocol, "bad_stream_id");
 }
 
-void Http2FrameReader::OnFields(const char* fields) {
+void Http2FrameReader::OnFields(std::string_view fields) {
   using enum http2::FrameType;
   content_ -= fields_;
   if ((type_ == kData || type_ == kHeaders) && Has(http2::kPadded)) {
-    padding_ = http2::ReadNumber(fields, 1);
+    padding_ = TakeBigEndian(fields, 1);
     if (padding_ > content_) return void(Fail(http2::Error::kProtocol, "bad_padding"));
     content_ -= padding_;
   }
   if (type_ == kPriority || (type_ == kHeaders && Has(http2::kHasPriority))) {
-    const uint32_t parent = http2::ReadNumber(fields + fields_ - kPriorityBytes, 4) & http2::kLargestStreamId;
-    if (parent == id_) return void(Fail(http2::Error::kProtocol, "depends_on_itself"));
+    if (TakeUint31(fields) == id_) return void(Fail(http2::Error::kProtocol, "depends_on_itself"));
   }
   switch (type_) {
     case kData:
       if (content_ == 0 && !Has(http2::kEndStream)) visitor_.OnIdleFrame();
       if (part_ != Part::kStopped) visitor_.OnDataBegin(id_, length_, content_);
       break;
-    case kSettings:
-      if (fields_ == 0) break;
-      visitor_.OnSetting(static_cast<http2::Setting>(http2::ReadNumber(fields, 2)),
-                         http2::ReadNumber(fields + 2, 4));
+    case kSettings: {
+      if (fields.empty()) break;
+      const auto setting = static_cast<http2::Setting>(TakeBigEndian(fields, 2));
+      visitor_.OnSetting(setting, static_cast<uint32_t>(TakeBigEndian(fields, 4)));
       if (content_ > 0) return;  // the next one
       break;
+    }
     case kPing:
-      visitor_.OnPing({fields, kPingBytes}, Has(http2::kAck));
+      visitor_.OnPing(fields, Has(http2::kAck));
       break;
     case kWindowUpdate:
-      visitor_.OnWindowUpdate(id_, http2::ReadNumber(fields, 4) & http2::kLargestStreamId);
+      visitor_.OnWindowUpdate(id_, TakeUint31(fields));
       break;
     default:
       break;

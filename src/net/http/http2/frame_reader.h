@@ -1,7 +1,9 @@
 #pragma once
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string_view>
 
 #include "net/http/http2/frame_format.h"
@@ -53,14 +55,14 @@ class Http2FrameReader {
   /// A frame is a head, fields of a fixed size, content and padding; all but the first may be empty.
   enum class Part : uint8_t { kPreface, kHead, kFields, kContent, kPadding, kStopped };
 
-  /// Consumes the next `size` bytes of `data`. Returns null if more input is needed.
-  const char* Take(std::string_view& data, size_t size);
-  void OnHead(const char* head);
+  /// Consumes the next `size` bytes of `data`. Returns nullopt if more input is needed.
+  std::optional<std::string_view> Take(std::string_view& data, size_t size);
+  void OnHead(std::string_view head);
   /// Returns false if the frame is out of sequence.
   bool CheckOrder();
   /// Sets `fields_`. Returns false if the frame is malformed.
   bool CheckShape();
-  void OnFields(const char* fields);
+  void OnFields(std::string_view fields);
   void OnContent(std::string_view piece);
   /// Moves to the frame's next part, or ends the frame.
   void Advance();
@@ -70,7 +72,7 @@ class Http2FrameReader {
 
   Visitor& visitor_;
   Part part_ = Part::kPreface;
-  char held_[http2::kPreface.size()] = {};  // the beginning of a preface, head or fields
+  std::array<char, http2::kPreface.size()> held_{};  // the beginning of a preface, head or fields
   size_t held_size_ = 0;
   bool first_frame_ = true;
 

@@ -77,23 +77,28 @@ class RawClient {
   void Read() {
     driver_->Pump();
     const std::string sent = driver_->Take();
-    for (size_t at = 0; at < sent.size();) {
-      const char* const head = sent.data() + at;
-      const std::string payload = sent.substr(at + http2::kFrameHeadBytes, http2::ReadNumber(head, 3));
-      OnFrame(static_cast<Type>(head[3]), head[4], http2::ReadNumber(head + 5, 4), payload);
-      at += http2::kFrameHeadBytes + payload.size();
+    for (std::string_view rest = sent; !rest.empty();) {
+      const size_t length = TakeBigEndian(rest, 3);
+      const auto type = static_cast<Type>(TakeBigEndian(rest, 1));
+      const auto flags = static_cast<uint8_t>(TakeBigEndian(rest, 1));
+      const auto id = static_cast<uint32_t>(TakeBigEndian(rest, 4));
+      OnFrame(type, flags, id, std::string(rest.substr(0, length)));
+      rest.remove_prefix(length);
     }
   }
 
   void OnFrame(Type type, uint8_t flags, uint32_t id, const std::string& payload) {
     KVORUM_CHECK(!goaway, "a frame behind an error");
     longest_frame = std::max(longest_frame, payload.size());
-    if (type == Type::kGoAway) goaway = static_cast<Error>(http2::ReadNumber(payload.data() + 4, 4));
-    if (type == Type::kWindowUpdate && id == 0) connection_credit += http2::ReadNumber(payload.data(), 4);
+    const auto number_at = [&payload](size_t offset) {
+      std::string_view rest = std::string_view(payload).substr(offset);
+      return static_cast<uint32_t>(TakeBigEndian(rest, 4));
+    };
+    if (type == Type::kGoAway) goaway = static_cast<Error>(number_at(4));
+    if (type == Type::kWindowUpdate && id == 0) connection_credit += number_at(0);
     if (id == 0) return;
     Stream& stream = streams[id];
-    if (type == Type::kReset)
-      stream.resets.push_back(static_cast<Error>(http2::ReadNumber(payload.data(), 4)));
+    if (type == Type::kReset) stream.resets.push_back(static_cast<Error>(number_at(0)));
     if (type == Type::kData || type == Type::kHeaders) {
       KVORUM_CHECK(!stream.ended && stream.resets.empty(), "a frame behind the end of stream {}", id);
       stream.ended = (flags & http2::kEndStream) != 0;

@@ -2,6 +2,7 @@
 
 #include <array>
 #include <cstdint>
+#include <span>
 
 #include "net/http/http2/hpack_format.h"
 
@@ -60,8 +61,8 @@ static_assert(kHuffman.end_code[kLongestCodeBits] == 1U << kLongestCodeBits, "an
 std::optional<std::string_view> DecodeHuffman(std::string_view code, std::string& buffer) {
   const size_t max_bytes = code.size() * 8 / kShortestCodeBits;
   if (buffer.size() < max_bytes) buffer.resize(max_bytes);
-  char* const begin = buffer.data();
-  char* out = begin;
+  const std::span<char> out(buffer);
+  size_t size = 0;
   uint64_t window = 0;
   int bits = 0;  // valid bits at the top of the window
   for (;;) {
@@ -71,13 +72,13 @@ std::optional<std::string_view> DecodeHuffman(std::string_view code, std::string
     const HuffmanSymbol symbol = kHuffman.Next(window);
     if (symbol.bits > bits) break;
     if (symbol.value == kEndMark) return std::nullopt;
-    *out++ = static_cast<char>(symbol.value);
+    out[size++] = static_cast<char>(symbol.value);
     window <<= symbol.bits;
     bits -= symbol.bits;
   }
   // The last byte is filled up with ones.
   if (bits > 7 || window != ~(UINT64_MAX >> bits)) return std::nullopt;
-  return std::string_view(begin, out);
+  return std::string_view(buffer).substr(0, size);
 }
 
 }  // namespace kvorum::http

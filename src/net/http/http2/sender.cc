@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "base/buffer.h"
+
 namespace kvorum::http {
 namespace {
 
@@ -14,10 +16,11 @@ constexpr size_t kKeptBlockBytes = 1 << 10;
 
 void Http2Sender::SendFrameHead(http2::FrameType type, uint8_t flags, uint32_t id, size_t length) {
   char head[http2::kFrameHeadBytes];
-  char* out = http2::PutNumber(head, static_cast<uint32_t>(length), 3);
-  *out++ = static_cast<char>(type);
-  *out++ = static_cast<char>(flags);
-  http2::PutNumber(out, id, 4);
+  BufferWriter out(head);
+  out.AppendBigEndian(length, 3);
+  out.AppendBigEndian(static_cast<uint8_t>(type), 1);
+  out.AppendBigEndian(flags, 1);
+  out.AppendBigEndian(id, 4);
   output_.Append({head, sizeof head});
 }
 
@@ -28,15 +31,16 @@ void Http2Sender::SendFrame(http2::FrameType type, uint8_t flags, uint32_t id, s
 
 void Http2Sender::SendNumber(http2::FrameType type, uint32_t id, uint32_t number) {
   char payload[4];
-  http2::PutNumber(payload, number, sizeof payload);
+  BufferWriter(payload).AppendBigEndian(number, sizeof payload);
   SendFrame(type, 0, id, {payload, sizeof payload});
 }
 
 void Http2Sender::SendSettings(std::span<const std::pair<http2::Setting, uint32_t>> settings) {
   std::string payload(6 * settings.size(), '\0');
-  char* out = payload.data();
+  BufferWriter out(payload);
   for (const auto& [setting, value] : settings) {
-    out = http2::PutNumber(http2::PutNumber(out, static_cast<uint32_t>(setting), 2), value, 4);
+    out.AppendBigEndian(static_cast<uint32_t>(setting), 2);
+    out.AppendBigEndian(value, 4);
   }
   SendFrame(http2::FrameType::kSettings, 0, 0, payload);
 }
@@ -47,7 +51,9 @@ void Http2Sender::SendPing(std::string_view payload, bool ack) {
 
 void Http2Sender::SendGoAway(uint32_t last_id, http2::Error error, std::string_view reason) {
   std::string payload(8, '\0');
-  http2::PutNumber(http2::PutNumber(payload.data(), last_id, 4), static_cast<uint32_t>(error), 4);
+  BufferWriter out(payload);
+  out.AppendBigEndian(last_id, 4);
+  out.AppendBigEndian(static_cast<uint32_t>(error), 4);
   SendFrame(http2::FrameType::kGoAway, 0, 0, payload.append(reason));
 }
 

@@ -4,6 +4,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/buffer.h"
 #include "net/http/http2/frame_format.h"
 
 // For tests: frames of HTTP/2, well formed or not.
@@ -12,7 +13,7 @@ namespace kvorum::http {
 
 inline std::string BigEndian(uint32_t number, size_t size = 4) {
   std::string bytes(size, '\0');
-  http2::PutNumber(bytes.data(), number, size);
+  BufferWriter(bytes).AppendBigEndian(number, size);
   return bytes;
 }
 
