@@ -7,6 +7,7 @@
 #include "base/json_logger.h"
 #include "base/standard_streams.h"
 #include "base/status.h"
+#include "base/wrong_total.h"
 #include "cmd/kvorum/adopt_command.h"
 #include "cmd/kvorum/check_config.h"
 #include "cmd/kvorum/check_service.h"
@@ -118,6 +119,7 @@ const char* malloc_conf =
 int main(int argc, char** argv) {
   kvorum::OpenStandardStreams();
   kvorum::ReportCrashes();
+  kvorum::TolerateWrongTotals();
   kvorum::cmd::BlockSignals();
   return kvorum::cmd::Run({argv, argv + argc});
 }

@@ -6,6 +6,7 @@
 
 #include "base/crash_report.h"
 #include "base/standard_streams.h"
+#include "base/wrong_total.h"
 #include "cmd/cli/exit.h"
 #include "cmd/cli/line_logger.h"
 #include "cmd/cli/terminal.h"
@@ -15,6 +16,7 @@
 int main(int argc, char** argv) {
   kvorum::OpenStandardStreams();
   kvorum::ReportCrashes();
+  kvorum::TolerateWrongTotals();
   std::ios::sync_with_stdio(false);
   std::cin.tie(nullptr);  // another thread may be printing
   // Programs get etcdctl's JSON lines. A person gets only warnings, in plain text.

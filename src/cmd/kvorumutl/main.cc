@@ -12,6 +12,7 @@
 #include "base/env.h"
 #include "base/json_logger.h"
 #include "base/standard_streams.h"
+#include "base/wrong_total.h"
 #include "cmd/cli/exit.h"
 #include "cmd/cli/terminal.h"
 #include "cmd/cli/terminal_logger.h"
@@ -24,6 +25,7 @@ const char* malloc_conf = "dirty_decay_ms:-1,thp:never,narenas:1,retain:false";
 int main(int argc, char** argv) {
   kvorum::OpenStandardStreams();
   kvorum::ReportCrashes();
+  kvorum::TolerateWrongTotals();
   std::vector<std::unique_ptr<kvorum::LogSink>> sinks;
   sinks.push_back(kvorum::NewDescriptorSink(2));
   kvorum::JsonLogger logger({}, std::move(sinks));

@@ -175,6 +175,8 @@ class WalImpl final : public Wal {
 };
 
 void WalImpl::AddState(const raft::HardState& state) {
+  KVORUM_CHECK(state.term >= hard_state_.term, "term {} after {}", state.term, hard_state_.term);
+  KVORUM_CHECK(state.commit <= last_index_, "commit {} in a log that ends at {}", state.commit, last_index_);
   MarkSync();
   encoder_.AddState(state);
   hard_state_ = state;
@@ -206,6 +208,7 @@ bool WalImpl::AddBatch(const Batch& batch) {
   }
   for (const raft::Entry& entry : batch.entries) {
     KVORUM_CHECK(entry.index <= last_index_ + 1, "entry {} after {}", entry.index, last_index_);
+    KVORUM_CHECK(entry.index > hard_state_.commit, "entry {} would replace a committed one", entry.index);
     MarkSync();
     if (batch.compresses && entry.attachment != nullptr) {
       encoder_.AddEntryWith(entry, compressed_.Encode(entry.data.view(), *entry.attachment));
@@ -324,10 +327,14 @@ absl::Status WalImpl::DoRewrite(const SnapshotRecord& start, const raft::Storage
   for (raft::Index index = start.index + 1; index <= log.LastIndex();) {
     KVORUM_ASSIGN_OR_RETURN(const std::vector<raft::Entry> entries,
                             log.Entries(index, log.LastIndex() + 1, kStepBytes));
+    KVORUM_CHECK(!entries.empty() && entries.front().index == index, "no entry {} to rewrite", index);
     for (const raft::Entry& entry : entries) encoder_.AddEntry(entry);
     KVORUM_RETURN_IF_ERROR(Flush());
     index = index + entries.size();
   }
+  // The old segments are about to be removed.
+  KVORUM_CHECK(log.LastIndex() >= hard_state_.commit, "a rewritten log ends at {}, before commit {}",
+               log.LastIndex(), hard_state_.commit);
   KVORUM_RETURN_IF_ERROR(NameSegment(std::move(next), start.index));
   while (locks_.size() > 1) locks_.pop_front();
   KVORUM_ASSIGN_OR_RETURN(std::vector<Segment> old, ListSegments(*options_.env, directory_, NullLogger()));

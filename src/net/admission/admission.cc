@@ -2,7 +2,9 @@
 
 #include <algorithm>
 
+#include "base/check.h"
 #include "base/vital_metrics.h"
+#include "base/wrong_total.h"
 #include "fmt/format.h"
 #include "net/admission/client.h"
 
@@ -83,7 +85,14 @@ std::shared_ptr<Account> Admission::Join(std::string_view kind, std::string_view
 
 void Admission::Leave(Account& account) {
   const absl::MutexLock lock(&mutex_);
-  if (--account.connections == 0) accounts_.erase(account.name);
+  KVORUM_CHECK(account.connections > 0, "an account has lost more connections than it had");
+  if (--account.connections > 0) return;
+  // Memory that no connection holds would count against the other clients forever.
+  if (const int64_t bytes = account.held_bytes.exchange(0); bytes != 0) {
+    ReportWrongTotal(*options_.logger, "the memory of an account without connections", bytes);
+    held_bytes_ -= bytes;
+  }
+  accounts_.erase(account.name);
 }
 
 void Admission::Record(const Account& account, std::string_view remote, const Usage& usage,

@@ -23,7 +23,10 @@ class Client {
   Client(std::shared_ptr<Admission> admission, std::string_view remote, std::shared_ptr<Account> account);
   Client(const Client&) = delete;
   Client& operator=(const Client&) = delete;
-  ~Client() { admission_->Leave(*account_); }
+  ~Client() {
+    Publish(0);
+    admission_->Leave(*account_);
+  }
 
   Admission& admission() const { return *admission_; }
   Turnstile::Owner owner() const { return {.account = account_->id, .connection = id_}; }

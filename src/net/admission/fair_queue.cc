@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "base/check.h"
+
 namespace kvorum::admission {
 
 void FairOrder::Set(uint64_t flow, Cost cost) {
@@ -14,6 +16,7 @@ void FairOrder::Set(uint64_t flow, Cost cost) {
 
 void FairOrder::Remove(uint64_t flow) {
   const auto found = flows_.find(flow);
+  KVORUM_CHECK(found != flows_.end(), "a flow without requests is removed");
   by_finish_.erase({found->second.finish, flow});
   flows_.erase(found);
   if (flows_.empty()) now_ = 0;

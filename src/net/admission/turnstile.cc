@@ -5,6 +5,7 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "absl/synchronization/mutex.h"
+#include "base/check.h"
 #include "net/admission/fair_queue.h"
 
 namespace kvorum::admission {
@@ -109,7 +110,9 @@ class Turnstile::State : public std::enable_shared_from_this<State> {
       const absl::MutexLock lock(&mutex_);
       while (!queue_.empty() && !IsFull()) {
         const FairQueue::Request request = queue_.Pop();
-        admitted.emplace_back(std::move(waiters_.extract(request.id).mapped()), NewTicket(request.cost));
+        const auto waiter = waiters_.extract(request.id);
+        KVORUM_CHECK(!waiter.empty(), "a queued request has no waiter");
+        admitted.emplace_back(std::move(waiter.mapped()), NewTicket(request.cost));
       }
     }
     for (auto& turn : admitted) {

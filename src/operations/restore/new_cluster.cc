@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/await_status.h"
+#include "base/check.h"
 #include "base/crc32c.h"
 #include "base/hex.h"
 #include "base/status.h"
@@ -183,12 +184,17 @@ absl::Status NewCluster::Reset(backend::Backend& database, backend::ReadView& vi
 absl::Status NewCluster::MoveRevision(backend::Backend& database, int64_t revision) const {
   KVORUM_ASSIGN_OR_RETURN(const int64_t raised,
                           bootstrap::RaiseRevisions(database, revision, raise_, logger_));
+  KVORUM_CHECK(raised >= revision, "a restore lowers the revision from {} to {}", revision, raised);
   if (options_.mark_compacted || raise_) bootstrap::MarkCompacted(database, raised, logger_);
   return absl::OkStatus();
 }
 
 absl::Status NewCluster::WriteFiles(const std::string& name, const bootstrap::Layout& layout) const {
-  const MemberId id = std::ranges::find(members_, name, &cluster::Member::name)->id;
+  const auto member = std::ranges::find(members_, name, &cluster::Member::name);
+  KVORUM_CHECK(member != members_.end(), "the new cluster lacks the restored member");
+  // The WAL makes the directory start, and the origin keeps members with other data apart.
+  KVORUM_CHECK(!origin_.empty(), "the database is not that of the new cluster yet");
+  const MemberId id = member->id;
   KVORUM_RETURN_IF_ERROR(env_.CreateDirectories(layout.snap_dir));
   KVORUM_RETURN_IF_ERROR(bootstrap::WriteOrigin(env_, layout.member_dir, origin_));
   KVORUM_RETURN_IF_ERROR(WriteSnapshot(id, layout));

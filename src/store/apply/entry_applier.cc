@@ -29,6 +29,8 @@ absl::StatusOr<EntryApplier::Outcome> EntryApplier::Apply(const raft::Entry& ent
   // A failed entry must not count as applied. Without EndEntry, the database takes no more writes.
   if (!outcome.ok()) return outcome;
   const int64_t after = state_.store().current_revision();
+  KVORUM_CHECK(after == before || after == before + 1, "entry {} leads from revision {} to {}", entry.index,
+               before, after);
   if (after != before) outcome->revision = after;
   outcome->is_stamped = state_.times().Note(entry, before, after);
   if (outcome->kind == KindNumber(RequestKind::kCompaction))

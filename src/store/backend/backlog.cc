@@ -282,6 +282,9 @@ Backlog::Buffers Backlog::NextBatch(size_t max_buffers) {
 
 void Backlog::Drop(const Buffers& batch) {
   absl::ReleasableMutexLock lock(&mutex_);
+  // Readers find these changes only in the file from now on.
+  KVORUM_CHECK(std::ranges::starts_with(sealed_, batch) && std::ranges::starts_with(state_->buffers, batch),
+               "the committed buffers are not the oldest");
   sealed_.erase(sealed_.begin(), sealed_.begin() + std::ssize(batch));
   Publish(
       {.env = state_->env, .buffers = {state_->buffers.begin() + std::ssize(batch), state_->buffers.end()}});

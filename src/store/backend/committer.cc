@@ -144,7 +144,7 @@ absl::Status Committer::Write(LmdbEnv& env, const Backlog::Buffers& batch) {
   switch_to(false);
   const MonotonicTime written = SystemClock().Now();
   std::move(abort).Cancel();
-  KVORUM_RETURN_IF_ERROR(env.CommitWrite(txn));
+  KVORUM_RETURN_IF_ERROR(env.CommitWrite(txn, Packing::kUnknown, *options_.logger));
   const MonotonicTime end = SystemClock().Now();
   metrics_.commit_rebalance.Observe(deleting);
   metrics_.commit_spill.Observe(written - start - deleting);

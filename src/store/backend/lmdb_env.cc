@@ -18,6 +18,7 @@
 #include "base/memory_limit.h"
 #include "base/removed_file.h"
 #include "base/status.h"
+#include "base/wrong_total.h"
 #include "fmt/format.h"
 #include "store/backend/backend_format.h"
 #include "store/backend/file_check.h"
@@ -254,13 +255,19 @@ absl::Status LmdbEnv::LoadTotals() {
   const absl::Cleanup end = [&] { EndRead(txn); };
   const std::optional<std::string_view> record =
       GetRecord(MainTableOf(TableOf(txn, Bucket::kKey)), kRecordTotalsKey).value_or(std::nullopt);
-  if (const std::optional<RecordTotals> stored = RecordTotals::Decode(record.value_or(""), mdb_txn_id(txn))) {
+  if (const std::optional<RecordTotals> stored = RecordTotals::Decode(record.value_or(""), mdb_txn_id(txn));
+      stored && stored->Least() >= 0) {
     totals_ = *stored;
   } else {
-    for (size_t i = 0; i < kBucketCount; ++i)
-      KVORUM_RETURN_IF_ERROR(CountRecords(txn, static_cast<Bucket>(i)));
+    KVORUM_RETURN_IF_ERROR(CountRecords(txn));
   }
   committed_totals_ = totals_;
+  return absl::OkStatus();
+}
+
+absl::Status LmdbEnv::CountRecords(MDB_txn* txn) {
+  totals_ = {};
+  for (size_t i = 0; i < kBucketCount; ++i) KVORUM_RETURN_IF_ERROR(CountRecords(txn, static_cast<Bucket>(i)));
   return absl::OkStatus();
 }
 
@@ -341,9 +348,13 @@ absl::StatusOr<MDB_txn*> LmdbEnv::BeginWrite() {
   return txn;
 }
 
-absl::Status LmdbEnv::CommitWrite(MDB_txn* txn, Packing packing) {
+absl::Status LmdbEnv::CommitWrite(MDB_txn* txn, Packing packing, Logger& logger) {
   absl::Cleanup abort = [txn] { mdb_txn_abort(txn); };
   KVORUM_RETURN_IF_ERROR(compression_.BeforeCommit(TableOf(txn, Bucket::kKey)));
+  if (totals_.Least() < 0) {
+    ReportWrongTotal(logger, "the records in the database", totals_.Least());
+    KVORUM_RETURN_IF_ERROR(CountRecords(txn));
+  }
   KVORUM_RETURN_IF_ERROR(WriteTotals(txn, packing));
   std::move(abort).Cancel();
   const size_t id = mdb_txn_id(txn);

@@ -11,6 +11,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/synchronization/mutex.h"
+#include "base/log.h"
 #include "store/backend/backend.h"
 #include "store/backend/cache_bypass.h"
 #include "store/backend/file_compression.h"
@@ -63,8 +64,8 @@ class LmdbEnv {
   absl::StatusOr<MDB_txn*> BeginRead();
   void EndRead(MDB_txn* txn);
   absl::StatusOr<MDB_txn*> BeginWrite();
-  /// Ends `txn` in any case.
-  absl::Status CommitWrite(MDB_txn* txn, Packing packing = Packing::kUnknown);
+  /// Ends `txn` in any case. `logger` is told if the totals had to be counted again.
+  absl::Status CommitWrite(MDB_txn* txn, Packing packing = Packing::kUnknown, Logger& logger = NullLogger());
 
   Table TableOf(MDB_txn* txn, Bucket bucket) {
     return {.txn = txn,
@@ -119,6 +120,7 @@ class LmdbEnv {
   absl::Status RememberRoots();
   /// Reads the file's record of the totals, or else counts all records.
   absl::Status LoadTotals();
+  absl::Status CountRecords(MDB_txn* txn);
   absl::Status CountRecords(MDB_txn* txn, Bucket bucket);
   absl::Status WriteTotals(MDB_txn* txn, Packing packing);
   struct PageCounts {

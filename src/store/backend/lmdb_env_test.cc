@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "base/testing/temp_directory.h"
+#include "base/wrong_total.h"
 #include "gtest/gtest.h"
 
 namespace kvorum::backend {
@@ -39,6 +40,19 @@ TEST_F(LmdbEnvTest, AReadSeesTheLastCommitWhicheverReadEndedBeforeIt) {
   Write("new");
   EXPECT_EQ(ReadAndEnd(across_the_commit), "old");
   for (MDB_txn* txn : {Begin(), Begin(), Begin()}) EXPECT_EQ(ReadAndEnd(txn), "new");
+}
+
+TEST_F(LmdbEnvTest, AWrongTotalAbortsATestAndIsRecomputedInAProgram) {
+  Write("value");
+  const int64_t counted = env_->ReadSizes().value().in_use_bytes;
+  const auto commit_wrong_total = [this] {
+    MDB_txn* const txn = env_->BeginWrite().value();
+    env_->TableOf(txn, Bucket::kMeta).totals->other_bytes = -1;
+    return env_->CommitWrite(txn).ok() ? env_->ReadSizes().value().in_use_bytes : 0;
+  };
+  EXPECT_EXIT((TolerateWrongTotals(), _exit(commit_wrong_total() == counted ? 0 : 1)),
+              ::testing::ExitedWithCode(0), "");
+  EXPECT_DEATH(commit_wrong_total(), "the total of the records in the database is -1");
 }
 
 TEST_F(LmdbEnvTest, ReadsThatHaveEndedKeepNoOldPages) {

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -18,6 +19,9 @@ struct RecordTotals {
   int64_t packed_leaf_bytes = 0;
   /// How much more than that the last copy needed, because records of mixed sizes can pack worse.
   int64_t packing_loss_bytes = 0;
+
+  /// Negative if a record was removed more often than added.
+  int64_t Least() const { return std::min({key_bytes, other_bytes, packed_leaf_bytes}); }
 
   /// `stored_bytes` is the size of the value with its checksum.
   void Add(Bucket bucket, size_t key_size, size_t stored_bytes, size_t page_bytes);

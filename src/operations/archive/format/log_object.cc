@@ -48,6 +48,7 @@ Link LogPart::LinkAt(uint64_t index) const {
 }
 
 void LogChunk::Append(const raft::Entry& entry) {
+  KVORUM_CHECK(first == 0 || entry.index.value() == last + 1, "entry {} after {}", entry.index, last);
   if (first == 0) first = entry.index.value();
   last = entry.index.value();
   wire::AppendVarint(encoded, wire::Tag(1, wire::Type::kLength));
@@ -58,6 +59,7 @@ void LogChunk::Append(const raft::Entry& entry) {
 bool LogChunk::IsFull() const { return encoded.size() >= kCodecBlockBytes; }
 
 void LogChunk::DropTo(uint64_t index) {
+  KVORUM_CHECK(index < last, "dropping up to {} empties a chunk that ends at {}", index, last);
   wire::Reader reader(encoded);
   for (wire::Field field; first <= index && reader.Next(&field);) ++first;
   encoded.erase(0, encoded.size() - reader.rest().size());
@@ -130,6 +132,13 @@ Position PositionOf(const kvorumpb::Mark& mark) {
 
 std::string EncodeLog(ClusterId cluster, const EncodedLog& log, Codec codec) {
   KVORUM_CHECK(!log.chunks.empty() && !log.marks.empty(), "nothing to archive");
+  // DecodeLog would reject such an object, long after the WAL has lost its entries.
+  uint64_t end = log.previous ? log.previous->index : log.chunks.front()->first - 1;
+  for (const auto& chunk : log.chunks) {
+    KVORUM_CHECK(chunk->first == end + 1, "entry {} after {}", chunk->first, end);
+    end = chunk->last;
+  }
+  KVORUM_CHECK(log.marks.back().index == end, "the marks end at {}, not at {}", log.marks.back().index, end);
   kvorumpb::LogHead head;
   head.set_cluster(cluster.value());
   head.set_first(log.chunks.front()->first);

@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/check.h"
 #include "base/planted_bug.h"
 #include "base/status.h"
 #include "operations/archive/format/base_backup.h"
@@ -162,6 +163,7 @@ class Pruner {
 
   /// Removes everything before `kept`, or the whole timeline if `kept` is null.
   absl::Status RemoveBefore(Catalog* listed, const BaseBackup* kept) {
+    KVORUM_CHECK(kept == nullptr || listed->Has(kept->folder), "every base backup would be removed");
     const uint64_t index = kept == nullptr ? listed->LastIndex() : kept->at.index;
     while (!listed->bases.empty() && (kept == nullptr || listed->bases.front().folder != kept->folder)) {
       KVORUM_RETURN_IF_ERROR(Remove(listed->bases.front()));
