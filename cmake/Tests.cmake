@@ -143,18 +143,26 @@ function(kvorum_cluster_tests prefix script)
   endforeach()
 endfunction()
 
-# kvorum_fuzzer(NAME SRCS… LIBS… CORPUS folder): a libFuzzer program with coverage instrumentation in LIBS and in base,
-# and a test that runs the corpus and then searches from a new seed.
+# kvorum_fuzzer(NAME SRCS… LIBS… CORPUS folder [SECONDS 30]): with KVORUM_FUZZERS, a libFuzzer program with coverage
+# instrumentation in LIBS and in base, and a test that runs the corpus and then searches from a new seed. In other builds, the
+# program and its test only replay the corpus.
 function(kvorum_fuzzer name)
-  if(NOT KVORUM_FUZZERS)
+  if(NOT KVORUM_TESTS OR NOT KVORUM_ALL_TESTS)
     return()
   endif()
-  cmake_parse_arguments(ARG "" "CORPUS" "SRCS;LIBS" ${ARGN})
-  file(GLOB inputs ${CMAKE_CURRENT_SOURCE_DIR}/${ARG_CORPUS}/*)
+  cmake_parse_arguments(ARG "" "CORPUS;SECONDS" "SRCS;LIBS" ${ARGN})
+  set(corpus ${CMAKE_CURRENT_SOURCE_DIR}/${ARG_CORPUS})
+  file(GLOB inputs ${corpus}/*)
   if(NOT inputs)
-    message(FATAL_ERROR "${CMAKE_CURRENT_SOURCE_DIR}/${ARG_CORPUS} has no file: git keeps no empty folder, and ${name} needs it")
+    message(FATAL_ERROR "${corpus} has no file: git keeps no empty folder, and ${name} needs it")
   endif()
   add_executable(${name} ${ARG_SRCS})
+  if(NOT KVORUM_FUZZERS)
+    target_precompile_headers(${name} REUSE_FROM kvorum_test_pch)
+    target_link_libraries(${name} PRIVATE ${ARG_LIBS} kvorum_replay_main kvorum_test_pch)
+    kvorum_add_test(corpus.${name} COMMAND ${name} ${corpus})
+    return()
+  endif()
   target_precompile_headers(${name} REUSE_FROM kvorum_pch)
   target_link_libraries(${name} PRIVATE ${ARG_LIBS} kvorum_pch)
   target_link_options(${name} PRIVATE -fsanitize=fuzzer)
@@ -162,8 +170,12 @@ function(kvorum_fuzzer name)
   cmake_language(EVAL CODE "cmake_language(DEFER DIRECTORY [[${PROJECT_SOURCE_DIR}]]
                             CALL set_property TARGET ${ARG_LIBS} kvorum_base PROPERTY KVORUM_FUZZED ON)")
   file(MAKE_DIRECTORY ${PROJECT_BINARY_DIR}/fuzz/${name})
+  if(NOT ARG_SECONDS)
+    set(ARG_SECONDS 30)
+  endif()
+  math(EXPR timeout "${ARG_SECONDS} + 150")
   # libFuzzer's exit status for a finding is 77, which means "skipped" here.
-  set(fuzz ${name} -timeout=10 -rss_limit_mb=2048 -print_final_stats=0 -error_exitcode=1
-           ${PROJECT_BINARY_DIR}/fuzz/${name} ${CMAKE_CURRENT_SOURCE_DIR}/${ARG_CORPUS})
-  kvorum_add_test(fuzz.${name} COMMAND ${fuzz} -max_total_time=30 PART fuzzers)
+  kvorum_add_test(fuzz.${name} PART fuzzers TIMEOUT ${timeout} COST ${ARG_SECONDS}
+    COMMAND ${name} -timeout=20 -rss_limit_mb=2048 -print_final_stats=0 -error_exitcode=1 -max_total_time=${ARG_SECONDS}
+            ${PROJECT_BINARY_DIR}/fuzz/${name} ${corpus})
 endfunction()

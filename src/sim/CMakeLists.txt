@@ -45,6 +45,6 @@ kvorum_library(sim UNSANITIZED
     clients/wire.cc
     workload.cc
   USES sim_check base admission base_testing lock raft wal snap backend mvcc v2store lease auth cluster apply member maintenance archive bootstrap
-       config restore http grpc health peer api_admin api_v2 api_v3 server_assembly
+       config restore http grpc health peer api_admin api_gateway api_v2 api_v3 server_assembly
   LIBS kvorum_proto Boost::json absl::time
   TESTS admin_test.cc node_test.cc storage/odd_entries_test.cc recorder_test.cc run_test.cc)

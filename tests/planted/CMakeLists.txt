@@ -17,6 +17,6 @@ kvorum_pytest_tests()
 
 # The programs that the detecting tests run.
 file(READ hunters.txt text)
-string(REGEX MATCHALL "kvorum-[a-z]+|[a-z0-9_]+_test" programs "${text}")
+string(REGEX MATCHALL "kvorum-[a-z]+|[a-z0-9_]+_(test|fuzzer)" programs "${text}")
 add_custom_target(hunters)
 add_dependencies(hunters ${programs} kvorum kvorumctl)

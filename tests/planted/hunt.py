@@ -13,8 +13,9 @@ import sys
 
 HUNTERS = pathlib.Path(__file__).with_name("hunters.txt")
 SEEDS = range(1, 201)
-# From the simulator, the explorer, GoogleTest, KVORUM_CHECK or a sanitizer. Any other end, such as a kill, shows nothing.
-FINDING = re.compile(r"^(seed|scenario) \S+: (SAFETY|LIVENESS)|^\[  FAILED  \]|: check failed: |^SUMMARY: \w+Sanitizer", re.MULTILINE)
+# From the simulator, the explorer, GoogleTest, KVORUM_CHECK, a bounds check or a sanitizer. Any other end, such as a kill, shows nothing.
+FINDING = re.compile(r"^(seed|scenario) \S+: (SAFETY|LIVENESS)|^\[  FAILED  \]|: check failed: |: Assertion '.*' failed|^SUMMARY: \w+Sanitizer",
+                     re.MULTILINE)
 
 
 def hunters() -> dict[str, str]:
@@ -25,8 +26,8 @@ def hunters() -> dict[str, str]:
 def main(programs: str, bug: str) -> str | None:
     def run(command: str, **variables: str) -> subprocess.CompletedProcess[str]:
         environment = os.environ | {"PATH": f"{programs}:{os.environ['PATH']}", "RC_PARAMS": "seed=2379"} | variables
-        return subprocess.run(command, shell=True, env=environment, check=False, text=True, errors="replace", stdout=subprocess.PIPE,
-                              stderr=subprocess.STDOUT)
+        return subprocess.run(command, shell=True, env=environment, cwd=HUNTERS.parents[2], check=False, text=True, errors="replace",
+                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
 
     template = hunters().get(bug)
     if not template:

@@ -1,7 +1,7 @@
 kvorum_library(raft
   SRCS
-    codec.cc config.cc errors.cc membership.cc progress.cc quorum.cc raft.cc raft_election.cc raft_follower.cc
-    raft_leader.cc raft_log.cc raft_membership.cc raw_node.cc read_index.cc storage.cc types.cc
+    codec.cc config.cc errors.cc membership.cc message_check.cc progress.cc quorum.cc raft.cc raft_election.cc
+    raft_follower.cc raft_leader.cc raft_log.cc raft_membership.cc raw_node.cc read_index.cc storage.cc types.cc
     unstable_log.cc
   USES base
   TESTS

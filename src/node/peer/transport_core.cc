@@ -2,6 +2,7 @@
 
 #include "absl/container/flat_hash_set.h"
 #include "base/check.h"
+#include "consensus/raft/message_check.h"
 #include "consensus/raft/raft.h"
 #include "node/peer/peer_handler.h"
 #include "node/peer/prober.h"
@@ -23,24 +24,6 @@ constexpr int kMaxUploads = 2;
 
 /// What no member says to another.
 constexpr std::chrono::seconds kWrongAddressLogInterval(30);
-
-bool IsLocal(raft::MessageType type) {
-  switch (type) {
-    case raft::MessageType::kHup:
-    case raft::MessageType::kBeat:
-    case raft::MessageType::kUnreachable:
-    case raft::MessageType::kSnapStatus:
-    case raft::MessageType::kCheckQuorum:
-    case raft::MessageType::kStorageAppend:
-    case raft::MessageType::kStorageAppendResp:
-    case raft::MessageType::kStorageApply:
-    case raft::MessageType::kStorageApplyResp:
-    case raft::MessageType::kForgetLeader:
-      return true;
-    default:
-      return false;
-  }
-}
 
 }  // namespace
 
@@ -271,9 +254,8 @@ std::string_view TransportCore::Objection(const raft::Message& message) const {
   if (const std::string_view objection = Objection(message.from, message.to); !objection.empty()) {
     return objection;
   }
-  if (IsLocal(message.type)) return "this message type is local and never sent between members";
   if (message.type == raft::MessageType::kSnap) return "the snapshot message has no database";
-  return {};
+  return raft::FindFlaw(message);
 }
 
 void TransportCore::AnswerStream(StreamRequest request, std::shared_ptr<StreamWriter> stream,
@@ -366,6 +348,7 @@ void TransportCore::AnswerSnapshot(raft::Message message, std::shared_ptr<Answer
       [self = shared_from_this(), message = std::move(message), answer = std::move(answer)]() mutable {
         if (self->receiver_ == nullptr) return ReplyPlain(*answer, 503, {}, "the transport is stopped");
         if (self->Refuse(self->Objection(message.from, message.to), *answer)) return;
+        if (self->Refuse(raft::FindFlaw(message), *answer)) return;
         self->receiver_->ReceiveSnapshot(std::move(message), [headers = self->identity_.cluster_header(),
                                                               answer](absl::Status status) mutable {
           if (status.ok()) return answer->Reply(204, std::move(headers), "");

@@ -21,7 +21,9 @@ absl::Status ToInternalError(const absl::Status& error) {
   return error;
 }
 
-std::string EndpointOf(const Node& node) { return fmt::format("{}:{}", node.host().address(), kClientPort); }
+std::string EndpointOf(const Node& node, uint16_t port = kClientPort) {
+  return fmt::format("{}:{}", node.host().address(), port);
+}
 
 }  // namespace
 
@@ -90,14 +92,23 @@ Wire::CallId Wire::Open(Node& node, std::string method, const google::protobuf::
                /*is_last=*/false, std::move(callbacks));
 }
 
+bool Wire::Send(const std::string& user, CallId call, std::string message) {
+  if (!streams_.contains(call)) return false;
+  MachineOf(user).loop.Post([this, call, message = std::move(message)] {
+    const auto entry = streams_.find(call);
+    if (entry != streams_.end() && entry->second != nullptr) entry->second->Send(message);
+  });
+  return true;
+}
+
 void Wire::Cancel(CallId call) {
   if (streams_.contains(call))
     MachineOf(std::string(auth::kRoot)).loop.Post([this, call] { streams_.erase(call); });
 }
 
 void Wire::CallHttp(Node& node, http::ClientRequest request,
-                    absl::AnyInvocable<void(absl::StatusOr<http::ClientResponse>)> done) {
-  request.url = "http://" + EndpointOf(node);
+                    absl::AnyInvocable<void(absl::StatusOr<http::ClientResponse>)> done, uint16_t port) {
+  request.url = "http://" + EndpointOf(node, port);
   MachineOf("").client.Call(std::move(request), clock_.Now() + kWireTimeout, std::move(done));
 }
 

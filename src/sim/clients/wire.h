@@ -28,11 +28,17 @@ class Wire {
   /// Opens a gRPC stream as root.
   CallId Open(Node& node, std::string method, const google::protobuf::MessageLite& request,
               grpc::ClientConnection::StreamCallbacks callbacks);
+  /// Begins a gRPC call with any bytes as its first message. `is_last` ends the requests.
+  CallId Begin(Node& node, const std::string& user, std::string method, std::string request, bool is_last,
+               grpc::ClientConnection::StreamCallbacks callbacks);
+  /// Sends another message on a call of `user`. Returns false if the call is not open.
+  bool Send(const std::string& user, CallId call, std::string message);
   /// The call's callbacks may still run for a moment.
   void Cancel(CallId call);
   /// `request` has no URL yet.
   void CallHttp(Node& node, http::ClientRequest request,
-                absl::AnyInvocable<void(absl::StatusOr<http::ClientResponse>)> done);
+                absl::AnyInvocable<void(absl::StatusOr<http::ClientResponse>)> done,
+                uint16_t port = kClientPort);
   /// Ends all calls, for good.
   void Close();
 
@@ -53,8 +59,6 @@ class Wire {
   };
 
   Machine& MachineOf(const std::string& user);
-  CallId Begin(Node& node, const std::string& user, std::string method, std::string request, bool is_last,
-               grpc::ClientConnection::StreamCallbacks callbacks);
   /// `task` gets null if the connection fails.
   static void WithConnection(Machine& machine, Node& node, uint64_t start, Task task);
 

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "api/admin/handlers.h"
+#include "api/gateway/gateway.h"
 #include "api/v2/handler.h"
 #include "net/admission/admission.h"
 #include "node/health/report_format.h"
@@ -11,6 +12,8 @@
 
 namespace kvorum::sim {
 namespace {
+
+constexpr int kCheapestBcryptCost = 4;
 
 /// Simulated databases are not files.
 class ReceivedInMemory final : public peer::RecordSink {
@@ -60,6 +63,10 @@ std::unique_ptr<http::Server> Endpoints::Listen(uint16_t port, SimExecutor* loop
   return server;
 }
 
+http::Handler* Endpoints::Keep(std::unique_ptr<http::Handler> handler) {
+  return handlers_.emplace_back(std::move(handler)).get();
+}
+
 void Endpoints::SetWaiting(const health::Report& report) {
   health::MemberHealth self;
   self.id = report.id;
@@ -93,13 +100,10 @@ server::Platform::Network Endpoints::Open(const member::StartState& start,
 }
 
 void Endpoints::ServePeers(member::Member* member) {
-  const auto keep = [this](std::unique_ptr<http::Handler> handler) {
-    return handlers_.emplace_back(std::move(handler)).get();
-  };
-  late_.Set(keep(peer::NewPeerHandler(
+  late_.Set(Keep(peer::NewPeerHandler(
       {.transport = &transport_->handler(),
-       .calls = keep(peer::NewCallsHandler(member, parts_.logger)),
-       .pages = keep(api_admin::NewPeerHandler({.member = member, .metrics = parts_.metrics}))})));
+       .calls = Keep(peer::NewCallsHandler(member, parts_.logger)),
+       .pages = Keep(api_admin::NewPeerHandler({.member = member, .metrics = parts_.metrics}))})));
   line_->Connect(&member->peers());
   transport_->Start(line_.get(), &member->cluster());
 }
@@ -109,14 +113,19 @@ void Endpoints::ServeClients(member::Member* member) {
       .member = member,
       .metrics = parts_.metrics,
       .credentials = {.certificates = true},
+      .bcrypt_cost = kCheapestBcryptCost,
       .clock = &parts_.client_loop->clock(),
       .start_worker = [this](const std::string&) { return parts_.bulk->NewWorker(); }});
   grpc_ = std::make_unique<grpc::Server>(services_->ServerOptions());
   services_->Register(grpc_.get());
-  handlers_.push_back(api_v2::NewHandler({.member = member,
-                                          .stats = &transport_->stats(),
-                                          .password_executor = parts_.bulk,
-                                          .metrics = parts_.metrics}));
+  http::Handler* const handler =
+      Keep(api_admin::NewClientHandler({.member = member,
+                                        .metrics = parts_.metrics,
+                                        .gateway = Keep(api_gateway::NewGateway({.grpc = grpc_.get()})),
+                                        .v2 = Keep(api_v2::NewHandler({.member = member,
+                                                                       .stats = &transport_->stats(),
+                                                                       .password_executor = parts_.bulk,
+                                                                       .metrics = parts_.metrics}))}));
   admission::Options limits{.clock = &parts_.client_loop->clock()};
   if (parts_.overloaded) {
     limits.memory_bytes = 1;
@@ -124,7 +133,7 @@ void Endpoints::ServeClients(member::Member* member) {
   }
   client_server_ = Listen(kClientPort, parts_.client_loop,
                           {.grpc_handler = grpc_.get(),
-                           .handler = handlers_.back().get(),
+                           .handler = handler,
                            .admission = std::make_shared<admission::Admission>(limits)});
 }
 

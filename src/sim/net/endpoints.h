@@ -57,6 +57,7 @@ class Endpoints {
  private:
   std::unique_ptr<http::Server> Listen(uint16_t port, SimExecutor* loop,
                                        const http::ServerOptions& options) const;
+  http::Handler* Keep(std::unique_ptr<http::Handler> handler);
 
   const Parts parts_;
   http::Client client_;
