@@ -9,6 +9,7 @@
 #include <thread>
 
 #include "absl/synchronization/blocking_counter.h"
+#include "base/check.h"
 #include "base/random.h"
 #include "base/testing/temp_directory.h"
 #include "gtest/gtest.h"
@@ -66,7 +67,9 @@ uint64_t RunAndKill(const std::string& directory, uint64_t reports) {
   std::string argument = directory;
   char* arguments[] = {program.data(), argument.data(), nullptr};
   pid_t child = -1;
-  EXPECT_EQ(posix_spawn(&child, program.c_str(), &actions, nullptr, arguments, environ), 0);
+  // Without a child, the signal below would go to every process.
+  KVORUM_CHECK(posix_spawn(&child, program.c_str(), &actions, nullptr, arguments, environ) == 0, "no {}",
+               program);
   posix_spawn_file_actions_destroy(&actions);
   close(pipe_fds[1]);
   uint64_t last = 0;

@@ -15,6 +15,7 @@
 #include <set>
 
 #include "absl/strings/escaping.h"
+#include "base/check.h"
 #include "base/random.h"
 #include "gtest/gtest.h"
 #include "store/backend/memory_backend.h"
@@ -87,7 +88,8 @@ class Etcd {
     std::vector<char*> argv;
     for (std::string& arg : args) argv.push_back(arg.data());
     argv.push_back(nullptr);
-    EXPECT_EQ(posix_spawnp(&pid_, "etcd", nullptr, nullptr, argv.data(), environ), 0);
+    // Without a child, the destructor would kill the whole process group.
+    KVORUM_CHECK(posix_spawnp(&pid_, "etcd", nullptr, nullptr, argv.data(), environ) == 0, "no etcd");
   }
   ~Etcd() {
     kill(pid_, SIGKILL);
