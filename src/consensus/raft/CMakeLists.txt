@@ -5,7 +5,7 @@ kvorum_library(raft
     unstable_log.cc
   USES base
   TESTS
-    codec_test.cc progress_test.cc quorum_test.cc raft_paper_test.cc raft_safety_test.cc raw_node_test.cc
+    codec_test.cc message_check_test.cc progress_test.cc quorum_test.cc raft_paper_test.cc raft_safety_test.cc raw_node_test.cc
     storage_test.cc unstable_log_test.cc
     testing/safety_checker.cc testing/simulated_group.cc testing/test_member.cc
   TEST_LIBS kvorum_log_proto)

@@ -39,7 +39,7 @@ class StoredLogTest : public WalFixture {
 };
 
 TEST_F(StoredLogTest, ReadsTheEntriesThatAFullReadGives) {
-  SaveMany(1, 30, kEntryBytes);
+  SaveMany(1, 30, kEntryBytes, /*max_commit=*/12);
   const std::string longer_than_window(3 * SegmentWindow::kBytes, '\0');
   ASSERT_TRUE(Save(State(2, 1, 12), {MakeEntry(2, 13, "replaces"), MakeEntry(2, 14, std::nullopt),
                                      MakeEntry(2, 15, longer_than_window), MakeEntry(2, 16, "")})

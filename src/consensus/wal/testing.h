@@ -52,10 +52,10 @@ class WalFixture : public ::testing::Test {
     return wal_->Save(std::span(&batch, 1));
   }
   /// One Save for each entry of [first, last], each of `size` bytes and with the state that commits it.
-  void SaveMany(uint64_t first, uint64_t last, size_t size) {
+  void SaveMany(uint64_t first, uint64_t last, size_t size, uint64_t max_commit = UINT64_MAX) {
     for (uint64_t i = first; i <= last; ++i) {
-      const absl::Status status =
-          Save(State(1, 1, i), {MakeEntry(1, i, std::string(size, static_cast<char>('a' + i % 26)))});
+      const absl::Status status = Save(State(1, 1, std::min(i, max_commit)),
+                                       {MakeEntry(1, i, std::string(size, static_cast<char>('a' + i % 26)))});
       ASSERT_TRUE(status.ok()) << status;
     }
   }

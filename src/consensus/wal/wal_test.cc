@@ -330,7 +330,7 @@ TEST_F(WalLog, ASnapshotEndsALogThatDiffersFromIt) {
 // Entries 4 and 5 were replaced when 2 was, though the log is read from 3 on.
 TEST_F(WalLog, WhatWasReplacedBeforeTheStartStaysAway) {
   Create();
-  SaveMany(1, 5, 10);
+  SaveMany(1, 5, 10, /*max_commit=*/1);
   ASSERT_TRUE(Save(State(2, 1, 1), {MakeEntry(2, 2, "B"), MakeEntry(2, 3, "C")}).ok());
   ASSERT_TRUE(Save(State(2, 1, 3), {}).ok());
   ASSERT_TRUE(wal_->SaveSnapshot(Snap(3, 2)).ok());

@@ -1,6 +1,7 @@
 #include <algorithm>
 
 #include "absl/synchronization/mutex.h"
+#include "base/wire.h"
 #include "net/grpc/metadata.h"
 #include "net/grpc/server.h"
 #include "proto/health.pb.h"
@@ -117,9 +118,13 @@ class HealthService::Impl : public std::enable_shared_from_this<Impl> {
   }
 
   void List(UnaryCall& call) {
-    pb::HealthListResponse response;
-    (*response.mutable_statuses())[""] = State(serving());
-    call.Reply(Encode(response));
+    // Encoded by hand, because ThreadSanitizer changes the layout of protobuf's maps, but not of its library.
+    std::string entry;
+    wire::AppendBytes(entry, 1, "");
+    wire::AppendBytes(entry, 2, State(serving()).SerializeAsString());
+    std::string response;
+    wire::AppendBytes(response, 1, entry);
+    call.Reply({std::move(response), {}});
   }
 
   absl::Mutex mutex_;

@@ -7,6 +7,7 @@
 #include "absl/container/inlined_vector.h"
 #include "base/status.h"
 #include "base/utf8.h"
+#include "base/version.h"
 #include "base/wire.h"
 #include "consensus/raft/codec.h"
 #include "fmt/format.h"
@@ -95,9 +96,23 @@ absl::Status CheckText(std::string_view text, std::string_view description) {
 }
 
 /// Checks names and versions. etcd 3.7 exits on a string that is not UTF-8.
+absl::Status CheckNotNewer(std::string_view cluster_version) {
+  const std::optional<cluster::Version> version = cluster::ParseVersion(cluster_version);
+  return version && version->Cluster() > cluster::ParseVersion(kApiVersion).value_or(cluster::Version())
+             ? InvalidProposal("the cluster version of a newer release")
+             : absl::OkStatus();
+}
+
 absl::Status CheckTexts(uint32_t kind, std::string_view body) {
   if (kind == KindNumber(RequestKind::kClusterVersionSet)) {
-    return ParseClusterVersion(body) ? absl::OkStatus() : InvalidProposal("an invalid cluster version");
+    const std::optional<std::string_view> version = ParseClusterVersion(body);
+    return version ? CheckNotNewer(*version) : InvalidProposal("an invalid cluster version");
+  }
+  if (kind == KindNumber(RequestKind::kLeaseCheckpoint)) {
+    const Control control = ParseControl(body);
+    const auto* const decision = std::get_if<AbilitySwitch>(&control);
+    if (decision != nullptr && !std::ranges::includes(cluster::KnownAbilities(), decision->abilities))
+      return InvalidProposal("a capability of a newer release");
   }
   if (kind == KindNumber(RequestKind::kClusterMemberAttrSet)) {
     absl::Status status;
@@ -310,6 +325,7 @@ absl::Status CheckProposal(const raft::Entry& entry,
   const std::optional<EntryView> view = ParseEntry(entry.data.view());
   if (!view || view->kind == kV2Kind) {
     const std::optional<v2store::RequestView> request = V2RequestOf(entry.data.view(), view);
+    if (request && request->path == kLegacyVersionPath) KVORUM_RETURN_IF_ERROR(CheckNotNewer(request->value));
     return request ? check_v2(*request) : InvalidProposal("no request");
   }
   if (!IsKnownKind(view->kind))

@@ -24,6 +24,12 @@ TEST(EntryView, RefusesProposalsThatWouldStopMembers) {
       {RequestEntry(RequestKind::kClusterMemberAttrSet, AttributesBody(MemberId(0x1234), "caf\xe9")),
        "not UTF-8"},
       {RequestEntry(RequestKind::kClusterVersionSet, "\x0a\x03new"), "an invalid cluster version"},
+      {RequestEntry(RequestKind::kClusterVersionSet,
+                    "\x0a\x05"
+                    "9.0.0"),
+       "version of a newer release"},
+      {RequestEntry(RequestKind::kLeaseCheckpoint, "\xaa\x06\x03new\xb0\x06\x09"),
+       "capability of a newer release"},
       {RequestEntry(RequestKind::kAuthUserAdd, "\x0a\x01\xff"), "not UTF-8"},
       {RequestEntry(static_cast<RequestKind>(1400), ""), "a newer release (field 1400)"},
       {ChangeEntry({.type = raft::ConfChangeType::kAddNode}), "without a member"},

@@ -257,7 +257,7 @@ void LessorImpl::Apply(const Checkpoint& checkpoint) {
   const auto it = leases_.find(checkpoint.id);
   if (it == leases_.end()) return;
   Lease& lease = it->second;
-  lease.remaining_ttl = checkpoint.remaining_ttl_seconds;
+  lease.remaining_ttl = std::max<int64_t>(checkpoint.remaining_ttl_seconds, 0);
   const int64_t countdown = use_countdowns_ ? std::max<int64_t>(0, checkpoint.countdown_seconds) : 0;
   Persist(checkpoint.id, lease, countdown);
   // Countdowns are rounded up, so this member may know better from an earlier one.

@@ -76,7 +76,7 @@ def test_du_agrees_with_a_model():
             check(report["others"], [key for keys in children.values() for key in keys])
         assert set(names(du(tool, "--depth=0"))) == set(often)
 
-        tool.run("compaction", str(client.put("flat", "v")), "--physical")
+        tool.run("compaction", str(client.put("flat", "v")), "--physical", *cluster.LONG_TIMEOUTS)
         assert du(tool)["total"]["history_bytes"] == 0
         # A request without a depth gets the answer of 1.0.0.
         old = client.call("console/usage", {})
