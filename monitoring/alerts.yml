@@ -294,6 +294,15 @@ groups:
           docs: the-archive-is-behind
           manual: See "The archive is behind" in share/doc/kvorum/manual/guide/troubleshooting.md
 
+      - alert: KvorumArchiveAhead
+        expr: kvorum_problem_severity{code="archive-ahead"} >= 2
+        labels: { severity: critical, source: problems }
+        annotations:
+          summary: "The archive of {{ $labels.job }} has acknowledged writes that the cluster lacks"
+          description: "The cluster was started on old data. Restore those writes, or give them up. `kvorumctl doctor` says how."
+          docs: the-archive-is-behind
+          manual: See "The archive is behind" in share/doc/kvorum/manual/guide/troubleshooting.md
+
       - alert: KvorumArchiveStopped
         expr: max by (job) (kvorum_problem_severity{code="archive-stopped"}) >= 2
         for: 15m

@@ -170,6 +170,7 @@ tests:
       - { series: 'kvorum_problem_severity{job="kvorum", instance="m1", code="archive-behind"}', values: "3x130" }
       - { series: 'kvorum_problem_severity{job="kvorum", instance="m1", code="archive-failing"}', values: "3x130" }
       - { series: 'kvorum_problem_severity{job="kvorum", instance="m1", code="archive-cut-short"}', values: "3x130" }
+      - { series: 'kvorum_problem_severity{job="kvorum", instance="m1", code="archive-ahead"}', values: "3x130" }
       - { series: 'kvorum_problem_severity{job="kvorum", instance="m1", code="archive-stopped"}', values: "3x130" }
       - { series: 'kvorum_problem_severity{job="kvorum", instance="m1", code="live-data-large"}', values: "3x130" }
       - { series: 'kvorum_problem_severity{job="kvorum", instance="m1", code="prefix-full"}', values: "3x130" }
@@ -181,5 +182,5 @@ tests:
     promql_expr_test:
       - expr: count(count by (alertname) (ALERTS{alertstate="firing"} unless ALERTS{instance="m2"}))
         eval_time: 125m
-        exp_samples: [{ labels: "{}", value: 19 }]
+        exp_samples: [{ labels: "{}", value: 20 }]
       - { expr: 'ALERTS{instance="m2"}', eval_time: 125m, exp_samples: [] }

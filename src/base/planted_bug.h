@@ -71,6 +71,8 @@
   X(kArchivePurgesLog, "archive-purges-log", "the log is removed before the archive has it")                 \
   X(kStopLeavesArchive, "stop-leaves-archive", "a member that stops leaves the archive to the leader") \
   X(kForkUnseen, "fork-unseen", "a log that reaches the archive's end is taken for its continuation")        \
+  X(kWitnessUnheard, "witness-unheard", "a member goes on alone although its archive has later writes") \
+  X(kRaiseRepeats, "raise-repeats", "each recovery adds the same amount to the revision") \
   X(kDamageUnmended, "damage-unmended", "the archiver does not read what it has written")                    \
   X(kClockTrusted, "clock-trusted", "times from a clock that has jumped are believed")                       \
   X(kRetentionIgnored, "retention-ignored", "automatic compaction keeps no history")                         \

@@ -28,6 +28,7 @@ inline constexpr std::string_view kOlderClientCalls = "kvorum_older_clients_call
 inline constexpr std::string_view kOlderClientsIdle = "kvorum_older_clients_idle_seconds";
 inline constexpr std::string_view kArchiveFailing = "kvorum_archive_failing";
 inline constexpr std::string_view kAwaitsBaseBackup = "kvorum_archive_awaits_base_backup";
+inline constexpr std::string_view kArchiveAhead = "kvorum_archive_ahead_revision";
 inline constexpr std::string_view kArchiveCutShort = "kvorum_archive_cut_short";
 inline constexpr std::string_view kArchiveLag = "kvorum_archive_lag_seconds";
 inline constexpr std::string_view kCertificateExpiry = "kvorum_certificate_expiry_timestamp_seconds";

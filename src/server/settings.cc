@@ -121,6 +121,11 @@ absl::Status CheckCapabilities(const config::Config& config) {
   known.emplace(cluster::kPeerEncryption);
   for (const std::string& name : config.disable_abilities) {
     if (known.contains(name)) continue;
+    if (name == cluster::kRaiseByTerm) {
+      return absl::InvalidArgumentError(
+          "--disable-abilities: raise-by-term ends by itself. Start the restored members once with this "
+          "release, or restore again with --all-members or --bump-revision");
+    }
     return absl::InvalidArgumentError(fmt::format(
         "--disable-abilities: unknown capability \"{}\"; this release has {}", name, fmt::join(known, ", ")));
   }
@@ -159,6 +164,10 @@ bootstrap::Options BootstrapOptions(const config::Config& config, Logger* logger
                                       : bootstrap::ClusterState::kNew;
   options.advertise_peer_urls = config::Texts(config.initial_advertise_peer_urls);
   options.force_new_cluster = config.force_new_cluster;
+  if (!config.archive.empty()) options.open_archive = [config] { return OpenArchiveTarget(config); };
+  options.archive_place = config.archive;
+  options.abandon_revision = config.abandon_revision;
+  options.advertise_client_urls = config::Texts(config.advertise_client_urls);
   options.is_shadow = config.is_shadow();
   options.max_learners = MaxLearners(config);
   options.entropy = &SystemEntropy;

@@ -169,6 +169,9 @@ bootstrap::Options Node::BootstrapOptions() {
   if (options_.join) options.join = JoinOptions();
   if (checks_archive_ && options_.vault != nullptr && options_.vault != options_.restore)
     options.find_archived = [this] { return archive::FindCluster(*options_.vault->NewTarget()); };
+  if (options_.vault != nullptr) options.open_archive = [this] { return OpenArchive(); };
+  options.abandon_revision = abandon_revision_;
+  options.advertise_client_urls = {"http://" + options_.name + ":2379"};
   options.verify_database = [this](const std::string&) -> absl::StatusOr<uint64_t> {
     if (!rotten_.empty()) return absl::DataLossError("a record is damaged");
     return backend_->applied().index;

@@ -124,6 +124,8 @@ class Node final : server::Platform {
   void SetArchiveKeep(std::optional<std::chrono::nanoseconds> keep) { options_.archive_keep = keep; }
   /// --force-new-cluster of the next starts.
   void SetForceNewCluster(bool force) { force_new_cluster_ = force; }
+  /// --abandon-revision of the next starts.
+  void SetAbandonRevision(int64_t revision) { abandon_revision_ = revision; }
   /// Creates or deletes the file that says that a start has spent --force-new-cluster. REQUIRES: !up()
   void SetFlagSpent(bool is_spent);
   /// A bootstrap no longer looks for an earlier cluster in the archive, as after a start without --archive.
@@ -226,6 +228,7 @@ class Node final : server::Platform {
   bool has_run_ = false;
   bool force_new_cluster_ = false;
   bool checks_archive_ = true;
+  int64_t abandon_revision_ = 0;
   bool rehearses_ = false;
   std::string rotten_;                    // see RecordingBackend
   std::optional<Instant> waiting_since_;  // for others, before a repair

@@ -42,7 +42,7 @@ class NodeClock final : public Clock {
   int64_t furthest_behind() const { return furthest_behind_; }
 
   /// Unix nanoseconds when a run begins.
-  static constexpr int64_t kEpoch = int64_t{1'600'000'000} * 1'000'000'000;
+  static constexpr int64_t kEpoch = int64_t{1'900'000'000} * 1'000'000'000;
 
  private:
   static constexpr int64_t kFarAway = int64_t{1} << 60;

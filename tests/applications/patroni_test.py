@@ -90,8 +90,10 @@ def test_a_default_restore_needs_no_restart(new_cluster, api):
         for _ in range(3):
             members.move_leader(members.followers()[0])
         patroni.wait_for(IS_LEADER, patroni.output().count(IS_LEADER) + 2)
-        restore_all(members, snapshot)
-        patroni.wait_for(IS_LEADER, patroni.output().count(IS_LEADER) + 3)
+        for _ in range(2):
+            restore_all(members, snapshot)
+            patroni.wait_for(IS_LEADER, patroni.output().count(IS_LEADER) + 3)
+            members.move_leader(members.followers()[0])
         # Patroni must also see the changes of the restored cluster.
         config = "/service/shop/config"
         paused = json.dumps({"ttl": TTL_SECONDS, "loop_wait": 2, "retry_timeout": 9, "pause": True})

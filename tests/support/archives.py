@@ -93,6 +93,23 @@ def start_empty(member, *flags):
     start(member, *flags)
 
 
+def fall_behind_archive(member: cluster.Member, writes: int = 1) -> int:
+    """Makes a single member serve from a copy that lacks archived writes, up to the returned revision."""
+    stale = member.directory + ".stale"
+    fill(member, "old", 1)
+    member.terminate()
+    shutil.copytree(member.directory, stale)
+    start(member)
+    revision = int(fill(member, "lost", writes))
+    member.terminate()
+    shutil.rmtree(member.directory)
+    os.rename(stale, member.directory)
+    start(member, "--archive=")
+    member.terminate()
+    start(member)
+    return revision
+
+
 def passing_second() -> str:
     """A second in which nothing is written."""
     second = int(time.time()) + 1

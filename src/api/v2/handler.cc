@@ -12,6 +12,7 @@
 #include "net/http/path.h"
 #include "net/http/redirect.h"
 #include "net/http/route_table.h"
+#include "store/apply/v2_tree.h"
 
 namespace kvorum::api_v2 {
 namespace {
@@ -21,7 +22,8 @@ bool IsUnderV2(std::string_view path) { return path == "/v2" || path.starts_with
 class V2Handler final : public http::Handler {
  public:
   explicit V2Handler(const HandlerOptions& options)
-      : access_(NewAccessControl(options)),
+      : cluster_(options.member->cluster()),
+        access_(NewAccessControl(options)),
         keys_(NewKeysEndpoint(options, access_.get())),
         members_(NewMembersEndpoint(options, access_.get())),
         machines_(NewMachinesEndpoint(options)),
@@ -55,8 +57,15 @@ class V2Handler final : public http::Handler {
         return IgnoreBody();
       }
     }
-    if (Endpoint* const* endpoint = routes_.Find(*path)) return (*endpoint)->Start({request, *path, writer});
-    writer.ReplyError(404, "404 page not found");
+    Endpoint* const* const endpoint = routes_.Find(*path);
+    if (endpoint == nullptr) {
+      writer.ReplyError(404, "404 page not found");
+    } else if (cluster_.lacks_v2_keys()) {
+      // The users of the v2 API are missing too, so no path is safe. Clients go on to another member.
+      ReplyMessage(writer, 503, apply::kLacksV2Keys);
+    } else {
+      return (*endpoint)->Start({request, *path, writer});
+    }
     return IgnoreBody();
   }
 
@@ -66,6 +75,7 @@ class V2Handler final : public http::Handler {
     routes_.Add(path, endpoint);
   }
 
+  const cluster::Cluster& cluster_;
   const std::unique_ptr<AccessControl> access_;
   const std::unique_ptr<Endpoint> keys_;
   const std::unique_ptr<Endpoint> members_;

@@ -13,6 +13,7 @@
 #include "base/wire.h"
 #include "store/bbolt/appendix.h"
 #include "store/bbolt/bbolt.h"
+#include "store/cluster/missing_v2_keys.h"
 #include "store/mvcc/stored_revision.h"
 #include "store/v2store/store.h"
 
@@ -82,6 +83,8 @@ class Source {
     if (!database.v2_tree.is_null() || snapshot.lacks_v2_keys) {
       KVORUM_ASSIGN_OR_RETURN(const int64_t revision, mvcc::StoredRevision(*database.view));
       appendix_ = bbolt::EncodeAppendix(database.position.index, revision, database.v2_tree.view());
+      KVORUM_ASSIGN_OR_RETURN(database.view,
+                              cluster::WithMissingV2Keys(std::move(database.view), cluster::kV2KeysAppended));
     }
     KVORUM_ASSIGN_OR_RETURN(const auto version, database.view->Get(backend::Bucket::kMeta, "storageVersion"));
     if (version) {

@@ -12,6 +12,7 @@
 #include "api/v3/watch_response.h"
 #include "api/v3/watch_sender.h"
 #include "base/alive.h"
+#include "base/foreign_revision.h"
 #include "base/random.h"
 #include "base/status.h"
 #include "node/member/errors.h"
@@ -195,6 +196,41 @@ class WatchHandler final : public grpc::StreamHandler {
     }
     if (request.progress_notify()) Tick();
     Send({.revision = current, .watch_id = *id, .created = true});
+    // An earlier watcher with this ID may have been cancelled by the server.
+    foreign_.erase(*id);
+    confirming_.erase(*id);
+    if (IsForeignRevision(request.start_revision(), current)) {
+      foreign_[*id] = request.start_revision();
+      ConfirmForeign();
+    }
+  }
+
+  /// Tells the watchers of revisions that this cluster never had to read again, as after a compaction. A
+  /// linearizable read first rules out that only this member is behind.
+  void ConfirmForeign() {
+    if (foreign_.empty() || ended_ || std::exchange(is_confirming_, true)) return;
+    // Watchers that come during the read need a later one.
+    confirming_ = std::exchange(foreign_, {});
+    core_->member().reads().ConfirmOn(writer_.loop(), MonotonicTime::max(),
+                                      [this, alive = alive_.handle()](const absl::Status& status) {
+                                        if (!alive || ended_) return;
+                                        status.ok() ? CancelForeign() : foreign_.merge(confirming_);
+                                        writer_.loop().PostAfter(kProgressRetry, [this, alive] {
+                                          if (!alive) return;
+                                          is_confirming_ = false;
+                                          ConfirmForeign();
+                                        });
+                                      });
+  }
+
+  void CancelForeign() {
+    const int64_t current = core_->member().current_revision();
+    for (const auto& [id, start] : std::exchange(confirming_, {})) {
+      if (!IsForeignRevision(start, current) || !stream_->Cancel(id)) continue;
+      options_.erase(id);
+      Send({.revision = current, .watch_id = id, .canceled = true, .compact_revision = current});
+    }
+    AnswerProgressRequest();
   }
 
   bool AdmitWatcher(const etcdserverpb::WatchCreateRequest& request) {
@@ -258,6 +294,7 @@ class WatchHandler final : public grpc::StreamHandler {
   }
 
   void Cancel(int64_t id) {
+    foreign_.erase(id);
     if (!stream_->Cancel(id)) return;
     options_.erase(id);
     Send({.revision = core_->member().current_revision(), .watch_id = id, .canceled = true});
@@ -441,6 +478,9 @@ class WatchHandler final : public grpc::StreamHandler {
   bool ended_ = false;
   absl::flat_hash_map<int64_t, WatchOptions> options_;  // of those that have any
   bool progress_requested_ = false;                     // and not answered yet
+  std::map<int64_t, int64_t> foreign_;                  // the starts of watchers that seem foreign, by ID
+  std::map<int64_t, int64_t> confirming_;               // those that wait for the running read
+  bool is_confirming_ = false;
   std::optional<Executor::TimerId> progress_timer_;
   bool ticking_ = false;
   Executor::TimerId ticker_ = 0;

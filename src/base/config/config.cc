@@ -379,6 +379,16 @@ absl::Status ReadDefaults(std::initializer_list<std::string_view> names,
   return absl::OkStatus();
 }
 
+/// For a configuration file. A member whose data lies in the working directory stays there.
+absl::Status ReadDefaultDataDir(const Sources& sources, Settings* settings) {
+  Config named = Defaults();
+  for (const auto& [flag, value] : *settings) Assign(*flag, value, &named);
+  if (!named.data_dir.empty() || (sources.exists && sources.exists(named.name + ".etcd")))
+    return absl::OkStatus();
+  settings->erase(FindFlag("data-dir"));  // etcd's sample file has the key without a value
+  return ReadDefaults({"data-dir"}, sources.environment, settings);
+}
+
 /// A service is restored by adding the restore flags to its usual command line, so these flags count beside a
 /// file too, and override it. The other flags are ignored, as in etcd.
 void AddRestoreFlags(const CommandLine& command_line, const std::vector<std::string>& environment,
@@ -387,7 +397,7 @@ void AddRestoreFlags(const CommandLine& command_line, const std::vector<std::str
   std::vector<std::string> ignored;
   std::vector<std::string_view> keys;
   for (const auto& [flag, text] : command_line.flags) {
-    if (flag->name.starts_with("restore-")) {
+    if (flag->name.starts_with("restore-") || flag->name == "abandon-revision") {
       given.insert_or_assign(flag, *ParseValue(*flag, text));
     } else {
       ignored.push_back(fmt::format("--{}", flag->name));
@@ -446,6 +456,7 @@ absl::Status Gather(const CommandLine& command_line, const Sources& sources, con
     NoteIgnoredProtections(command_line, sources.environment, out);
     KVORUM_RETURN_IF_ERROR(
         ReadDefaults({"enable-v2", "older-clients", "json-error-field"}, sources.environment, settings));
+    KVORUM_RETURN_IF_ERROR(ReadDefaultDataDir(sources, settings));
     return ReadVersionLimit(sources.environment, settings);
   }
   for (const auto& [flag, text] : command_line.flags) {

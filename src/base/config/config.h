@@ -207,6 +207,7 @@ struct Config {
   int64_t tracing_sampling_rate = 0;
   uint64_t bootstrap_defrag_threshold_megabytes;
   bool force_new_cluster;
+  int64_t abandon_revision = 0;
   bool unsafe_no_fsync;
 
   std::string WalDirectory() const { return wal_dir.empty() ? data_dir + "/member/wal" : wal_dir; }
@@ -248,6 +249,8 @@ struct Sources {
   std::function<bool(const std::string& host)> is_local = nullptr;
   /// The addresses from which this machine would speak to a host. May be null.
   std::function<std::vector<std::string>(const std::string& host)> sources_towards = nullptr;
+  /// Whether a file or directory exists. May be null.
+  std::function<bool(const std::string& path)> exists = nullptr;
   bool is_called_etcd = false;  ///< the program, which then has the defaults of etcd 3.7
 };
 

@@ -116,6 +116,17 @@ TEST_F(ConfigLoad, TakesFlagsAndEnvironment) {
                   "warn 'data-dir' was empty; using default data-dir=a.etcd"));
 }
 
+TEST_F(ConfigLoad, AFileUsesTheDirectoryOfTheImageUnlessTheDataLiesElsewhere) {
+  sources_.environment = {"KVORUM_DEFAULT_DATA_DIR=/d"};
+  sources_.exists = [](const std::string& path) { return path == "old.etcd"; };
+  for (const auto& [file, directory] :
+       {std::pair("name: new", "/d"), std::pair("data-dir:", "/d"), std::pair("data-dir: /e", "/e"),
+        std::pair("name: old", "old.etcd")}) {
+    files_["f"] = file;
+    EXPECT_EQ(Good({"--config-file=f"}).data_dir, directory) << file;
+  }
+}
+
 TEST_F(ConfigLoad, FlagsAndVariablesOverrideTheDefaultsOfTheImage) {
   sources_.is_local = [](const std::string& host) { return host == "10.0.0.2"; };
   sources_.environment = {"KVORUM_DEFAULT_DATA_DIR=/d",

@@ -501,14 +501,18 @@ FlagSection FeatureSection() {
 }
 
 FlagSection UnsafeSection() {
-  return {"Unsafe",
-          {
-              {"force-new-cluster", Kind::kBool, "false", "force-new-cluster", &Config::force_new_cluster,
-               "Start a new single-member cluster from the data directory, to recover from quorum loss. The "
-               "flag works once, until a start without the flag."},
-              {"unsafe-no-fsync", Kind::kBool, "false", "unsafe-no-fsync", &Config::unsafe_no_fsync,
-               "Do not wait for writes to reach the disk. Acknowledged data may be lost in a crash."},
-          }};
+  return {
+      "Unsafe",
+      {
+          {"force-new-cluster", Kind::kBool, "false", "force-new-cluster", &Config::force_new_cluster,
+           "Start a new single-member cluster from the data directory, to recover from quorum loss. The "
+           "flag works once, until a start without the flag."},
+          {"abandon-revision", Kind::kInt, "0", "abandon-revision", &Config::abandon_revision,
+           "Give up the writes that only the archive has, if they end at this revision. A refused start or "
+           "`kvorumctl doctor` names the revision."},
+          {"unsafe-no-fsync", Kind::kBool, "false", "unsafe-no-fsync", &Config::unsafe_no_fsync,
+           "Do not wait for writes to reach the disk. Acknowledged data may be lost in a crash."},
+      }};
 }
 
 /// Names of releases up to 3.6, and what of older ones is known by name.

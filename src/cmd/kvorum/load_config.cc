@@ -20,12 +20,14 @@ absl::StatusOr<std::string> ReadConfigFile(const std::string& path) {
 }  // namespace
 
 config::Loaded LoadConfig(const config::CommandLine& command_line, std::string_view program) {
-  return config::Load(command_line, {.environment = Environment(),
-                                     .read_file = ReadConfigFile,
-                                     .default_host = server::DefaultHost,
-                                     .is_local = server::IsLocalHost,
-                                     .sources_towards = server::SourcesTowards,
-                                     .is_called_etcd = program == "etcd" || program.ends_with("/etcd")});
+  return config::Load(
+      command_line, {.environment = Environment(),
+                     .read_file = ReadConfigFile,
+                     .default_host = server::DefaultHost,
+                     .is_local = server::IsLocalHost,
+                     .sources_towards = server::SourcesTowards,
+                     .exists = [](const std::string& path) { return PosixEnv().Exists(path).value_or(true); },
+                     .is_called_etcd = program == "etcd" || program.ends_with("/etcd")});
 }
 
 }  // namespace kvorum::cmd

@@ -18,7 +18,6 @@
 #include "fmt/ostream.h"
 #include "operations/archive/format/encryption.h"
 #include "operations/archive/reader/verify.h"
-#include "operations/bootstrap/force_new_cluster.h"
 
 namespace kvorum::utl {
 namespace {
@@ -49,21 +48,19 @@ std::string TitleOf(const Timeline& timeline) {
     title += fmt::format(" replaces timeline {}; no common log entry is known", parting.parent());
   }
   if (const std::string& origin = timeline.head.origin(); !origin.empty()) {
-    title += origin.starts_with(std::string(bootstrap::kForcedOrigin)) ? "; the cluster continues from "
-                                                                       : "; the cluster was restored to ";
+    title += origin.starts_with(std::string(archive::kForcedOrigin)) ? "; the cluster continues from "
+                                                                     : "; the cluster was restored to ";
     title += origin;
   }
+  if (timeline.head.has_undecided())
+    title += fmt::format("; it lacks writes of timeline {}", timeline.head.undecided().timeline());
   return cli::ReadableKey(title);
 }
 
 /// A forced start also leaves a gap if the member had changes that the archive had not received.
 bool HasGapAfter(const Catalog& parent, const kvorumpb::TimelineHead& head) {
   if (parent.timeline.Name() != head.parting().parent()) return false;
-  int64_t forced_at = 0;
-  if (const std::string& origin = head.origin();
-      head.parting().is_raised() && origin.starts_with(std::string(bootstrap::kForcedOrigin)))
-    std::from_chars(origin.data() + bootstrap::kForcedOrigin.size(), origin.data() + origin.size(),
-                    forced_at);
+  const int64_t forced_at = head.parting().is_raised() ? archive::ForcedRevisionOf(head.origin()) : 0;
   return head.parting().is_gap() || forced_at > parent.End().revision;
 }
 

@@ -110,23 +110,19 @@ int SnapshotStatusCommand(const Arguments& arguments, const Context& with) {
   });
 }
 
-/// By default, a restore raises the revision and marks it compacted. REQUIRES: `options` has the members
-/// and any given amount
+/// By default, a restore raises the revision and marks it compacted. REQUIRES: `options` has any given amount
 absl::Status ChooseRevision(const Arguments& arguments, const Context& with,
                             restore::RestoreOptions& options) {
   options.mark_compacted = arguments.IsOn("mark-compacted");
   if (arguments.IsGiven("bump-revision")) {
-    if (options.raise && !options.mark_compacted)
+    if (options.raises() && !options.mark_compacted)
       return absl::InvalidArgumentError("--mark-compacted required if --revision-bump > 0");
     return absl::OkStatus();
   }
   if (with.has_etcds_name) return absl::OkStatus();
   if (arguments.IsGiven("mark-compacted") && !options.mark_compacted)
     return absl::InvalidArgumentError("to keep the revision and the history, use --bump-revision 0");
-  // Restores that run separately on each machine must compute the same numbers.
-  options.raise = options.all_members || options.initial_cluster.size() == 1
-                      ? bootstrap::Raise::ByTime(SystemClock())
-                      : bootstrap::Raise{.amount = bootstrap::Raise::kDefaultAmount};
+  options.bump.reset();
   return absl::OkStatus();
 }
 
@@ -154,7 +150,7 @@ int RestoreFrom(restore::RestoreOptions options, const Arguments& arguments, con
   if (arguments.IsGiven("bump-revision")) {
     const absl::StatusOr<uint64_t> amount = arguments.Number("bump-revision");
     if (!amount.ok()) return Fail(with, amount.status());
-    options.raise.amount = *amount;
+    options.bump = *amount;
   }
   if (const absl::Status chosen = ChooseRevision(arguments, with, options); !chosen.ok())
     return Fail(with, chosen, cli::kExitBadArguments);
@@ -438,8 +434,8 @@ std::vector<CommandFlag> NewMemberFlags(std::vector<CommandFlag> more) {
        "member",
        true},
       {"bump-revision", "",
-       "How much to increase the latest revision (default: at least 1000000000, with --mark-compacted; 0 "
-       "keeps the revision and the history)"},
+       "How much to increase the latest revision (default: above all earlier recoveries, with "
+       "--mark-compacted; 0 keeps the revision and the history)"},
       {"compression", "", "Whether to compress the values (default: as the source did)", true},
       {"mark-compacted", "false", "Mark the latest revision after restore as the point of compaction", true}};
   flags.insert(flags.end(), more.begin(), more.end());

@@ -364,6 +364,18 @@ class MemberProblems {
           fmt::format("the archive of {} is {:.0f} s behind", name_, vitals.archive_lag),
           "Check whether the archive's location is slow.");
     }
+    if (const int64_t revision = vitals.archive_ahead_revision; revision != 0) {
+      Add(Code::kArchiveAhead, Severity::kCritical,
+          fmt::format("the archive has acknowledged writes, up to revision {}, that {} lacks", revision,
+                      name_),
+          fmt::format("The cluster was started on old data, and reuses revisions that clients may remember. "
+                      "`kvorumutl list` names the timeline with those writes, which is kept until you "
+                      "decide. Restore one of the "
+                      "timelines with --timeline, which also makes clients read again. To only give the "
+                      "writes up, restart the "
+                      "members with {} set to {}.",
+                      SettingFor(health_, "abandon-revision"), revision));
+    }
     if (vitals.is_archive_cut_short) {
       Add(Code::kArchiveCutShort, Severity::kWarning,
           fmt::format("the size limit of {} has removed recent history from the archive", name_),

@@ -53,6 +53,7 @@ enum class Finder : uint8_t { kMembers, kDoctor };
   X(kArchiveFailing, "archive-failing", kMembers)         \
   X(kArchiveBehind, "archive-behind", kMembers)           \
   X(kArchiveCutShort, "archive-cut-short", kMembers)      \
+  X(kArchiveAhead, "archive-ahead", kMembers)             \
   X(kArchiveStopped, "archive-stopped", kMembers)         \
   X(kDictionariesKept, "dictionaries-kept", kMembers)     \
   X(kPrefixFull, "prefix-full", kMembers)                 \

@@ -178,6 +178,7 @@ std::vector<Row> RowsOfMember() {
       {"VVV",
        [](auto&, auto& m2) { m2.vitals->is_archive_cut_short = true; },
        {"warning archive-cut-short 2"}},
+      {"VVV", [](auto&, auto& m2) { m2.vitals->archive_ahead_revision = 7; }, {"critical archive-ahead 2"}},
       {"VVV",
        [](auto& all, auto&) {
          all.settings.Set(settings::kArchive, {.number = 1});

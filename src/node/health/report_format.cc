@@ -123,6 +123,7 @@ void Encode(const Vitals& vitals, kvorumpb::Vitals& encoded) {
   encoded.set_awaits_base_backup(vitals.awaits_base_backup);
   for (const std::string& side : vitals.rejected_tls_files) encoded.add_rejected_tls_files(side);
   encoded.set_is_archive_cut_short(vitals.is_archive_cut_short);
+  encoded.set_archive_ahead_revision(vitals.archive_ahead_revision);
   encoded.set_lacks_archive(vitals.lacks_archive);
   encoded.set_is_peer_issuer_valid(vitals.is_peer_issuer_valid);
   encoded.set_prefix_quota_rules(vitals.prefix_quota_rules);
@@ -156,6 +157,7 @@ Vitals Decode(const kvorumpb::Vitals& encoded) {
                 .is_archive_failing = encoded.is_archive_failing(),
                 .awaits_base_backup = encoded.awaits_base_backup(),
                 .is_archive_cut_short = encoded.is_archive_cut_short(),
+                .archive_ahead_revision = encoded.archive_ahead_revision(),
                 .lacks_archive = encoded.lacks_archive(),
                 .archive_lag = encoded.archive_lag(),
                 .is_peer_issuer_valid = encoded.is_peer_issuer_valid(),

@@ -40,6 +40,7 @@ Readings ReadingsOf(const Metrics& source, WallTime time) {
                 .is_archive_failing = value(vital::kArchiveFailing) > 0,
                 .awaits_base_backup = value(vital::kAwaitsBaseBackup) > 0,
                 .is_archive_cut_short = value(vital::kArchiveCutShort) > 0,
+                .archive_ahead_revision = static_cast<int64_t>(value(vital::kArchiveAhead)),
                 .lacks_archive = !has(vital::kArchiveLag),
                 .archive_lag = value(vital::kArchiveLag),
                 .prefix_quota_rules = value(vital::kPrefixQuotaRules),

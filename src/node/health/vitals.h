@@ -43,6 +43,7 @@ struct Vitals {
   bool is_archive_failing = false;
   bool awaits_base_backup = false;  ///< the archive is new; `is_archive_failing` is set too
   bool is_archive_cut_short = false;
+  int64_t archive_ahead_revision = 0;  ///< the archive has writes up to here that the cluster lacks
   bool lacks_archive = false;
   double archive_lag = 0;  ///< in seconds
   /// An unexpired CA has signed the member's own peer certificate.

@@ -11,6 +11,7 @@
 #include "store/apply/contested.h"
 #include "store/apply/entry_view.h"
 #include "store/apply/quick_entry.h"
+#include "store/cluster/missing_v2_keys.h"
 #include "store/cluster/v2_store_json.h"
 
 namespace kvorum::member {
@@ -145,6 +146,8 @@ absl::Status ApplyLoop::ApplyEntry(const raft::Entry& entry) {
     request = parts_.requests->Take(id);
     return request.done != nullptr;
   };
+  // A replay by etcd or by an earlier release would not raise the v2 index.
+  if (parts_.state->cluster().awaits_raise()) parts_.shared->wants_snapshot.store(true);
   absl::StatusOr<apply::EntryApplier::Outcome> applied = entries_.Apply(entry, is_awaited);
   if (!applied.ok()) {
     // Before `request` is destroyed, because this thread must not answer the caller.
@@ -227,8 +230,7 @@ void ApplyLoop::OnFirstOfTerm(raft::Term term) {
   loop_->OnTermApplied(term);
   entry_start_ = ports_.clock->Now();
   if (!parts_.shared->is_leader() || parts_.shared->term.load() != term.value()) return;
-  // No other member would enforce the quota.
-  if (parts_.state->conf_state().voters.size() == 1) parts_.state->quota().AwaitCompaction(false);
+  if (parts_.state->conf_state().voters.size() == 1) parts_.state->quota().EnforceAlone();
   parts_.state->lessor().Promote(options_.election_timeout);
   // OnLeadershipLost may have run just before Promote.
   if (!parts_.shared->is_leader()) parts_.state->lessor().Demote();
@@ -265,9 +267,13 @@ void ApplyLoop::WithData(SnapshotPoint point, absl::AnyInvocable<void(SnapshotPo
 void ApplyLoop::SendSnapshot(raft::Message message) {
   const MemberId to(message.to.value());
   const health::Integrity integrity = parts_.shared->integrity.load();
-  if (integrity.has_hash_mismatch || integrity.differs_from_voter || integrity.differs_from_etcd()) {
+  const bool is_disputed =
+      integrity.has_hash_mismatch || integrity.differs_from_voter || integrity.differs_from_etcd();
+  // The receiver may be etcd, which would apply the raising entry without the raise.
+  if (is_disputed || parts_.state->cluster().awaits_raise()) {
     KVORUM_LOG(*ports_.logger, kWarn,
-               "not sending a snapshot while there is a hash mismatch with another voter",
+               is_disputed ? "not sending a snapshot while there is a hash mismatch with another voter"
+                           : "not sending a snapshot until a majority of the restored members has started",
                LogField::Id("remote-peer-id", to.value()));
     ports_.apply_executor->PostAfter(options_.request_timeout(),
                                      [this, node = message.to] { loop_->ReportSnapshot(node, false); });
@@ -303,9 +309,13 @@ void ApplyLoop::CopyV2Keys(absl::AnyInvocable<void(Bytes)> done) {
 void ApplyLoop::CopyApplied(bool with_v2_keys, absl::AnyInvocable<void(StateCopy)> done) {
   SnapshotPoint here = AppliedPoint(raft::Term(ports_.backend->applied().term));
   KVORUM_CHECK(here.index == raft::Index(ports_.backend->applied().index));
+  absl::StatusOr<std::unique_ptr<backend::ReadView>> view = ports_.backend->NewReadView();
+  if (!with_v2_keys && parts_.state->v2().store().HasUserKeys())
+    view = cluster::WithMissingV2Keys(*std::move(view), cluster::kV2KeysWithheld);
+  if (!view.ok()) return StopOnError(*parts_.shared, ports_, view.status());
   auto deliver = [done = std::move(done), revision = parts_.state->store().current_revision(),
                   unix_seconds = parts_.state->times().clock().unix_seconds,
-                  database = ports_.backend->NewReadView()](SnapshotPoint point) mutable {
+                  database = *std::move(view)](SnapshotPoint point) mutable {
     done({.snapshot = {.data = std::move(point.data),
                        .metadata = {.conf_state = std::move(point.conf_state),
                                     .index = point.index,

@@ -38,6 +38,8 @@ class Database {
   virtual bool has_compressed_records() const = 0;
   /// See apply::Quota::NeedsDefragmentation.
   virtual bool NeedsDefragmentation() const = 0;
+  /// See apply::Quota::HasOutlivedAlarm.
+  virtual bool HasOutlivedAlarm() const = 0;
   /// Whether kube-apiserver compacts this cluster.
   virtual bool IsCompactedByKubernetes() const = 0;
   /// The quota that this member enforces, in bytes; negative: none. Initially MemberOptions::quota_bytes.

@@ -43,6 +43,7 @@ class LocalDatabase final : public Database {
   }
   int64_t growth_bytes() const override { return store_.growth().bytes; }
   bool has_compressed_records() const override { return backend_.compression().has_compressed_records(); }
+  bool HasOutlivedAlarm() const override { return quota_.HasOutlivedAlarm(); }
   bool NeedsDefragmentation() const override { return quota_.NeedsDefragmentation(); }
   bool IsCompactedByKubernetes() const override {
     return store_.CountKeys({.key = "compact_rev_key", .end = ""}) > 0;

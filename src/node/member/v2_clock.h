@@ -50,6 +50,8 @@ class V2Clock final : public Clock {
   /// first time if that clock is only slightly ahead.
   void Follow(const raft::Entry& entry, raft::Term current_term, WallTime time) {
     if (entry.index <= last_at_start_ || (!followed_at_ && entry.term < current_term)) return;
+    // No clock shows such a time, and sums with that time could overflow.
+    if (time < WallTime() || time > std::chrono::sys_days(std::chrono::year(2200) / 1 / 1)) return;
     const MonotonicTime now = clock_.Now();
     if (followed_at_) {
       time = std::max(time, WallNow() - std::min((now - *followed_at_) / 10, kMaxStepBack));

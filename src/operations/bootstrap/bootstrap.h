@@ -19,6 +19,7 @@
 #include "consensus/wal/wal.h"
 #include "node/member/member.h"
 #include "node/member/ports.h"
+#include "operations/archive/target/target.h"
 #include "operations/bootstrap/plan.h"
 #include "store/backend/backend.h"
 #include "store/backend/database_file.h"
@@ -35,8 +36,8 @@ struct Layout {
   std::string spent_flag;   ///< data_dir/member/refused-force: see force_flag.h
   std::string restoring;    ///< data_dir/restoring: a file that is there until a restore is whole
 };
-/// `wal_dir` empty: the default.
-Layout LayoutOf(const std::string& data_dir, const std::string& wal_dir);
+/// An empty `wal_dir` or `member_dir` means the default.
+Layout LayoutOf(const std::string& data_dir, const std::string& wal_dir, const std::string& member_dir = "");
 
 /// "what: its message".
 inline absl::Status Annotated(const absl::Status& status, absl::string_view what) {
@@ -97,6 +98,11 @@ struct Options {
   bool force_new_cluster = false;
   bool is_reopened = false;  ///< this process has started the member before, and so never forces
   FindArchived find_archived = nullptr;
+  /// For the Witness; null without --archive.
+  std::function<absl::StatusOr<std::unique_ptr<archive::Target>>()> open_archive = nullptr;
+  std::string archive_place;  ///< for messages
+  int64_t abandon_revision = 0;
+  std::vector<std::string> advertise_client_urls;
   bool is_shadow = false;  ///< --role shadow
   size_t max_learners = 1;
   std::function<uint64_t()> entropy;  ///< for IDs. REQUIRES: not null with `join` or `force_new_cluster`
@@ -139,6 +145,8 @@ struct Prepared {
   std::shared_ptr<IdentityFile> record;
   std::optional<member::Greeting> greeting;  ///< with --join
   bool forces = false;                       ///< Options::force_new_cluster is set, and takes effect
+  bool abandons_writes = false;              ///< the forced start gives up writes that the archive has
+  int64_t archived_revision = 0;             ///< see Raise::archived
   bool is_being_repaired = false;
   bool compressed_before = false;  ///< that repair
   bool wal_is_compressed = false;  ///< the WAL has a compressed entry

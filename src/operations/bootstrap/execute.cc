@@ -265,6 +265,7 @@ absl::Status Finish(const Options& options, backend::Backend& backend, Prepared&
   KVORUM_RETURN_IF_ERROR(IdentifyDirectory(options, backend, prepared));
   const bool is_forced = prepared.forces && !empty;
   if (is_forced) KVORUM_RETURN_IF_ERROR(ForceNewCluster(options, backend, prepared));
+  KVORUM_RETURN_IF_ERROR(GiveUpMissingV2Keys(options, backend, prepared));
   if (prepared.wal == nullptr) {
     const wal::Metadata owner{.node_id = prepared.start.id.value(),
                               .cluster_id = prepared.start.cluster_id.value()};

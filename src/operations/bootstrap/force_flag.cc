@@ -52,12 +52,23 @@ absl::Status ForceFlag::Spend(LocalState& local, Prepared& prepared) {
   }
   if (was_spent_ && !ForcesWhenSpent(local)) options_.force_new_cluster = false;
   if (!may_be_left_over) return absl::OkStatus();
+  if (!local.record.history.is_forced()) {
+    NoteWhyFlagIsSpent(options_, layout,
+                       "the data directory was restored for several members, and the flag may be left over "
+                       "from before that restore. To force this member, delete " +
+                           layout.spent_flag);
+  }
   // From now on the file alone decides, so that an operator can delete the file.
   local.record.spends_force_flag = true;
   return prepared.record->Update([](IdentityRecord& changed) { changed.spends_force_flag = true; });
 }
 
 bool ForceFlag::IgnoreIfSpent() { return was_spent_ && std::exchange(options_.force_new_cluster, false); }
+
+void ForceFlag::Renew() {
+  options_.force_new_cluster = true;
+  was_spent_ = false;
+}
 
 absl::Status MarkFlagSpent(const Options& options, const Layout& layout) {
   Env& env = *options.wal.env;
@@ -83,7 +94,14 @@ bool SpendAfterFailure(const Options& options) {
   return MarkFlagSpent(options, LayoutOf(options.data_dir, options.wal_dir)).ok();
 }
 
-std::string DescribeSpentFlag(const Layout& layout) {
+void NoteWhyFlagIsSpent(const Options& options, const Layout& layout, std::string_view reason) {
+  const auto file = options.wal.env->OpenForWriting(layout.spent_flag, Env::Create::kTruncate);
+  if (file.ok()) (*file)->Append(reason).IgnoreError();
+}
+
+std::string DescribeSpentFlag(Env& env, const Layout& layout) {
+  if (const std::string reason = env.ReadFile(layout.spent_flag).value_or(""); !reason.empty())
+    return "force-new-cluster, because " + reason;
   return "force-new-cluster, which an earlier start has spent. To force again, delete " + layout.spent_flag;
 }
 

@@ -26,6 +26,8 @@ class ForceFlag {
   absl::Status Spend(LocalState& local, Prepared& prepared);
   /// Call if the forced start is refused. Returns whether the start continues as an ordinary one.
   bool IgnoreIfSpent();
+  /// Forces the start, even if the flag is spent or absent, because an operator has decided anew.
+  void Renew();
 
  private:
   const bool is_given_;
@@ -43,7 +45,9 @@ absl::Status ClearSpentFlag(const Options& options, const Layout& layout);
 /// spent.
 bool SpendAfterFailure(const Options& options);
 
+/// Keeps a reason for DescribeSpentFlag in the mark, if the disk has room.
+void NoteWhyFlagIsSpent(const Options& options, const Layout& layout, std::string_view reason);
 /// For health::Profile::ignored_settings.
-std::string DescribeSpentFlag(const Layout& layout);
+std::string DescribeSpentFlag(Env& env, const Layout& layout);
 
 }  // namespace kvorum::bootstrap

@@ -10,6 +10,7 @@
 #include "consensus/snap/snapshotter.h"
 #include "fmt/format.h"
 #include "node/recovery/forced_start.h"
+#include "operations/archive/format/timeline.h"
 #include "operations/bootstrap/follow.h"
 #include "operations/bootstrap/identify.h"
 #include "operations/bootstrap/identity_file.h"
@@ -124,7 +125,10 @@ class ForcedStart {
     }));
     if (cluster.IsRemoved(start_.id)) return apply::RemovedError();
 
-    const Raise raise{.amount = HasAllCommitted() ? 0 : Raise::kForcedAmount};
+    KVORUM_ASSIGN_OR_RETURN(const Raise raise,
+                            HasAllCommitted() && !cluster.awaits_raise()
+                                ? Raise()
+                                : Raise::ByTime(*options_.wal.clock, prepared_.archived_revision));
     if (raise || !was_alone || !IsAlone(cluster)) {
       KVORUM_RETURN_IF_ERROR(
           prepared_.record->Update([](IdentityRecord& record) { record.is_forcing = true; }));
@@ -153,7 +157,8 @@ class ForcedStart {
 
   bool HasAllCommitted() const {
     const bool has_sign_of_loss = before_.is_forcing || before_.yielded_to != MemberId(0) ||
-                                  before_.stage == IdentityRecord::Stage::kRemoved || has_voided_;
+                                  before_.stage == IdentityRecord::Stage::kRemoved || has_voided_ ||
+                                  prepared_.abandons_writes;
     return !has_sign_of_loss &&
            ReadSalvage(prepared_.layout, options_.wal).log_end.value_or(LogEnd()).is_in_every_quorum;
   }
@@ -220,7 +225,8 @@ class ForcedStart {
     return raise ? RaiseAndSnapshot(state, raise) : CommitAndWait(backend_);
   }
 
-  absl::Status RaiseAndSnapshot(apply::State& state, const Raise& raise) {
+  absl::Status RaiseAndSnapshot(apply::State& state, Raise raise) {
+    ++raise.floor;  // a restored member that has never run has just taken the floor from the term
     const int64_t revision = state.store().current_revision();
     backend_.BeginEntry();
     KVORUM_ASSIGN_OR_RETURN(const int64_t raised, RaiseRevisions(backend_, revision, raise, logger_));
@@ -229,7 +235,7 @@ class ForcedStart {
     backend_.EndEntry(backend_.applied());
     KVORUM_RETURN_IF_ERROR(CommitAndWait(backend_));
     // The archive sees from a new origin that this history continues none of its timelines.
-    prepared_.origin = fmt::format("{}{}, term {}", kForcedOrigin, revision, hard_state_.term);
+    prepared_.origin = fmt::format("{}{}, term {}", archive::kForcedOrigin, revision, hard_state_.term);
     KVORUM_RETURN_IF_ERROR(WriteOrigin(*options_.wal.env, prepared_.layout.member_dir, prepared_.origin));
     v2store::Store& v2 = state.v2().store();
     v2.SkipTo(raise.Of(v2.index()));

@@ -1,15 +1,9 @@
 #pragma once
 
-#include <string_view>
-
 #include "absl/status/status.h"
 #include "operations/bootstrap/bootstrap.h"
 
 namespace kvorum::bootstrap {
-
-/// The beginning of the origin (ReadOrigin) after a forced start that has raised the revision. The revision
-/// before that start follows.
-inline constexpr std::string_view kForcedOrigin = "a forced start at revision ";
 
 /// Makes `prepared` the only member of its cluster, under the same IDs. Appends the entries that remove all
 /// other members, and applies the whole log, so that the member never contacts the others. If the log can

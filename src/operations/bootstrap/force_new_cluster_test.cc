@@ -6,7 +6,6 @@
 #include "base/wire.h"
 #include "consensus/raft/codec.h"
 #include "gtest/gtest.h"
-#include "operations/bootstrap/raise.h"
 #include "store/apply/entry_applier.h"
 #include "store/apply/errors.h"
 #include "store/backend/memory_backend.h"
@@ -105,7 +104,7 @@ class ForceNewClusterTest : public ::testing::Test {
     const auto revision = static_cast<uint64_t>(state.store().current_revision());
     for (const uint64_t number :
          {revision, hard_state.term.value(), state.auth().revision(), state.v2().store().index()})
-      EXPECT_EQ(number >= Raise::kForcedAmount, is_raised) << number;
+      EXPECT_EQ(number > 1'000'000'000'000, is_raised) << number;
     EXPECT_EQ(state.store().compact_revision() == state.store().current_revision(), is_raised);
     EXPECT_EQ(log.FirstIndex() > log.LastIndex(), is_raised);
   }

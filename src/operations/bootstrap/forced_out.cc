@@ -103,8 +103,7 @@ std::optional<Plan> YieldToForcedStart(StartContext& start) {
     return std::nullopt;
   }
   if (forced != nullptr) record.YieldToForced(forced->id, url);
-  if (!start.flags.uses_join)
-    return start.Do(Plan::Action::kRefuse, DescribeForcedOut(record, start.local.record_path));
+  if (!start.flags.uses_join) return start.Do(Plan::Action::kRefuse, DescribeForcedOut(record));
   const Greeting* const leader = start.heard.Find([forced](const Greeting& peer) {
     return forced != nullptr && peer.history == forced->history && peer.leader == peer.id;
   });
@@ -117,16 +116,13 @@ std::optional<Plan> YieldToForcedStart(StartContext& start) {
         fmt::format("to rejoin as a new member, and keeping the files in place until then: {}{}{}", why,
                     leader != nullptr && !leader->objection.empty() ? "; " : "",
                     leader != nullptr ? leader->objection : ""),
-        fmt::format(
-            "The forced cluster needs a leader that runs with --join. If the forced start was a mistake, "
-            "stop all machines, remove {} and the same file of the other old members, unless they are being "
-            "repaired, and start only the old members",
-            start.local.record_path));
+        "The forced cluster needs a leader that runs with --join. If the forced start was a mistake, see " +
+            InManual("Undo a forced start", "reference/recovery.md"));
   }
   start.own.history = leader->history;
   return start.Leave(
       why + ". The old files are kept in member/*/damaged/mismatch. If the forced start was a mistake, see " +
-      InManual("Disaster recovery", "guide/disaster-recovery.md"));
+      InManual("Undo a forced start", "reference/recovery.md"));
 }
 
 }  // namespace kvorum::bootstrap

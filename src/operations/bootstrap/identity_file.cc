@@ -214,14 +214,15 @@ std::optional<IdentityRecord> DecodeIdentity(std::string_view content) {
   return record;
 }
 
-IdentityFile::IdentityFile(const Options& options)
+IdentityFile::IdentityFile(const Options& options, const std::string& member_dir)
     : env_(*options.wal.env),
-      layout_(LayoutOf(options.data_dir, options.wal_dir)),
+      layout_(LayoutOf(options.data_dir, options.wal_dir, member_dir)),
       path_(layout_.member_dir + "/identity"),
       on_change_(options.on_record) {}
 
-absl::StatusOr<std::shared_ptr<IdentityFile>> IdentityFile::Open(const Options& options) {
-  auto file = std::make_shared<IdentityFile>(options);
+absl::StatusOr<std::shared_ptr<IdentityFile>> IdentityFile::Open(const Options& options,
+                                                                 const std::string& member_dir) {
+  auto file = std::make_shared<IdentityFile>(options, member_dir);
   KVORUM_RETURN_IF_ERROR(file->Load());
   return file;
 }

@@ -19,8 +19,10 @@ class IdentityFile {
  public:
   /// Writes nothing. Side files of release 0.2 take precedence: each Update removes them, so any that exist
   /// are newer. Borrows what `options` borrows.
-  static absl::StatusOr<std::shared_ptr<IdentityFile>> Open(const Options& options);
-  explicit IdentityFile(const Options& options);
+  static absl::StatusOr<std::shared_ptr<IdentityFile>> Open(const Options& options,
+                                                            const std::string& member_dir = "");
+  /// `member_dir` is as for LayoutOf.
+  IdentityFile(const Options& options, const std::string& member_dir);
 
   const std::string& path() const { return path_; }
   IdentityRecord Get() const;

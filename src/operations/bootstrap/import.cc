@@ -13,6 +13,7 @@
 #include "store/apply/revision_times.h"
 #include "store/bbolt/bbolt.h"
 #include "store/cluster/cluster.h"
+#include "store/cluster/missing_v2_keys.h"
 #include "store/cluster/stored_settings.h"
 #include "store/cluster/v2_store_json.h"
 #include "store/cluster/version.h"
@@ -99,7 +100,7 @@ class Importer {
     }));
     if (members) KVORUM_RETURN_IF_ERROR(WriteMembers(*members));
     if (!from_etcd) return absl::OkStatus();
-    KVORUM_RETURN_IF_ERROR(DropLogClock());
+    KVORUM_RETURN_IF_ERROR(DropStaleRecords());
     return is_own_export ? RemoveOwnExport()
                          : SetAside("imported etcd's database; the file is no longer needed");
   }
@@ -169,7 +170,7 @@ class Importer {
     of_etcd.view.reset();
     if (members) {
       KVORUM_RETURN_IF_ERROR(WriteMembers(*members));
-      KVORUM_RETURN_IF_ERROR(DropLogClock());
+      KVORUM_RETURN_IF_ERROR(DropStaleRecords());
     }
     if (of_etcd.position.index == backend_.applied().index) return RemoveOwnExport();
     return SetAside("etcd's database has no newer data; the file is no longer needed");
@@ -258,10 +259,22 @@ class Importer {
     return WaitFor([&](absl::AnyInvocable<void(absl::Status)> done) { backend_.Commit(std::move(done)); });
   }
 
-  absl::Status DropLogClock() {
-    if (!backend_.NewReadView()->Get(Bucket::kCluster, apply::kLogClockKey).value_or(""))
-      return absl::OkStatus();
-    backend_.Delete(Bucket::kCluster, apply::kLogClockKey);
+  /// Deletes Kvorum's records that are no longer true after etcd or its tools have had the database.
+  absl::Status DropStaleRecords() {
+    const std::unique_ptr<backend::ReadView> view = backend_.NewReadView();
+    KVORUM_ASSIGN_OR_RETURN(const auto clock, view->Get(Bucket::kCluster, apply::kLogClockKey));
+    KVORUM_ASSIGN_OR_RETURN(const auto missing, view->Get(Bucket::kCluster, cluster::kMissingV2Key));
+    const bool is_restored = log_.GetTerm(log_.LastIndex()).value_or(raft::Term()) == raft::Term(1);
+    // After a restore, no other member has the keys either.
+    const bool forgets_v2_keys = missing && (is_restored || missing != cluster::kV2KeysWithheld);
+    if (!clock && !forgets_v2_keys) return absl::OkStatus();
+    if (missing && is_restored) {
+      KVORUM_LOG(logger_, kWarn,
+                 "the v2 keys of the snapshot's cluster are gone, because etcd's tools do not restore them. "
+                 "To keep those keys, restore again with `kvorumutl snapshot restore`");
+    }
+    if (clock) backend_.Delete(Bucket::kCluster, apply::kLogClockKey);
+    if (forgets_v2_keys) backend_.Delete(Bucket::kCluster, cluster::kMissingV2Key);
     return WaitFor([&](absl::AnyInvocable<void(absl::Status)> done) { backend_.Commit(std::move(done)); });
   }
 
@@ -296,6 +309,18 @@ absl::Status CheckUsable(backend::ReadView& database, const std::string& path) {
         path, *version, kStorageVersion, kStorageVersion.substr(0, kStorageVersion.rfind('.'))));
   }
   return absl::OkStatus();
+}
+
+absl::Status GiveUpMissingV2Keys(const Options& options, backend::Backend& backend,
+                                 const Prepared& prepared) {
+  Cluster cluster(prepared.start.id, prepared.start.cluster_id, &backend);
+  KVORUM_RETURN_IF_ERROR(cluster.Load());
+  if (!cluster.lacks_v2_keys() || cluster.members().size() != 1 || !cluster.Find(cluster.local()))
+    return absl::OkStatus();
+  KVORUM_LOG(*options.wal.logger, kWarn,
+             "the cluster's earlier v2 keys are gone, because the data came from etcd 3.6 or later");
+  backend.Delete(Bucket::kCluster, cluster::kMissingV2Key);
+  return WaitFor([&](absl::AnyInvocable<void(absl::Status)> done) { backend.Commit(std::move(done)); });
 }
 
 absl::Status ImportDatabase(const Options& options, backend::Backend& backend, Prepared& prepared) {

@@ -23,4 +23,7 @@ absl::Status ImportDatabase(const Options& options, backend::Backend& backend, P
 /// FailedPrecondition, with `path` in the text.
 absl::Status CheckUsable(backend::ReadView& database, const std::string& path);
 
+/// A member that lacks the cluster's v2 keys serves the v2 API again once no other member is left.
+absl::Status GiveUpMissingV2Keys(const Options& options, backend::Backend& backend, const Prepared& prepared);
+
 }  // namespace kvorum::bootstrap

@@ -5,7 +5,7 @@
 #include "base/check.h"
 #include "base/status.h"
 #include "fmt/format.h"
-#include "operations/bootstrap/force_new_cluster.h"
+#include "operations/archive/format/timeline.h"
 #include "operations/bootstrap/identify.h"
 #include "operations/bootstrap/identity_file.h"
 #include "operations/bootstrap/salvage.h"
@@ -34,7 +34,7 @@ absl::Status ForgetHistoryBeforeRestore(const Options& options, Prepared& prepar
   Env& env = *options.wal.env;
   if (restorer == Restorer::kEtcd) KVORUM_RETURN_IF_ERROR(SetDatabaseAside(env, layout));
   if (restorer == Restorer::kEtcd || prepared.origin == record.history.source ||
-      prepared.origin.starts_with(kForcedOrigin)) {
+      prepared.origin.starts_with(archive::kForcedOrigin)) {
     prepared.origin.clear();
     KVORUM_RETURN_IF_ERROR(env.RemoveTree(layout.member_dir + "/origin"));
   }
@@ -99,10 +99,10 @@ absl::Status CheckDirectory(const Options& options, const Layout& layout) {
   return absl::OkStatus();
 }
 
-Layout LayoutOf(const std::string& data_dir, const std::string& wal_dir) {
+Layout LayoutOf(const std::string& data_dir, const std::string& wal_dir, const std::string& member_dir) {
   Layout layout;
   layout.data_dir = data_dir;
-  layout.member_dir = data_dir + "/" + std::string(kMemberName);
+  layout.member_dir = !member_dir.empty() ? member_dir : data_dir + "/" + std::string(kMemberName);
   layout.wal_dir = wal_dir.empty() ? layout.member_dir + "/wal" : wal_dir;
   layout.snap_dir = layout.member_dir + "/snap";
   layout.backend_dir = layout.member_dir + "/backend";

@@ -14,10 +14,10 @@
 #include "consensus/wal/wal.h"
 #include "fmt/format.h"
 #include "operations/bootstrap/bootstrap.h"
-#include "operations/bootstrap/changed_view.h"
 #include "operations/bootstrap/etcd_database.h"
 #include "store/apply/entry_view.h"
 #include "store/apply/v2_tree.h"
+#include "store/backend/changed_view.h"
 #include "store/backend/lmdb_backend.h"
 #include "store/bbolt/bbolt.h"
 #include "store/cluster/cluster.h"
@@ -118,6 +118,11 @@ class Migration {
     KVORUM_RETURN_IF_ERROR(CheckPosition(*prepared.start.log, position));
     Cluster members(prepared.start.id, prepared.start.cluster_id, backend.get());
     KVORUM_RETURN_IF_ERROR(members.Load());
+    if (members.awaits_raise()) {
+      return absl::FailedPreconditionError(
+          "this member was restored on its own, and has not yet agreed on a revision with the other members: "
+          "start the cluster once, then migrate again");
+    }
     v2store::Store v2_store(&SystemClock());
     KVORUM_RETURN_IF_ERROR(ReadV2Store(*prepared.start.log, members, Index(position.index), &v2_store));
     KVORUM_RETURN_IF_ERROR(ChooseVersions(&members));
@@ -240,13 +245,13 @@ class Migration {
 
   absl::Status WriteDatabase(const Cluster& members, backend::Backend& backend,
                              backend::AppliedPosition position) {
-    auto view = std::make_unique<ChangedView>(backend.NewReadView());
-    KVORUM_ASSIGN_OR_RETURN(ChangedView::Table * meta, view->Change(Bucket::kMeta));
+    auto view = std::make_unique<backend::ChangedView>(backend.NewReadView());
+    KVORUM_ASSIGN_OR_RETURN(backend::ChangedView::Table * meta, view->Change(Bucket::kMeta));
     meta->insert_or_assign(std::string(kConfStateKey), cluster::ToJson(members.conf_state()));
     meta->erase(std::string(kStorageVersionKey));
     if (!storage_version_.empty()) meta->emplace(kStorageVersionKey, storage_version_);
     if (lowered_) {
-      KVORUM_ASSIGN_OR_RETURN(ChangedView::Table * cluster, view->Change(Bucket::kCluster));
+      KVORUM_ASSIGN_OR_RETURN(backend::ChangedView::Table * cluster, view->Change(Bucket::kCluster));
       cluster->insert_or_assign(std::string(kClusterVersionKey), members.version());
       cluster->erase(std::string(kDowngradeKey));
     }

@@ -359,16 +359,17 @@ std::string DescribeYielding(MemberId leader) {
       leader.value());
 }
 
-std::string DescribeForcedOut(const IdentityRecord& record, const std::string& record_path) {
+std::string DescribeForcedOut(const IdentityRecord& record) {
   return fmt::format(
       "history conflict: member {:x} at {} belongs to a cluster that was started with --force-new-cluster, "
       "which has removed this "
       "member, and the old cluster has no working quorum. This member does not serve, and keeps its files. "
       "If the old cluster does have a leader, start this member again. To join the forced cluster, "
       "move the data directory away, and add this machine as a new member. If the forced start "
-      "was a mistake, stop the forced cluster, remove {} and the same file of the other old members, "
-      "unless they are being repaired, and start the old members",
-      record.yielded_to.value(), record.yielded_to_url, record_path);
+      "was a mistake, stop all members, and restore the cluster from the data directory of an old member. "
+      "See {}",
+      record.yielded_to.value(), record.yielded_to_url,
+      InManual("Undo a forced start", "reference/recovery.md"));
 }
 
 std::optional<Plan> AwaitArchivedCluster(const FindArchived& find_archived) {

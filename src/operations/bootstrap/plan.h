@@ -121,7 +121,7 @@ inline constexpr std::string_view kAdviceOnRemoval =
 /// Why a member with IdentityRecord::yielded_to does not serve, and what an operator can do.
 std::string DescribeYielding(MemberId leader);
 /// The same for IdentityRecord::is_forced_out, without --join.
-std::string DescribeForcedOut(const IdentityRecord& record, const std::string& record_path);
+std::string DescribeForcedOut(const IdentityRecord& record);
 /// The rule for every bootstrap. Returns what to wait for, with advice, if the archive may hold newer data
 /// than the new cluster would begin with.
 std::optional<Plan> AwaitArchivedCluster(const FindArchived& find_archived);

@@ -1,18 +1,35 @@
 #include "operations/bootstrap/raise.h"
 
-#include <algorithm>
 #include <chrono>
 
+#include "absl/time/time.h"
+#include "base/planted_bug.h"
 #include "base/status.h"
+#include "fmt/format.h"
 #include "store/auth/store.h"
 #include "store/mvcc/record_format.h"
 
 namespace kvorum::bootstrap {
 
-Raise Raise::ByTime(const Clock& clock) {
+absl::StatusOr<Raise> Raise::ByTime(const Clock& clock, int64_t archived) {
+  constexpr uint64_t kAmount = 1'000'000'000;
+  using Step = std::chrono::duration<int64_t, std::ratio<1, 100'000>>;
   constexpr std::chrono::sys_days kEpoch = std::chrono::year(2026) / 1 / 1;
-  const int64_t steps = (clock.WallNow() - kEpoch) / std::chrono::microseconds(10);
-  return {.amount = kDefaultAmount, .floor = static_cast<uint64_t>(std::max<int64_t>(steps, 0))};
+  // No clock can show a time before this release. From 10^14 on, Lua prints numbers with an exponent.
+  constexpr std::chrono::sys_days kEarliest = std::chrono::year(2027) / 1 / 1;
+  constexpr std::chrono::sys_days kLatest = std::chrono::year(2057) / 1 / 1;
+  static_assert(Step(kLatest - kEpoch).count() < 99'000'000'000'000);
+  const WallTime now = clock.WallNow();
+  if (now < kEarliest || now >= kLatest) {
+    return absl::FailedPreconditionError(
+        fmt::format("the clock of this machine shows {}, which cannot be right. Set the clock first: a "
+                    "recovery takes the new revision from the time",
+                    absl::FormatTime("%F", absl::FromChrono(now), absl::UTCTimeZone())));
+  }
+  if (IsPlanted(PlantedBug::kRaiseRepeats)) return Raise{.amount = kAmount};
+  return Raise{.amount = kAmount,
+               .floor = static_cast<uint64_t>(std::chrono::floor<Step>(now - kEpoch).count()),
+               .archived = static_cast<uint64_t>(archived)};
 }
 
 absl::StatusOr<int64_t> RaiseRevisions(backend::Backend& database, int64_t revision, const Raise& raise,

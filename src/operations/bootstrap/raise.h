@@ -1,8 +1,9 @@
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 
-#include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "store/backend/backend.h"
@@ -13,20 +14,19 @@ namespace kvorum::bootstrap {
 /// index of the v2 API, and the auth revision in their tokens. A recovery that can lack writes raises all
 /// four, so that no number is used twice or falls.
 struct Raise {
-  static constexpr uint64_t kDefaultAmount = 1'000'000'000;
-  /// Smaller, so that the restore of an earlier backup still leads above a cluster that was forced since.
-  static constexpr uint64_t kForcedAmount = 300'000'000;
+  uint64_t amount = 0;    ///< added to a number that has reached the floor; 0: nothing is raised
+  uint64_t floor = 0;     ///< 0 for --bump-revision
+  uint64_t archived = 0;  ///< the highest revision in an archive of the cluster
 
-  uint64_t amount = 0;  ///< 0: nothing is raised
-  uint64_t floor = 0;   ///< a number below this value is raised to this value instead
-
-  /// For a restore that computes its numbers only once. The floor grows with the time, faster than any
-  /// cluster's revision, so a second recovery from the same data starts above all numbers that followed the
-  /// first. The floor stays below 10^14 for decades; from there on, Lua prints numbers with an exponent.
-  static Raise ByTime(const Clock& clock);
+  /// The rule of every recovery. The floor grows by 100,000 a second, faster than any cluster's revision, so
+  /// each recovery ends above all earlier ones. Errors: FailedPrecondition if the clock cannot be right.
+  static absl::StatusOr<Raise> ByTime(const Clock& clock, int64_t archived = 0);
 
   explicit operator bool() const { return amount > 0; }
-  uint64_t Of(uint64_t number) const { return amount > 0 && number < floor ? floor : number + amount; }
+  uint64_t Of(uint64_t number) const {
+    const uint64_t highest = std::max(number, archived);
+    return highest < floor ? floor : highest + amount;
+  }
 };
 
 /// Raises the auth revision and the store's `revision`, and returns the new revision. Nothing in the Raft log

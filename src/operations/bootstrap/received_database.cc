@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "base/status.h"
-#include "operations/bootstrap/changed_view.h"
+#include "store/backend/changed_view.h"
 #include "store/backend/database_file.h"
 #include "store/bbolt/bbolt.h"
 #include "store/cluster/cluster.h"
@@ -22,8 +22,9 @@ absl::StatusOr<std::unique_ptr<backend::ReadView>> WithoutEtcdsHistoryId(
   KVORUM_ASSIGN_OR_RETURN(const auto text, database->Get(backend::Bucket::kCluster, cluster::kHistoryKey));
   if (!identity::ParseHistoryId(text.value_or("")).value_or(identity::HistoryId()).is_committed())
     return database;
-  auto changed = std::make_unique<ChangedView>(std::move(database));
-  KVORUM_ASSIGN_OR_RETURN(ChangedView::Table* const table, changed->Change(backend::Bucket::kCluster));
+  auto changed = std::make_unique<backend::ChangedView>(std::move(database));
+  KVORUM_ASSIGN_OR_RETURN(backend::ChangedView::Table* const table,
+                          changed->Change(backend::Bucket::kCluster));
   table->erase(std::string(cluster::kHistoryKey));
   return changed;
 }

@@ -13,6 +13,7 @@
 #include "operations/bootstrap/probe.h"
 #include "operations/bootstrap/repair.h"
 #include "operations/bootstrap/set_aside.h"
+#include "operations/bootstrap/witness.h"
 #include "store/apply/errors.h"
 
 namespace kvorum::bootstrap {
@@ -30,8 +31,10 @@ class Iteration {
  public:
   /// `has_recorded_corruption` outlives the iteration, or corruption that the repair cannot confirm would be
   /// recorded endlessly.
-  Iteration(ForceFlag* force_flag, std::chrono::nanoseconds waited, bool* has_recorded_corruption)
+  Iteration(ForceFlag* force_flag, Witness* witness, std::chrono::nanoseconds waited,
+            bool* has_recorded_corruption)
       : force_flag_(*force_flag),
+        witness_(*witness),
         options_(force_flag->options()),
         has_recorded_corruption_(*has_recorded_corruption),
         join_(options_.join ? &*options_.join : nullptr),
@@ -49,6 +52,7 @@ class Iteration {
                                                                           : local.status();
     local_ = *std::move(local);
     KVORUM_RETURN_IF_ERROR(force_flag_.Spend(local_, prepared_));
+    if (witness_.IsOverruled(local_, prepared_)) force_flag_.Renew();
     flags_.force_new_cluster = prepared_.forces = options_.force_new_cluster;
     heard_.has_listened = waited_ > ListeningTime();
     heard_.has_waited_long = waited_ > kLongWaitTimeouts * options_.election_timeout;
@@ -58,6 +62,8 @@ class Iteration {
         Probe(options_, local_.record, targets, IsPlainRestart() && !targets.contains(local_.record.id));
     const Plan plan = Decide(local_, flags_, heard_);
     if (plan.action == Action::kRefuse && force_flag_.IgnoreIfSpent()) return std::nullopt;
+    if (plan.action == Action::kForce || plan.action == Action::kRestart)
+      KVORUM_RETURN_IF_ERROR(witness_.Check(local_, prepared_));
     if (plan.action == Action::kForce) KVORUM_RETURN_IF_ERROR(ClearSpentFlag(options_, prepared_.layout));
     KVORUM_RETURN_IF_ERROR(Save(plan));
     const std::string text = plan.advice.empty() ? plan.reason : plan.reason + ". " + plan.advice;
@@ -233,6 +239,7 @@ class Iteration {
   }
 
   ForceFlag& force_flag_;
+  Witness& witness_;
   const Options& options_;
   bool& has_recorded_corruption_;
   const JoinOptions* const join_;
@@ -249,10 +256,11 @@ absl::StatusOr<Prepared> Start(const Options& options, Rest rest) {
   const std::chrono::nanoseconds timeout = options.election_timeout;
   const MonotonicTime began = options.wal.clock->Now();
   ForceFlag force_flag(options);
+  Witness witness(&options);
   for (bool has_recorded_corruption = false;;) {
     const std::chrono::nanoseconds waited = options.wal.clock->Now() - began;
     absl::StatusOr<std::optional<Prepared>> result =
-        Iteration(&force_flag, waited, &has_recorded_corruption).Run();
+        Iteration(&force_flag, &witness, waited, &has_recorded_corruption).Run();
     if (result.ok()) {
       if (std::optional<Prepared>& prepared = *result) return *std::move(prepared);
       continue;

@@ -27,6 +27,7 @@ enum class Lane : uint8_t {
   kScrub,
   kEtcdQuota,
   kFileLimit,
+  kOwnAlarm,
   kHashes,
   kFileNames,
   kRepair,

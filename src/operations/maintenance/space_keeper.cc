@@ -85,6 +85,17 @@ void SpaceKeeper::LimitFile(const health::ClusterHealth& health) {
   });
 }
 
+void SpaceKeeper::EndPassingAlarm(const health::ClusterHealth& health) {
+  for (const health::Alarm& alarm : health.alarms) {
+    if (alarm.member != member_.id() || alarm.name != "NOSPACE" || !IsFree(Lane::kOwnAlarm) ||
+        !member_.database().HasOutlivedAlarm())
+      continue;
+    ports_.actions->Disarm(
+        alarm, "only catching up or the size of the database file had filled the quota",
+        Begin(Lane::kOwnAlarm, "", 0, [this] { ports_.scheduler->Pause(Lane::kOwnAlarm, kRecordInterval); }));
+  }
+}
+
 void SpaceKeeper::WatchUncompressedSize() {
   const member::Database& database = member_.database();
   const int64_t growth = database.growth_bytes() - measured_.growth_bytes;
@@ -100,6 +111,7 @@ void SpaceKeeper::Tick(const health::ClusterHealth& health) {
   FollowSettings(health);
   FollowEtcd(health);
   LimitFile(health);
+  EndPassingAlarm(health);
   const bool leads = health.local.leading_for && space_.quota > 0;
   health::SpaceReport report;
   if (leads && member_.database().has_compressed_records()) {

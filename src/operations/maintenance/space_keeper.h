@@ -48,6 +48,9 @@ class SpaceKeeper {
   void FollowEtcd(const health::ClusterHealth& health);
   /// Defragments this member's database before the file reaches its limit, even without auto-maintenance.
   void LimitFile(const health::ClusterHealth& health);
+  /// Disarms an alarm that only catching up or the size of the file has caused, even without
+  /// auto-maintenance.
+  void EndPassingAlarm(const health::ClusterHealth& health);
   /// Measures the live data if it may exceed the quota when uncompressed.
   void WatchUncompressedSize();
   /// Returns whether space is short.

@@ -10,6 +10,7 @@
 #include "operations/archive/format/catalog.h"
 #include "operations/archive/format/condition.h"
 #include "operations/archive/format/encryption.h"
+#include "operations/archive/writer/later_writes.h"
 #include "operations/restore/restore.h"
 
 namespace kvorum::restore {
@@ -39,6 +40,13 @@ absl::StatusOr<archive::Goal> GoalOf(const config::Config& config, const bootstr
   return archive::Goal{.unix_seconds = first.time_since_epoch() / std::chrono::seconds(1)};
 }
 
+/// Of the archive that the new cluster will write; 0 if that archive cannot be read.
+int64_t HighestArchived(const config::Config& config, const Ports& ports) {
+  if (config.archive.empty()) return 0;
+  const auto target = ports.open_archive(config.archive, config.archive_key_file, &ports.env);
+  return target.ok() ? archive::HighestRevision(**target).value_or(0) : 0;
+}
+
 absl::Status RestoreByFlags(const config::Config& config, const Ports& ports, const bootstrap::Place& place) {
   const cluster::Member& self = place.members.front();
   RestoreOptions options{.source = {.place = config.restore_from,
@@ -49,7 +57,8 @@ absl::Status RestoreByFlags(const config::Config& config, const Ports& ports, co
                          .wal_dir = config.wal_dir,
                          .name = self.name,
                          .advertise_peer_urls = self.peer_urls,
-                         .raise = bootstrap::Raise::ByTime(ports.clock),
+                         .bump = std::nullopt,
+                         .archived_revision = HighestArchived(config, ports),
                          .mark_compacted = true,
                          .place = place};
   if (config.compression_requested) options.compression = true;

@@ -17,6 +17,8 @@
 #include "operations/bootstrap/identity_file.h"
 #include "operations/restore/without_history.h"
 #include "store/apply/revision_times.h"
+#include "store/apply/v2_tree.h"
+#include "store/cluster/missing_v2_keys.h"
 #include "store/cluster/stored_settings.h"
 #include "store/cluster/v2_store_json.h"
 #include "store/mvcc/stored_revision.h"
@@ -33,13 +35,6 @@ using raft::Term;
 
 constexpr Term kFirstTerm(1);
 
-/// A salvage that has lost keys always raises the revision, so that clients drop what they remember.
-bootstrap::Raise RaiseOf(const RestoreOptions& options, const std::optional<RebuiltPoint>& rebuilt) {
-  const bool has_lost_keys = rebuilt && rebuilt->losses.affects_current_keys;
-  return has_lost_keys && !options.raise ? bootstrap::Raise{.amount = bootstrap::Raise::kDefaultAmount}
-                                         : options.raise;
-}
-
 /// Rewrites the database with only its live records. Errors: ResourceExhausted if the copy might fill the
 /// disk, which a running member may share.
 absl::Status DropHistory(backend::Backend& database, const std::string& directory) {
@@ -53,8 +48,8 @@ absl::Status DropHistory(backend::Backend& database, const std::string& director
 
 }  // namespace
 
-NewCluster::NewCluster(const RestoreOptions* options, const Ports* ports, std::optional<RebuiltPoint> rebuilt,
-                       std::string v2_tree, uint64_t term)
+NewCluster::NewCluster(const RestoreOptions* options, const Ports* ports, const bootstrap::Raise& raise,
+                       std::optional<RebuiltPoint> rebuilt, std::string v2_tree, uint64_t term)
     : options_(*options),
       env_(ports->env),
       logger_(ports->logger),
@@ -62,7 +57,8 @@ NewCluster::NewCluster(const RestoreOptions* options, const Ports* ports, std::o
       rebuilt_(std::move(rebuilt)),
       v2_tree_(std::move(v2_tree)),
       old_term_(rebuilt_ ? rebuilt_->position.term : term),
-      raise_(RaiseOf(*options, rebuilt_)),
+      raise_(raise),
+      defers_raise_(raise.floor != 0 && !options->all_members && options->initial_cluster.size() > 1),
       is_as_in_etcd_(!rebuilt_ && v2_tree_.empty() && !raise_) {
   // The old cluster may still be running. Unless the operator chose a token, derive one from the restored
   // point: the new cluster then gets new IDs, and every member's restore computes the same ones.
@@ -131,6 +127,8 @@ absl::Status NewCluster::Adapt(backend::Backend& database, const std::string& di
   if (rebuilt_)
     revision = std::max(revision, rebuilt_->revision);  // a salvage may have erased the last records
   KVORUM_RETURN_IF_ERROR(ComputeOrigin(*view, revision));
+  term_ = raise_ ? raise_.Of(std::max(old_term_, defers_raise_ ? static_cast<uint64_t>(revision) : 0))
+                 : position_.term;
   database.BeginEntry();
   absl::Status reset = Reset(database, *view, revision);
   if (reset.ok()) reset = MoveRevision(database, revision);
@@ -143,7 +141,8 @@ absl::Status NewCluster::Adapt(backend::Backend& database, const std::string& di
 absl::Status NewCluster::ComputeOrigin(backend::ReadView& view, int64_t revision) {
   KVORUM_ASSIGN_OR_RETURN(origin_, bootstrap::DescribePoint(view, revision));
   const auto before = static_cast<uint64_t>(revision);
-  if (raise_) origin_ += fmt::format(" plus {}", raise_.Of(before) - before);
+  if (raise_)
+    origin_ += defers_raise_ ? ", raised at the start" : fmt::format(" plus {}", raise_.Of(before) - before);
   if (!v2_tree_.empty()) origin_ += fmt::format(" with v2 keys ({:08x})", Crc32c(0, v2_tree_));
   if (rebuilt_) origin_ += fmt::format(" at log entry {}", position_.index);
   return absl::OkStatus();
@@ -163,6 +162,12 @@ absl::Status NewCluster::Reset(backend::Backend& database, backend::ReadView& vi
     }));
   }
   for (const cluster::Member& member : members_) members.AddMember(member, Cluster::Persist::kYes);
+  if (defers_raise_) members.UseAbilities({std::string(cluster::kRaiseByTerm)}, 0);
+  KVORUM_ASSIGN_OR_RETURN(const auto missing_v2_keys, view.Get(Bucket::kCluster, cluster::kMissingV2Key));
+  if (missing_v2_keys == cluster::kV2KeysWithheld)
+    KVORUM_LOG(logger_, kWarn,
+               "the cluster's earlier v2 keys are gone, because the data came from etcd 3.6 or later");
+  database.Delete(Bucket::kCluster, cluster::kMissingV2Key);
   KVORUM_ASSIGN_OR_RETURN(settings::Settings kept, cluster::ReadSettings(view, id_));
   kept = cluster::KeptByRestore(std::move(kept));
   if (options_.compression && options_.compression != settings::CompressionOf(kept))
@@ -182,8 +187,9 @@ absl::Status NewCluster::Reset(backend::Backend& database, backend::ReadView& vi
 }
 
 absl::Status NewCluster::MoveRevision(backend::Backend& database, int64_t revision) const {
-  KVORUM_ASSIGN_OR_RETURN(const int64_t raised,
-                          bootstrap::RaiseRevisions(database, revision, raise_, logger_));
+  KVORUM_ASSIGN_OR_RETURN(
+      const int64_t raised,
+      bootstrap::RaiseRevisions(database, revision, defers_raise_ ? bootstrap::Raise() : raise_, logger_));
   KVORUM_CHECK(raised >= revision, "a restore lowers the revision from {} to {}", revision, raised);
   if (options_.mark_compacted || raise_) bootstrap::MarkCompacted(database, raised, logger_);
   return absl::OkStatus();
@@ -218,8 +224,13 @@ absl::StatusOr<std::string> NewCluster::SnapshotData(MemberId member_id) const {
     store.Set(folder + "/raftAttributes", false, cluster::RaftAttributesToJson(member), {});
     store.Set(folder + "/attributes", false, cluster::AttributesToJson({.name = member.name}), {});
   }
-  // A snapshot without v2 keys lacks the index, which earlier recoveries have raised as much as the term.
-  if (raise_) store.SkipTo(raise_.Of(std::max(store.index(), old_term_)));
+  store.Delete(apply::kV2RaisePath, false, false);
+  if (defers_raise_) {
+    store.Set(apply::kV2RaisePath, false, "", {});
+  } else if (raise_) {
+    // A snapshot without v2 keys lacks the index, which earlier recoveries have raised as much as the term.
+    store.SkipTo(raise_.Of(std::max(store.index(), old_term_)));
+  }
   return store.SaveView()->ToJson();
 }
 
@@ -248,7 +259,7 @@ absl::Status NewCluster::WriteLog(MemberId member_id, const bootstrap::Layout& l
       wal::Wal::Create(layout.wal_dir, {.node_id = member_id.value(), .cluster_id = id_.value()}, options));
   const wal::SnapshotRecord record = {
       .index = Index(position_.index), .term = Term(position_.term), .conf_state = conf_state_};
-  const wal::Batch batch = {.hard_state = {.term = Term(raise_ ? raise_.Of(old_term_) : position_.term),
+  const wal::Batch batch = {.hard_state = {.term = Term(term_),
                                            .vote = NodeId(members_.front().id.value()),
                                            .commit = Index(position_.index)},
                             .entries = entries,

@@ -6,6 +6,7 @@
 
 #include "absl/status/status.h"
 #include "operations/bootstrap/bootstrap.h"
+#include "operations/bootstrap/raise.h"
 #include "operations/restore/restore.h"
 #include "store/backend/backend.h"
 #include "store/cluster/cluster.h"
@@ -18,8 +19,8 @@ class NewCluster {
  public:
   /// Borrows `options` and `ports`. With `rebuilt`, the Raft log continues from that point. Otherwise the log
   /// starts anew, and `v2_tree` and `term` come from the snapshot file.
-  NewCluster(const RestoreOptions* options, const Ports* ports, std::optional<RebuiltPoint> rebuilt,
-             std::string v2_tree = "", uint64_t term = 0);
+  NewCluster(const RestoreOptions* options, const Ports* ports, const bootstrap::Raise& raise,
+             std::optional<RebuiltPoint> rebuilt, std::string v2_tree = "", uint64_t term = 0);
 
   backend::AppliedPosition position() const { return position_; }
   /// Turns `database`, which is in `directory`, into the database of the new cluster.
@@ -44,6 +45,9 @@ class NewCluster {
   const std::string v2_tree_;
   const uint64_t old_term_;
   const bootstrap::Raise raise_;
+  /// Other members are restored by other runs, whose clocks differ. Only the term is then raised here, and
+  /// the first entry raises the other numbers (cluster::kRaiseByTerm).
+  const bool defers_raise_;
   /// The data is what etcd's restore would give, so members that etcd has restored may be in the cluster. The
   /// log then has etcd's entries, which add the members. Otherwise the log has only a snapshot.
   const bool is_as_in_etcd_;
@@ -52,6 +56,7 @@ class NewCluster {
   raft::ConfState conf_state_;
   backend::AppliedPosition position_;
   std::string origin_;
+  uint64_t term_ = 0;  ///< the first hard state has this term
 };
 
 }  // namespace kvorum::restore

@@ -11,6 +11,7 @@
 #include "base/status.h"
 #include "fmt/format.h"
 #include "operations/archive/moments.h"
+#include "operations/archive/writer/later_writes.h"
 #include "operations/restore/snapshot_file.h"
 #include "operations/restore/without_history.h"
 #include "store/apply/revision_times.h"
@@ -80,6 +81,9 @@ class Rebuilder {
     for (int listings = 1;; ++listings) {
       KVORUM_ASSIGN_OR_RETURN(const archive::Point point, FindPoint());
       absl::StatusOr<RebuiltPoint> reached = FromPoint(point);
+      if (reached.ok() && options_.needs_clear_intent) {
+        KVORUM_ASSIGN_OR_RETURN(reached->archived_revision, archive::HighestRevision(*target_));
+      }
       if (!archive::IsLost(reached.status()) || listings == kMaxListings ||
           !archive::WasPruned(*target_, point.timeline.catalog, point.bases.front().at.index).value_or(false))
         return reached;

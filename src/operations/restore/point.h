@@ -22,7 +22,8 @@ struct RebuildOptions {
   std::optional<int64_t> timeline_at{};
   /// Whether the database compresses values; by default, as the source did.
   std::optional<bool> compression = false;
-  /// Whether to fail if the default timeline may be a mistake. Otherwise that is a warning.
+  /// Whether a cluster will start from the result. A default timeline that may be a mistake is then an error
+  /// instead of a warning.
   bool needs_clear_intent = false;
   /// If set, a corrupt database is salvaged, and `goal` must be empty.
   std::optional<Uncertain> salvage{};
@@ -31,9 +32,10 @@ struct RebuildOptions {
 };
 
 struct RebuiltPoint : archive::Rebuilt {
-  ClusterId cluster;  ///< 0 for a snapshot file, which contains no cluster ID
-  MemberId member;    ///< 0 unless the source is a data directory
-  Losses losses;      ///< of a salvage
+  ClusterId cluster;              ///< 0 for a snapshot file, which contains no cluster ID
+  MemberId member;                ///< 0 unless the source is a data directory
+  Losses losses;                  ///< of a salvage
+  int64_t archived_revision = 0;  ///< see archive::HighestRevision; 0 unless the source is an archive
 };
 
 /// Builds the database for a point in time in `directory`, logs the point that was reached, and calls `use`

@@ -242,6 +242,14 @@ class Restorer {
     return fits.ok() ? written : fits;  // a bad checksum explains any other error
   }
 
+  /// A salvage that has lost keys always raises the revision, so that clients drop what they remember.
+  absl::StatusOr<bootstrap::Raise> ChooseRaise(const RebuiltPoint& reached) const {
+    if (options_.bump && (options_.raises() || !reached.losses.affects_current_keys))
+      return bootstrap::Raise{.amount = *options_.bump};
+    return bootstrap::Raise::ByTime(ports_.clock,
+                                    std::max(options_.archived_revision, reached.archived_revision));
+  }
+
   absl::Status WriteDatabase() {
     KVORUM_ASSIGN_OR_RETURN(Stored file, OpenFile(options_.source.place, ports_));
     if (!file.view->file().empty() && file.position.index == 0)
@@ -250,11 +258,12 @@ class Restorer {
     choice.requested = options_.compression;
     if (!choice.was_compressed) choice.source_bytes = PlainBytes(static_cast<int64_t>(file.file_bytes));
     const bool compression = backend::ShouldCompress(choice);
-    if (options_.raise) {
+    if (options_.raises()) {
       KVORUM_ASSIGN_OR_RETURN(file.view, WithoutHistory(std::move(file.view)));
     }
-    NewCluster& cluster =
-        cluster_.emplace(&options_, &ports_, std::nullopt, std::move(file.v2_tree), file.position.term);
+    KVORUM_ASSIGN_OR_RETURN(const bootstrap::Raise raise, ChooseRaise({}));
+    NewCluster& cluster = cluster_.emplace(&options_, &ports_, raise, std::nullopt, std::move(file.v2_tree),
+                                           file.position.term);
     KVORUM_ASSIGN_OR_RETURN(const auto database, ports_.databases.OfView({.directory = layout_.backend_dir,
                                                                           .position = cluster.position(),
                                                                           .bytes = file.file_bytes,
@@ -272,12 +281,14 @@ class Restorer {
          .compression = options_.compression,
          .needs_clear_intent = true,
          .salvage = options_.salvage,
-         .may_drop_history = static_cast<bool>(options_.raise)},
-        layout_.backend_dir, ports_, [this](backend::Backend& database, const RebuiltPoint& reached) {
+         .may_drop_history = options_.raises()},
+        layout_.backend_dir, ports_,
+        [this](backend::Backend& database, const RebuiltPoint& reached) -> absl::Status {
           if (options_.keeps_ids && reached.member == MemberId(0))
             return absl::InvalidArgumentError("--keep-ids needs a data directory as the source");
           if (options_.on_salvaged) options_.on_salvaged(reached.losses);
-          return cluster_.emplace(&options_, &ports_, reached).Adapt(database, layout_.backend_dir);
+          KVORUM_ASSIGN_OR_RETURN(const bootstrap::Raise raise, ChooseRaise(reached));
+          return cluster_.emplace(&options_, &ports_, raise, reached).Adapt(database, layout_.backend_dir);
         });
   }
 
@@ -318,7 +329,8 @@ absl::StatusOr<std::map<std::string, std::vector<std::string>>> ParseInitialClus
 }
 
 absl::Status Restore(const RestoreOptions& options, const Ports& ports) {
-  if (options.raise.amount > INT64_MAX / 2) return absl::InvalidArgumentError("--bump-revision is too large");
+  if (options.bump > INT64_MAX / 2) return absl::InvalidArgumentError("--bump-revision is too large");
+  if (!options.bump) KVORUM_RETURN_IF_ERROR(bootstrap::Raise::ByTime(ports.clock).status());
   if (options.keeps_ids && options.initial_cluster.size() != 1)
     return absl::InvalidArgumentError("--keep-ids needs an --initial-cluster with a single member");
   KVORUM_ASSIGN_OR_RETURN(std::vector<NewMember> members, NewMembersOf(options));

@@ -11,7 +11,6 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "operations/bootstrap/bootstrap.h"
-#include "operations/bootstrap/raise.h"
 #include "operations/restore/point.h"
 #include "operations/restore/snapshot_file.h"
 
@@ -31,7 +30,9 @@ struct RestoreOptions {
   bool has_own_ids = false;  ///< with `goal`: derive the cluster token from the restored point
   std::vector<std::string> advertise_peer_urls;
   SumCheck sum_check = SumCheck::kRequired;
-  bootstrap::Raise raise{};
+  /// --bump-revision, which raises the numbers by this amount instead of by bootstrap::Raise::ByTime.
+  std::optional<uint64_t> bump = 0;
+  int64_t archived_revision = 0;  ///< of another archive than the source; see bootstrap::Raise::archived
   /// Marks all revisions up to the last one as compacted, so that watchers and caches start over.
   bool mark_compacted = false;
   /// Whether the new database compresses values; by default, as the source did.
@@ -45,6 +46,8 @@ struct RestoreOptions {
   /// and cluster, and records the other members as removed. A forced start of the result then has the same
   /// effect on those members as a forced start of the source.
   bool keeps_ids = false;
+
+  bool raises() const { return bump != 0; }
 };
 
 /// Parses "a=http://x,a=http://y,b=http://z" into the URLs of each name. Errors: InvalidArgument if a part

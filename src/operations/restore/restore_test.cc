@@ -64,7 +64,7 @@ class KvorumutlRestore : public ::testing::Test {
 
 TEST_F(KvorumutlRestore, MakesADirectoryThatAMemberStartsFrom) {
   ASSERT_NO_FATAL_FAILURE(WriteSnapshot());
-  options_.raise.amount = 100;
+  options_.bump = 100;
   options_.mark_compacted = true;
   const absl::Status restored = Run();
   ASSERT_TRUE(restored.ok()) << restored;
@@ -101,7 +101,7 @@ TEST_F(KvorumutlRestore, CopiesTheHistoryOnlyIfTheRevisionIsKept) {
     for (const bool has_goal : {false, true}) {
       for (const bool compression : {false, true}) {
         std::filesystem::remove_all(options_.data_dir);
-        options_.raise.amount = amount;
+        options_.bump = amount;
         options_.goal = has_goal ? std::optional(archive::Goal()) : std::nullopt;
         options_.compression = compression;
         ASSERT_EQ(Run(), absl::OkStatus());

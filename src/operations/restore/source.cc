@@ -47,13 +47,24 @@ class ReadLock final : public FileLock {
   const int descriptor_;
 };
 
+/// Whether the names are those of the folder `member` itself, rather than of a data directory.
+bool IsMemberFolder(const std::vector<std::string>& names) {
+  return !std::ranges::contains(names, "member") && std::ranges::contains(names, "snap") &&
+         (std::ranges::contains(names, "wal") || std::ranges::contains(names, "backend"));
+}
+
+bootstrap::Layout LayoutIn(Env& env, const std::string& path) {
+  const bool is_member_folder = IsMemberFolder(env.ListDirectory(path).value_or(std::vector<std::string>()));
+  return bootstrap::LayoutOf(path, "", is_member_folder ? path : "");
+}
+
 class DirectoryOpener {
  public:
   DirectoryOpener(const std::string& path, const Ports& ports, FileOpener open_file)
       : ports_(ports),
         open_file_(std::move(open_file)),
         env_(ports.env),
-        layout_(bootstrap::LayoutOf(path, "")),
+        layout_(LayoutIn(ports.env, path)),
         wal_{.env = &env_, .logger = &ports.logger} {}
 
   absl::StatusOr<Stored> Run() {
@@ -65,11 +76,7 @@ class DirectoryOpener {
     KVORUM_ASSIGN_OR_RETURN(Stored stored, OpenDatabase(noted.back().index));
     stored.locks = std::move(locks);
     stored.member_dir = layout_.member_dir;
-    bootstrap::Options options;
-    options.data_dir = layout_.data_dir;
-    options.wal = wal_;
-    KVORUM_ASSIGN_OR_RETURN(const auto record, bootstrap::IdentityFile::Open(options));
-    identity_file_ = record->Get();
+    KVORUM_ASSIGN_OR_RETURN(identity_file_, ReadIdentity());
     KVORUM_RETURN_IF_ERROR(ReadLog(noted, stored));
     KVORUM_RETURN_IF_ERROR(CheckOwner(stored));
     return stored;
@@ -101,6 +108,14 @@ class DirectoryOpener {
       locks.push_back(std::move(lock));
     }
     return locks;
+  }
+
+  absl::StatusOr<recovery::IdentityRecord> ReadIdentity() const {
+    bootstrap::Options options;
+    options.data_dir = layout_.data_dir;
+    options.wal = wal_;
+    KVORUM_ASSIGN_OR_RETURN(const auto record, bootstrap::IdentityFile::Open(options, layout_.member_dir));
+    return record->Get();
   }
 
   absl::StatusOr<Stored> OpenDatabase(raft::Index snapshot) {
@@ -210,8 +225,8 @@ absl::StatusOr<SourceKind> KindOf(Env& env, const std::string& place) {
   const absl::StatusOr<std::vector<std::string>> names = env.ListDirectory(place);
   if (absl::IsNotFound(names.status())) return SourceKind::kFile;
   KVORUM_RETURN_IF_ERROR(names.status());
-  const bool is_of_member =
-      std::ranges::contains(*names, "member") || std::ranges::contains(*names, "restoring");
+  const bool is_of_member = std::ranges::contains(*names, "member") ||
+                            std::ranges::contains(*names, "restoring") || IsMemberFolder(*names);
   return is_of_member ? SourceKind::kDirectory : SourceKind::kArchive;
 }
 

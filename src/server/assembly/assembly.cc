@@ -95,8 +95,8 @@ void Assembly::OnForcedOut(MemberId forced, const std::string& url) {
     absl::Status status =
         record_->Update([&](recovery::IdentityRecord& record) { record.YieldToForced(forced, url); });
     if (status.ok() && bootstrap_.join) return owner_.on_displaced(/*can_stop=*/false);
-    status.Update(Tagged(StatusTag::kForcedOut, absl::FailedPreconditionError(bootstrap::DescribeForcedOut(
-                                                    record_->Get(), record_->path()))));
+    status.Update(Tagged(StatusTag::kForcedOut,
+                         absl::FailedPreconditionError(bootstrap::DescribeForcedOut(record_->Get()))));
     owner_.on_fatal(std::move(status));
   });
 }
@@ -193,7 +193,7 @@ absl::Status Assembly::OpenParts(bootstrap::Prepared prepared) {
   member_options.profile.has_force_flag = bootstrap_.force_new_cluster;
   if (bootstrap_.force_new_cluster && !prepared.forces) {
     std::vector<std::string>& ignored = member_options.profile.ignored_settings;
-    ignored.insert(ignored.begin(), bootstrap::DescribeSpentFlag(prepared.layout));
+    ignored.insert(ignored.begin(), bootstrap::DescribeSpentFlag(platform_.env(), prepared.layout));
     KVORUM_LOG(*owner_.logger, kWarn, "ignoring " + ignored.front());
   }
   KVORUM_ASSIGN_OR_RETURN(
@@ -281,6 +281,9 @@ void Assembly::OpenRecorder(const bootstrap::Prepared& prepared, std::unique_ptr
       .base_interval = options_.archive_base_interval,
       .keep = options_.archive_keep,
       .keep_bytes = options_.archive_keep_bytes,
+      .abandon_revision = bootstrap_.abandon_revision,
+      .history = [this] { return member_->history_id(); },
+      .members = [this] { return member_->cluster().members(); },
       .codec =
           [this, backend] {
             return options_.archive_in_zstd || backend->compression().is_enabled() ? archive::Codec::kZstd

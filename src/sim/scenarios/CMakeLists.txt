@@ -12,6 +12,7 @@ kvorum_library(sim_scenarios
     forced_scenario_test.cc
     fork_scenario_test.cc
     lease_scenario_test.cc
+    lineage_scenario_test.cc
     membership_scenario_test.cc
     quota_scenario_test.cc
     read_scenario_test.cc

@@ -24,6 +24,7 @@ namespace kvorum::sim {
 namespace {
 
 constexpr Instant kDay = 86'400 * kSecond;
+constexpr std::string_view kAbandon = "--abandon-revision=";
 
 /// A cluster whose history forks, with clocks that jump and an archive that fails, lies and loses objects.
 ///
@@ -106,6 +107,10 @@ class BackupRun {
       for (int second = 0; second < 40 && absl::IsUnavailable(status); ++second) {
         scene_.Let(kSecond);
         status = node->Start();
+      }
+      if (const std::string text(status.message()); text.contains(kAbandon)) {
+        node->SetAbandonRevision(std::stoll(text.substr(text.find(kAbandon) + kAbandon.size())));
+        return Fork(std::move(parent));
       }
       KVORUM_CHECK(status.ok(), "{}", status.ToString());
     }
@@ -276,12 +281,14 @@ class BackupRun {
     return Leader().member()->history()->archive().value_or(member::ArchiveStatus());
   }
 
-  /// If the cluster began empty, a restore stops and names the timelines; the last one named is the current
-  /// one.
+  /// If the cluster began empty or on old data, a restore stops and names the timelines; the last one named
+  /// is the current one.
   absl::StatusOr<Records> RestoreCurrent(const archive::Goal& goal) {
     auto values = Restore(goal);
     const std::string error(values.status().message());
-    if (!absl::StrContains(error, "started empty by mistake")) return values;
+    if (!absl::StrContains(error, "started empty by mistake") &&
+        !absl::StrContains(error, "lacks acknowledged"))
+      return values;
     return Restore(goal, error.substr(error.rfind(' ') + 1));
   }
 

@@ -17,8 +17,9 @@ absl::StatusOr<EntryApplier::Outcome> EntryApplier::Apply(const raft::Entry& ent
   const uint64_t previous = backend.applied().index;
   KVORUM_CHECK(previous == 0 || entry.index.value() == previous + 1, "entry {} after {}", entry.index,
                previous);
-  const int64_t before = state_.store().current_revision();
   backend.BeginEntry();
+  state_.RaiseIfDue(entry);
+  const int64_t before = state_.store().current_revision();
   absl::StatusOr<Outcome> outcome = Outcome();
   if (entry.type != raft::EntryType::kNormal) {
     outcome = ApplyConfChange(entry, is_awaited);

@@ -19,12 +19,9 @@ bool Quota::Fits(PlainBytes cost) {
   const int64_t cost_bytes = IfUncompressed(cost).value();
   const int64_t strict_limit = limit_bytes();
   if (strict_limit < 0 || cost_bytes == 0) return true;
-  const backend::Sizes sizes = backend_->sizes();
-  const auto fits = [&](int64_t limit) {
-    return limit < 0 || (sizes.in_use_bytes + cost_bytes < limit &&
-                         sizes.file_bytes <= std::max(MaxFileBytes(limit), tolerated_file_bytes_.load()));
-  };
-  if (fits(strict_limit) || (awaits_compaction() && fits(Stretched(strict_limit))) || fits(CurrentLimit()))
+  if (FitsInto(strict_limit, cost_bytes) ||
+      (awaits_compaction() && !is_alone_.load() && FitsInto(Stretched(strict_limit), cost_bytes)) ||
+      FitsInto(CurrentLimit(), cost_bytes))
     return true;
   if (raising_.exchange(true, std::memory_order_acq_rel)) return false;
   const std::vector<Alarm> raised = alarms_->List(AlarmType::kNoSpace);
@@ -32,12 +29,25 @@ bool Quota::Fits(PlainBytes cost) {
   if (std::ranges::contains(raised, own)) {
     RaiseEnded();
   } else {
+    is_alarm_passing_.store(awaits_compaction() ||
+                            backend_->sizes().in_use_bytes + cost_bytes < CurrentLimit());
     raise_();
   }
   return false;
 }
 
+bool Quota::FitsInto(int64_t limit, int64_t cost_bytes) const {
+  const backend::Sizes sizes = backend_->sizes();
+  return limit < 0 || (sizes.in_use_bytes + cost_bytes < limit &&
+                       sizes.file_bytes <= std::max(MaxFileBytes(limit), tolerated_file_bytes_.load()));
+}
+
+bool Quota::HasOutlivedAlarm() const {
+  return is_alarm_passing_.load() && !awaits_compaction() && FitsInto(CurrentLimit(), 0);
+}
+
 void Quota::AwaitCompaction(bool awaits) {
+  is_alone_.store(false);
   if (const int64_t limit = limit_bytes(); limit >= 0 && awaits_compaction() && !awaits) {
     // Only the defragmentation that follows makes the file smaller.
     const int64_t file_bytes = backend_->sizes().file_bytes;

@@ -26,6 +26,10 @@ class Quota {
   /// Reports that the proposal from `raise` has finished, so that Fits may call `raise` again.
   void RaiseEnded() { raising_.store(false, std::memory_order_release); }
 
+  /// Whether this member has raised its last alarm only because of AwaitCompaction or the size of the file,
+  /// and has room again.
+  bool HasOutlivedAlarm() const;
+
   /// Whether the file is approaching its limit, and a defragmentation would make room.
   bool NeedsDefragmentation() const;
 
@@ -35,6 +39,8 @@ class Quota {
   void Stretch(bool stretches) { stretches_.store(stretches, std::memory_order_relaxed); }
   /// The same while this member's size includes compacted history that the leader may have removed already.
   void AwaitCompaction(bool awaits);
+  /// Ends the effect of AwaitCompaction on writes, because no other member would enforce the quota.
+  void EnforceAlone() { is_alone_.store(true); }
   bool awaits_compaction() const { return awaits_compaction_.load(); }
   static int64_t Stretched(int64_t limit_bytes) {
     return limit_bytes + std::max(limit_bytes / 2, int64_t{256} << 20);
@@ -74,6 +80,7 @@ class Quota {
     return std::min(limit_bytes, INT64_MAX / 2) + std::clamp(limit_bytes, int64_t{16} << 20, INT64_MAX / 2);
   }
 
+  bool FitsInto(int64_t limit, int64_t cost_bytes) const;
   int64_t CurrentLimit() const {
     const int64_t limit = enforced_bytes();
     return limit >= 0 && stretches_.load(std::memory_order_relaxed) && !is_strict_() ? Stretched(limit)
@@ -91,6 +98,8 @@ class Quota {
   std::atomic<bool> raising_{false};
   std::atomic<bool> stretches_{false};
   std::atomic<bool> awaits_compaction_{false};
+  std::atomic<bool> is_alone_{false};
+  std::atomic<bool> is_alarm_passing_{false};
   std::atomic<bool> is_left_to_etcd_{false};
 };
 

@@ -31,6 +31,22 @@ TEST_F(CompactingFollower, ExceedsTheQuotaByABoundedAmount) {
   EXPECT_EQ(raised_, 1);
 }
 
+TEST_F(CompactingFollower, OutlivesAnAlarmThatOnlyCompactedHistoryHasCaused) {
+  quota_.AwaitCompaction(true);
+  quota_.EnforceAlone();
+  Write(2 * kLimitBytes);
+  EXPECT_FALSE(quota_.Fits(PlainBytes(1)));
+  Write(1);
+  EXPECT_FALSE(quota_.HasOutlivedAlarm());
+  quota_.AwaitCompaction(false);
+  EXPECT_TRUE(quota_.HasOutlivedAlarm());
+
+  // As in etcd, only an operator disarms an alarm that writes have caused.
+  quota_.RaiseEnded();
+  EXPECT_FALSE(quota_.Fits(PlainBytes(kLimitBytes)));
+  EXPECT_FALSE(quota_.HasOutlivedAlarm());
+}
+
 TEST_F(CompactingFollower, KeepsItsLargerFileButNotTheLargerQuota) {
   constexpr int64_t kOverTheFileLimit = 20 << 20;
   quota_.AwaitCompaction(true);

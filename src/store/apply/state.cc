@@ -127,7 +127,22 @@ void State::SetConfState(raft::ConfState conf_state) {
 absl::Status State::LoadAbilities() {
   const cluster::Abilities in_use = cluster_.abilities_in_use();
   lessor_->UseCountdowns(in_use.contains(cluster::kLeaseCountdown));
+  if (cluster_.lacks_v2_keys()) KVORUM_LOG(logger(), kError, kLacksV2Keys);
   return cluster::CheckKnown(in_use);
+}
+
+void State::RaiseTo(raft::Term term) {
+  const int64_t before = store_->current_revision();
+  const int64_t revision = std::max(static_cast<int64_t>(term.value()), before + 1);
+  KVORUM_LOG(logger(), kInfo, "bumping latest revision", {"latest-revision", before},
+             {"bump-amount", revision - before}, {"new-latest-revision", revision});
+  store_->SkipTo(revision);
+  auth_.SkipToRevision(std::max(term.value(), auth_.revision() + 1));
+  v2_.RaiseIfDue(term);
+  cluster_.EndRaise();
+  observer_.OnCompaction();
+  observer_.OnPermissions();
+  observer_.OnAbilities();
 }
 
 void State::Announce(MemberId id, cluster::Abilities abilities) {

@@ -72,6 +72,13 @@ class State {
   void ChangeSettings(const settings::Settings& change);
   void UseAbilities(const cluster::Abilities& abilities, uint64_t found_at);
 
+  /// Members that were restored separately each take a term from their own clock. The first committed entry
+  /// raises the revision, the auth revision and the v2 index to its term, so that all members agree on them.
+  /// Call at the beginning of each entry.
+  void RaiseIfDue(const raft::Entry& entry) {
+    if (cluster_.awaits_raise()) RaiseTo(entry.term);
+  }
+
   auth::Store& auth() { return auth_; }
   const auth::Store& auth() const { return auth_; }
   auth::SimpleTokens& tokens() { return tokens_; }
@@ -105,6 +112,7 @@ class State {
   absl::Status OpenMembership(const raft::Storage& log);
   absl::Status CheckLog(const raft::Storage& log) const;
   absl::Status LoadAbilities();
+  void RaiseTo(raft::Term term);
   void FollowAbilities(const cluster::Abilities& before);
   void NotifyPeerChanges(const std::vector<cluster::Member>& before);
 

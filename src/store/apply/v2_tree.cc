@@ -1,5 +1,6 @@
 #include "store/apply/v2_tree.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/check.h"
@@ -140,13 +141,20 @@ std::optional<cluster::Roster> V2Tree::Recover(const raft::Snapshot& snapshot, c
 }
 
 absl::Status V2Tree::Replay(const raft::Storage& log, raft::Index to) {
-  return raft::ForEachEntry(log, log.FirstIndex(), to + 1, [this](const raft::Entry& entry) {
+  return raft::ForEachEntry(log, log.FirstIndex(), to + 1, [&](const raft::Entry& entry) {
+    if (entry.index == log.FirstIndex()) RaiseIfDue(entry.term);
     Follow(entry);
     return absl::OkStatus();
   });
 }
 
 // ---- From the log.
+
+void V2Tree::RaiseIfDue(raft::Term term) {
+  if (!std::holds_alternative<v2store::EventPtr>(store_.Get(kV2RaisePath, false, false))) return;
+  store_.Delete(kV2RaisePath, false, false);
+  store_.SkipTo(std::max(term.value(), store_.index()));
+}
 
 void V2Tree::Follow(const raft::Entry& entry) {
   if (entry.type == raft::EntryType::kNormal) return FollowNormal(entry);

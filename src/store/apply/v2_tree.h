@@ -22,6 +22,17 @@ struct V2MembershipPut {
 };
 std::optional<V2MembershipPut> MembershipPutOf(const v2store::RequestView& request);
 
+/// In the snapshot of a restore while the capability cluster::kRaiseByTerm is enabled.
+inline constexpr std::string_view kV2RaisePath = "/0/raise_by_term";
+
+/// For cluster::Cluster::lacks_v2_keys.
+inline constexpr std::string_view kLacksV2Keys =
+    "this member lacks the cluster's v2 keys, because its data came from etcd 3.6 or later, and so refuses "
+    "v2 "
+    "requests. To get the keys, replace this member while a member that has them leads. If no member has "
+    "them, "
+    "restore the cluster from a snapshot";
+
 /// The v2 store as the log makes it: clients' keys, and beside them the membership and the cluster's version,
 /// kept as etcd 3.4 keeps them, so that the store's index is the same on every member of a cluster of both
 /// (docs/internals/etcd/v2-replication.md, "Membership and version"). It is in memory alone: a start takes it
@@ -42,6 +53,8 @@ class V2Tree {
   /// Follows the entries behind the snapshot of `log`, up to `to`.
   absl::Status Replay(const raft::Storage& log, raft::Index to);
 
+  /// The v2 store's part of State::RaiseIfDue.
+  void RaiseIfDue(raft::Term term);
   /// What `entry` does to the store. Nothing where it cannot be decoded, or is a change of the membership
   /// that is refused.
   void Follow(const raft::Entry& entry);

@@ -24,7 +24,7 @@ Abilities Common(const Abilities& a, const Abilities& b) {
 absl::Status CheckKnown(const Abilities& in_use) {
   const Abilities known = KnownAbilities();
   for (const std::string& name : in_use) {
-    if (known.contains(name)) continue;
+    if (known.contains(name) || name == kRaiseByTerm) continue;
     return absl::FailedPreconditionError(fmt::format(
         "the cluster uses the capability \"{0}\", which this release lacks: start a release that supports "
         "it. To turn the capability off, run that release once with --disable-abilities={0}",

@@ -24,7 +24,11 @@ inline constexpr std::string_view kAutopilot = "autopilot";
 /// but not in KnownAbilities, because release 2.0.0 would stop at an entry that enables this capability.
 inline constexpr std::string_view kPeerEncryption = "peer-encryption";
 
-/// The capabilities that this release supports.
+/// The members were restored separately, and the next entry raises their numbers to its term
+/// (apply::State::RaiseIfDue). Only a restore enables this capability, which keeps out earlier releases.
+inline constexpr std::string_view kRaiseByTerm = "raise-by-term";
+
+/// The capabilities that this release announces.
 Abilities KnownAbilities();
 /// The known capabilities that need no flag.
 Abilities DefaultAbilities();

@@ -9,6 +9,7 @@
 #include "boost/json/parse.hpp"
 #include "fmt/format.h"
 #include "store/cluster/members_json.h"
+#include "store/cluster/missing_v2_keys.h"
 #include "store/cluster/stored_settings.h"
 
 namespace kvorum::cluster {
@@ -120,8 +121,11 @@ absl::Status Cluster::Load() {
   const std::optional<identity::HistoryId> history =
       history_text ? identity::ParseHistoryId(*history_text) : identity::HistoryId();
   if (!history) return absl::DataLossError("the history ID cannot be read");
+  KVORUM_ASSIGN_OR_RETURN(const auto missing_v2_keys, view->Get(Bucket::kCluster, kMissingV2Key));
 
   absl::MutexLock lock(&mutex_);
+  lacks_v2_keys_.store(missing_v2_keys == kV2KeysWithheld);
+  awaits_raise_.store(abilities.in_use.contains(kRaiseByTerm));
   is_paused_.store(settings.Number(settings::kPaused) != 0);
   settings_ = std::move(settings);
   history_ = *history;
@@ -244,7 +248,16 @@ void Cluster::UseAbilities(const Abilities& abilities, uint64_t found_at) {
   StoreAbilities(std::move(state));
 }
 
+void Cluster::EndRaise() {
+  for (Member& member : members()) {
+    member.abilities.clear();  // no member has announced any since the restore
+    AddMember(member, Persist::kYes);
+  }
+  StoreAbilities({});
+}
+
 void Cluster::StoreAbilities(AbilityState state) {
+  awaits_raise_.store(state.in_use.contains(kRaiseByTerm));
   backend_->Put(Bucket::kCluster, kAbilitiesKey, Bytes::Copy(ToJson(state)));
   absl::MutexLock lock(&mutex_);
   abilities_ = std::move(state);

@@ -140,6 +140,8 @@ class Cluster {
   /// All members were found to have these when the entry at `found_at` was applied: they are used from now
   /// on, unless a member was announced since.
   void UseAbilities(const Abilities& abilities, uint64_t found_at);
+  /// Disables the capability kRaiseByTerm.
+  void EndRaise();
   void SetVersion(std::string version, Persist persist);
   void SetSettings(settings::Settings settings);
   void SetHistory(identity::HistoryId history);
@@ -164,6 +166,10 @@ class Cluster {
   settings::Settings settings() const;
   /// settings::kPaused, without a lock.
   bool is_paused() const { return is_paused_.load(); }
+  /// Whether the capability kRaiseByTerm is enabled, without a lock.
+  bool awaits_raise() const { return awaits_raise_.load(std::memory_order_relaxed); }
+  /// Whether this member's data came from an etcd that could not hold the cluster's v2 keys.
+  bool lacks_v2_keys() const { return lacks_v2_keys_.load(); }
   /// Without a lock: asked for each request.
   Role local_role() const { return local_role_.load(std::memory_order_acquire); }
   /// "3.7.0"; empty until it is decided.
@@ -199,6 +205,8 @@ class Cluster {
   std::atomic<uint64_t> version_changes_{0};
   std::atomic<uint64_t> changes_{0};
   std::atomic<bool> is_paused_{false};
+  std::atomic<bool> awaits_raise_{false};
+  std::atomic<bool> lacks_v2_keys_{false};
 
   mutable absl::Mutex mutex_;
   std::map<MemberId, Member> members_ ABSL_GUARDED_BY(mutex_);

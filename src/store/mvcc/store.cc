@@ -336,6 +336,22 @@ absl::Status StoreImpl::StartCompaction(int64_t revision) {
   return absl::OkStatus();
 }
 
+void StoreImpl::SkipTo(int64_t revision) {
+  KVORUM_CHECK(revision > current_revision(), "from revision {} to {}", current_revision(), revision);
+  // Tools read the revision from the last record. An empty record belongs to a key that no request reaches.
+  backend_->Put(backend::Bucket::kKey, RevisionKey({revision, 0}).view(), Bytes::Copy(""));
+  {
+    absl::MutexLock lock(&mutex_);
+    index_.RestorePut("", {revision, 0}, {});
+    live_keys_.store(index_.live_count(), std::memory_order_relaxed);
+    current_.store(revision, std::memory_order_release);
+  }
+  metrics_.keys.Set(key_count());
+  metrics_.current_revision.Set(revision);
+  KVORUM_CHECK(StartCompaction(revision).ok());
+  hub_.Restart(revision);
+}
+
 bool StoreImpl::CompactStep(size_t max_records) {
   if (abandoned_) return false;
   KVORUM_CHECK(!in_txn_);

@@ -194,6 +194,9 @@ class Store {
   /// `CompactStep` between other work until it returns false. Writer only. Errors: CompactedError,
   /// FutureRevisionError.
   virtual absl::Status StartCompaction(int64_t revision) = 0;
+  /// Moves the revision without a change, and starts a compaction there, as a restore with a raised revision
+  /// does. Writer only. REQUIRES: `revision` is above the current one
+  virtual void SkipTo(int64_t revision) = 0;
   /// One bounded step of the scheduled compaction: at most `max_records` records looked at
   /// (--compaction-batch-limit), a few milliseconds at most. True where there is more to do. Writer only.
   virtual bool CompactStep(size_t max_records) = 0;

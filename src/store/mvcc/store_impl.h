@@ -60,6 +60,7 @@ class StoreImpl final : public Store, public WatchHistory {
   int64_t current_revision() const override { return current_.load(std::memory_order_acquire); }
   int64_t compact_revision() const override { return compacted_.load(std::memory_order_acquire); }
   absl::Status StartCompaction(int64_t revision) override;
+  void SkipTo(int64_t revision) override;
   bool CompactStep(size_t max_records) override;
   bool TakeCompactionCommit() override { return compactor_.TakeCommit(); }
   bool compacting() const override { return compacting_.load(std::memory_order_acquire); }

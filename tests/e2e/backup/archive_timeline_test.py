@@ -43,10 +43,10 @@ def test_a_forced_cluster_begins_a_timeline():
         common = fill(leader, "both", 5)
         members.check_same()
         behind.terminate()
-        fill(leader, "lost", 20)
+        lost = fill(leader, "lost", 20)
         for member in members.members:
             member.kill()
-        start(behind, "--force-new-cluster")
+        start(behind, "--force-new-cluster", f"--abandon-revision={lost}")
         fill(behind, "new", 10)  # a log that is shorter than the archive
         behind.kill()
         start(behind)
@@ -76,7 +76,7 @@ def test_a_timeline_gets_no_default_retention_after_one_with_a_limit():
         assert defaults_after("original") == [True]
         os.rename(member.directory, original)
         os.rename(copy, member.directory)
-        assert defaults_after("copy", "--archive-keep=365d") == [True, False]
+        assert defaults_after("copy", "--archive-keep=365d", "--abandon-revision=11") == [True, False]
         shutil.rmtree(member.directory)
         os.rename(original, member.directory)
         assert defaults_after("again") == [True, False, False]
@@ -390,10 +390,10 @@ def test_the_timeline_of_a_quiet_cluster_is_not_pruned_by_its_copy():
         drill = members.new_member("kvorum", flags=[*old.flags, "--force-new-cluster", "--archive-base-interval=1s", "--archive-keep-bytes=1"])
         shutil.copytree(old.directory, drill.directory)
         start(old)
-        fill(old, "old", 1)
+        revision = fill(old, "old", 1)
         wait_until(lambda: "idle until" in run("kvorumutl", "list", place), "it is quiet")
         old.signal(signal.SIGSTOP)  # as between two of the member's checks of the archive
-        start(drill)
+        start(drill, f"--abandon-revision={revision}")
         wait_until(lambda: drill.client().put("k", "drill") and drill.log().count("removed the oldest part") > 10, "the copy prunes")
         assert exported(place, "--timeline=1") == {"both": 1, "old": 1}
 
@@ -446,9 +446,9 @@ def two_at_once():
         old.terminate()
         new = members.new_member("kvorum", flags=[*old.flags, "--force-new-cluster"])
         shutil.copytree(old.directory, new.directory)
-        for member, name in ((old, "old"), (new, "new")):
-            start(member)
-            fill(member, name, 2)
+        start(old)
+        start(new, f"--abandon-revision={fill(old, 'old', 2)}")
+        fill(new, "new", 2)
         wait_until(lambda: fill(old, "old", 2) and exported(place) is None, "a restore cannot tell which is meant")
         yield old, new, place
 

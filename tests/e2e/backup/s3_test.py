@@ -156,7 +156,7 @@ def test_a_copy_spares_a_timeline_whose_head_it_cannot_read():
         shutil.copytree(old.directory, drill.directory)
         start(old)
         put(bucket, old)
-        start(drill)
+        start(drill, f"--abandon-revision={old.client().revision()}")
         cluster.wait_until(lambda: any("timeline-" in key for key in bucket.objects.copy()), "the copy has a timeline")
         (head,) = (key for key in bucket.objects.copy() if key.endswith("/head") and "timeline-" not in key)
         bucket.before = lambda request: error(403, "AccessDenied") if request.key == head and signer(request) == "drill" else None

@@ -1,4 +1,4 @@
-"""A real kube-apiserver follows a default restore without a restart."""
+"""A real kube-apiserver follows two recoveries in a row without a restart."""
 
 from pathlib import Path
 
@@ -14,7 +14,7 @@ from cluster import wait_until
 pytestmark = [pytest.mark.part("containers-kubeadm"), pytest.mark.time_limit(900), pytest.mark.needs("kubernetes"), pytest.mark.no_tsan]
 
 
-def test_the_watch_cache_follows_a_default_restore(new_cluster):
+def test_the_watch_cache_follows_two_recoveries(new_cluster):
     members = new_cluster(["kvorum"] * 3, cluster.STABLE_LEADER).start()
     api, snapshot = Api(cluster.free_port()), f"{members.folder}/backup.db"
     command = [program("kube-apiserver"), *api_server_flags(Path(members.folder), [member.endpoint for member in members.members]),
@@ -33,8 +33,9 @@ def test_the_watch_cache_follows_a_default_restore(new_cluster):
             api.call("POST", MAPS, {"metadata": {"name": f"lost-{number}"}})
         wait_until(lambda: "lost-99" in cached_names(), "the cache has the last write")
 
-        restore_all(members, snapshot)
-        wait_until(lambda: api.serves("/readyz") and api.serves(f"{MAPS}/kept"), "the API server has reconnected", TIMEOUT_SECONDS)
-        api.call("DELETE", f"{MAPS}/deleted-after-the-restore")
-        api.call("POST", MAPS, {"metadata": {"name": "new"}})
-        wait_until(lambda: cached_names() == {"kept", "new"}, "the cache has the restored objects and their changes", TIMEOUT_SECONDS)
+        for name in ("first", "second"):
+            restore_all(members, snapshot)
+            wait_until(lambda: api.serves("/readyz") and api.serves(f"{MAPS}/kept"), "the API server has reconnected", TIMEOUT_SECONDS)
+            api.call("DELETE", f"{MAPS}/deleted-after-the-restore")
+            api.call("POST", MAPS, {"metadata": {"name": name}})
+            wait_until(lambda name=name: cached_names() == {"kept", name}, "the cache has the restored objects and their changes", TIMEOUT_SECONDS)

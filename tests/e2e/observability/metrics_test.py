@@ -14,6 +14,7 @@ import threading
 from pathlib import Path
 
 import pytest
+from archives import fall_behind_archive
 from calls import call, grpc, request, secure
 from certificates import Authority
 from hash_mismatch import falsify, start_as_kvorum, started_with_a_key
@@ -269,6 +270,17 @@ def an_archive(new_cluster, scraper):
     archive.parent.rename(Path(members.folder, "moved"))
     archive.parent.touch()
     scraper.wait([member], repeat=lambda: member.client().put("k", "v"))
+
+
+@moves("kvorum_archive_ahead_revision")
+def a_stale_member_beside_its_archive(new_cluster, scraper):
+    members = new_cluster(["kvorum"])
+    (member,) = members.members
+    member.flags.append(f"--archive={members.folder}/archive")
+    members.start()
+    scraper.scrape(member)
+    fall_behind_archive(member)
+    scraper.wait([member])
 
 
 @moves("""etcd_cluster_version kvorum_ability_in_use kvorum_server_hash_disputed kvorum_server_imported_database_bytes

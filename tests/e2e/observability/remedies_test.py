@@ -18,6 +18,7 @@ import threading
 from pathlib import Path
 
 import pytest
+from archives import fall_behind_archive
 from bucket import Bucket
 from calls import secure
 from certificates import Authority
@@ -610,6 +611,16 @@ def a_small_archive(site):
     yield
     writing.set()
     site.restart(member, "--archive-keep-bytes=10000000000")
+
+
+@row("archive-ahead")
+def a_stale_directory(site):
+    (member,) = site.make("k")
+    member.flags.append(f"--archive={site.cluster.folder}/archive")
+    site.start()
+    revision = fall_behind_archive(member)
+    yield
+    site.restart(member, f"--abandon-revision={revision}")
 
 
 @row("archive-stopped", True)

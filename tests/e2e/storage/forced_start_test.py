@@ -21,12 +21,22 @@ from histories import (
     recover_twice,
     refusal_of,
 )
-from storage import BIN, await_repair, ctl, gauge, restore, restore_all
+from storage import BIN, ctl, gauge, restore, restore_all
 
 import cluster
 from cluster import wait_until
 
 ETCDS_DIRECTORIES = ("snap", "wal")
+
+
+def restore_over(members, source):
+    """The steps of docs/reference/recovery.md, "Undo a forced start"."""
+    restored = Path(members.folder, "restored")
+    subprocess.run([BIN / "kvorumutl", "restore", source, "--all-members", "--data-dir", restored, "--initial-cluster", members.initial_cluster()],
+                   check=True, capture_output=True)
+    for member in members.members:
+        shutil.rmtree(member.directory)
+        (restored / member.name).rename(member.directory)
 
 
 def add_again(members, member, through):
@@ -279,14 +289,10 @@ def test_a_mistaken_forced_start_is_undone_as_the_message_says(new_cluster):
     for member in old:
         member.start()
         assert is_forced_out(member)
+    seen = forced.client().revision()
     forced.terminate()
-    for member in old:
-        Path(re.findall(r"remove (\S+) and the same file", member.log())[-1]).unlink()
-        member.start()
-    members.wait_ready(old)
-    shutil.rmtree(forced.directory)
-    forced.start(members.initial_cluster(), state="existing")
-    await_repair(forced)
+    restore_over(members, old[0].directory)
+    assert members.start().leader().client().revision() > seen
     assert [member.client().get("k") for member in members.members] == ["old"] * 3
 
 
@@ -301,12 +307,11 @@ def test_members_with_join_rejoin_and_can_go_back_to_the_files_that_they_kept():
 
         for member in fleet.members:
             member.kill()
-        shutil.rmtree(forced.directory)
-        for member in old:
-            aside = Path(member.directory).rename(member.directory + ".forced")
-            for name in ("backend", *ETCDS_DIRECTORIES):
-                shutil.copytree(aside / "member" / name / "damaged/mismatch", Path(member.directory, "member", name))
-        fleet.boot(*old).boot(forced).settles()
+        kept = Path(fleet.folder, "kept")
+        for name in ("backend", *ETCDS_DIRECTORIES):
+            shutil.copytree(Path(old[0].directory, "member", name, "damaged/mismatch"), kept / name)
+        restore_over(fleet, kept)
+        fleet.boot(*fleet.members).settles()
         assert [member.client().get("k") for member in fleet.members] == ["old"] * 3
 
 

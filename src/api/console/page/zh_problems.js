@@ -38,6 +38,7 @@ export const problems = {
   'certificate-expires': ['证书即将过期', '续签证书。如果是 CA 证书，请轮换 CA，而不要只替换文件。'],
   'archive-failing': ['存档无法读写，或没有可用的基础备份', '检查存档所在的卷是否已挂载、是否可访问。`kvorumctl doctor` 和领导者的服务器日志会说明原因。'],
   'archive-behind': ['更改等待存档已超过一分钟', '检查领导者能否访问存档、是否有加密密钥，以及写入速度是否足够。'],
+  'archive-ahead': ['存档中有集群缺少的已确认写入', '从该时间线恢复，或设置 `abandon-revision` 后重启成员以放弃这些写入。'],
   'archive-cut-short': ['存档因大小限制删除了较新的历史', '调大 `archive-keep-bytes` 后重启成员，或缩短 `archive-keep`。'],
   'archive-stopped': ['存档已停止，新的更改没有备份', '使用 `archive` 设置重启成员。如果不再需要存档，请运行 `kvorumctl settings reset archive`。'],
   'dictionaries-kept': ['成员依赖共享压缩字典，用户可借此试探他人的值', '用 `kvorumctl settings set quota SIZE` 调大配额，成员随后会停用字典。'],

@@ -228,12 +228,12 @@ std::string EncodeWatchProgress() {
   return request;
 }
 
-std::string EncodeRangeCheck(std::string_view key, std::string_view range_end) {
+std::string EncodeRangeCheck(std::string_view key, std::string_view range_end, bool is_linearizable) {
   std::string request;
   wire::AppendBytes(request, 1, key);
   if (!range_end.empty()) wire::AppendBytes(request, 2, range_end);
-  wire::AppendUint(request, 7, 1);  // serializable
-  wire::AppendUint(request, 9, 1);  // count_only
+  if (!is_linearizable) wire::AppendUint(request, 7, 1);  // serializable
+  wire::AppendUint(request, 9, 1);                        // count_only
   return request;
 }
 

@@ -48,7 +48,7 @@ std::string EncodeWatchCreate(const WatchRequest& create);
 std::string EncodeWatchCancel(int64_t watch_id);
 std::string EncodeWatchProgress();
 /// A RangeRequest that tells no more than the revision and whether the range may be read.
-std::string EncodeRangeCheck(std::string_view key, std::string_view range_end);
+std::string EncodeRangeCheck(std::string_view key, std::string_view range_end, bool is_linearizable);
 
 /// One event of the cluster's response; views into the message.
 struct UpstreamEvent {

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/check.h"
+#include "base/foreign_revision.h"
 #include "fmt/format.h"
 
 namespace kvorum::proxy_grpc {
@@ -280,7 +281,7 @@ void WatchSession::RunCheck(WatchGroup* group) {
   group->check->asked = std::exchange(group->check->waiting, {});
   group->check->heard = heard_;
   cluster_.Unary(
-      kRangeMethod, EncodeRangeCheck(group->key, group->end), kCheckTimeout,
+      kRangeMethod, EncodeRangeCheck(group->key, group->end, group->check->is_linearizable), kCheckTimeout,
       [self = self_, group](const absl::Status& status, std::string_view response) {
         if (*self != nullptr) (*self)->OnChecked(group, status, response);
       },
@@ -306,7 +307,21 @@ void WatchSession::OnChecked(WatchGroup* group, const absl::Status& status, std:
   if (!passed && IsPassing(status)) {
     check.waiting.insert(check.waiting.begin(), asked.begin(), asked.end());
   } else {
-    for (Watcher* watcher : asked) FinishCheck(watcher, status);
+    const bool is_confirmed = std::exchange(check.is_linearizable, false);
+    for (Watcher* watcher : asked) {
+      if (!passed || !watcher->operation->refusal.empty() ||
+          !IsForeignRevision(watcher->next, header.revision)) {
+        FinishCheck(watcher, status);
+      } else if (is_confirmed) {
+        watcher->operation->header = header;
+        watcher->operation->compact_revision = header.revision;
+        watcher->operation->settled = true;
+        WantDrain(watcher->client);
+      } else {
+        check.is_linearizable = true;
+        check.waiting.push_back(watcher);
+      }
+    }
   }
   if (absl::IsDeadlineExceeded(status)) {
     cluster_.TryAnother();

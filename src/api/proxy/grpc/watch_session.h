@@ -58,7 +58,8 @@ struct Broadcast {
 struct RangeCheck {
   std::vector<Watcher*> asked;
   std::vector<Watcher*> waiting;
-  uint64_t heard = 0;  ///< WatchSession::heard_ when it was asked
+  uint64_t heard = 0;            ///< WatchSession::heard_ when it was asked
+  bool is_linearizable = false;  ///< confirms that a start IsForeignRevision
   Backoff backoff;
   Executor::TimerId timer = 0;
 };

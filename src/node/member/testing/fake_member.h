@@ -171,6 +171,7 @@ class FakeMember final : public Member, Writes, Leases, Membership, Database {
   }
   int64_t growth_bytes() const override { return 0; }
   bool has_compressed_records() const override { return false; }
+  bool HasOutlivedAlarm() const override { return false; }
   bool NeedsDefragmentation() const override { return false; }
   bool IsCompactedByKubernetes() const override { return false; }
   int64_t quota_bytes() const override { return apply::Quota::Effective(options_value.quota_bytes); }

@@ -1,6 +1,7 @@
 #include "operations/archive/format/timeline.h"
 
 #include <algorithm>
+#include <charconv>
 #include <utility>
 #include <vector>
 
@@ -70,6 +71,14 @@ int64_t Timeline::LastWritten() const {
 }
 
 uint64_t Timeline::LastIndex() const { return std::max(catalog.LastIndex(), head.to().index()); }
+
+int64_t ForcedRevisionOf(std::string_view origin) {
+  if (!origin.starts_with(kForcedOrigin)) return 0;
+  origin.remove_prefix(kForcedOrigin.size());
+  int64_t revision = 0;
+  std::from_chars(std::to_address(origin.begin()), std::to_address(origin.end()), revision);
+  return revision;
+}
 
 std::string NameOfHead(const Catalog& catalog) { return catalog.folder() + "head"; }
 

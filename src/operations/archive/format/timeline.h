@@ -34,6 +34,12 @@ struct Timeline {
   uint64_t LastIndex() const;
 };
 
+/// The beginning of the origin after a forced start that has raised the revision. The revision before that
+/// start follows.
+inline constexpr std::string_view kForcedOrigin = "a forced start at revision ";
+/// That revision; 0 for another origin.
+int64_t ForcedRevisionOf(std::string_view origin);
+
 std::string NameOfHead(const Catalog& catalog);
 /// Returns an empty head if the object is missing or corrupt.
 absl::StatusOr<kvorumpb::TimelineHead> ReadHead(Target& target, const Catalog& catalog);

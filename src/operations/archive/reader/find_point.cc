@@ -278,6 +278,14 @@ absl::StatusOr<Point> FindPoint(Target& target, std::vector<Catalog> timelines, 
     KVORUM_ASSIGN_OR_RETURN(std::optional<Point> point,
                             FindIn(target, timeline, goal, last, now_seconds, flags));
     if (point && name.empty()) WarnOfEmptyStart(target, timelines, *point, flags);
+    if (const auto& head = timeline.head; point && name.empty() && head.has_undecided()) {
+      point->warning = fmt::format(
+          "timeline {0} lacks acknowledged writes of timeline {1}. For those writes, use {2} {1}. For the "
+          "data "
+          "that the cluster serves, use {2} {0}",
+          timeline.catalog.timeline.Name(), head.undecided().timeline(), flags.timeline);
+      point->needs_choice = true;
+    }
     if (point && goal.unix_seconds) point->needs_choice = false;  // the cluster had that state at that time
     if (point) return *std::move(point);
     // Before the fork, the cluster had the parent timeline's data. Revisions mean the same in both timelines

@@ -27,6 +27,9 @@ ArchiveState::ArchiveState(const Clock* clock, metrics::Registry* metrics)
   metrics->NewGaugeCallback(metrics::vital::kArchiveCutShort,
                             "Whether the size limit leaves less history than the retention period.",
                             [this] { return is_cut_short_.load() ? 1.0 : 0.0; });
+  metrics->NewGaugeCallback(metrics::vital::kArchiveAhead,
+                            "The revision up to which the archive has writes that the cluster lacks, or 0.",
+                            [this] { return static_cast<double>(undecided_revision_.load()); });
   const auto time = [this](int64_t Range::* field) {
     return [this, field] { return static_cast<double>(status().restorable.value_or(Range()).*field); };
   };

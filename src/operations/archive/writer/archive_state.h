@@ -36,6 +36,8 @@ class ArchiveState {
   void ClearRange();
   /// Sets whether the size limit leaves less history than wanted. Returns the previous value.
   bool ExchangeCutShort(bool is_cut_short) { return is_cut_short_.exchange(is_cut_short); }
+  /// Sets kvorumpb::TimelineHead::Undecided::revision, or 0. Returns the previous value.
+  int64_t ExchangeUndecided(int64_t revision) { return undecided_revision_.exchange(revision); }
   void SetError(const absl::Status& status);
   /// Sets the result of a write check by a member that only reads. Returns whether the last check failed.
   bool ExchangeWriteCheck(const absl::Status& status);
@@ -45,6 +47,7 @@ class ArchiveState {
   metrics::Counter& failures_;
   std::atomic<uint64_t> position_{0};
   std::atomic<bool> is_cut_short_{false};
+  std::atomic<int64_t> undecided_revision_{0};
   std::atomic<int64_t> behind_since_{0};  ///< in ticks of the monotonic clock; 0 if not behind
 
   mutable absl::Mutex mutex_;

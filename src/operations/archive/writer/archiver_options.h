@@ -15,6 +15,8 @@
 #include "node/member/ports.h"
 #include "operations/archive/format/codec.h"
 #include "proto/archive.pb.h"
+#include "store/cluster/cluster.h"
+#include "store/identity/history_id.h"
 
 namespace kvorum::archive {
 
@@ -48,7 +50,10 @@ struct ArchiverOptions {
   std::chrono::nanoseconds base_interval = std::chrono::hours(24);  ///< between base backups
   /// The retention period; 0: forever; absent: the default that the archive has recorded.
   std::optional<std::chrono::nanoseconds> keep;
-  uint64_t keep_bytes = 0;  ///< size limit; 0: none
+  uint64_t keep_bytes = 0;       ///< size limit; 0: none
+  int64_t abandon_revision = 0;  ///< see kvorumpb::TimelineHead::undecided
+  std::function<identity::HistoryId()> history = [] { return identity::HistoryId(); };
+  std::function<std::vector<cluster::Member>()> members = [] { return std::vector<cluster::Member>(); };
   std::function<Codec()> codec = [] { return Codec::kDeflate; };
 
   // Borrowed.

@@ -128,6 +128,7 @@ void OwnTimeline::MoveEnd(const Tip& end) {
 }
 
 void OwnTimeline::UpdateRange() {
+  if (timeline_.head.undecided().revision() == options_.abandon_revision) timeline_.head.clear_undecided();
   const std::optional<Position> from = timeline_.RestorableFrom(end_.link.index);
   from ? static_cast<void>(*timeline_.head.mutable_from() = MessageOf(*from)) : timeline_.head.clear_from();
   Publish();
@@ -135,6 +136,11 @@ void OwnTimeline::UpdateRange() {
 
 void OwnTimeline::Publish() {
   const kvorumpb::TimelineHead& head = timeline_.head;
+  if (const int64_t revision = head.undecided().revision();
+      state_.ExchangeUndecided(revision) != revision && revision != 0) {
+    KVORUM_LOG(*options_.logger, kError, "the archive has acknowledged writes that this cluster lacks",
+               {"timeline", head.undecided().timeline()}, {"up-to-revision", revision});
+  }
   if (!head.has_from()) return state_.SetRange(std::nullopt);
   const nanoseconds wanted = Keep() > nanoseconds(0) ? Keep() : kMinHistory;
   const bool is_cut_short = options_.keep_bytes > 0 && options_.keep_bytes <= head.cutting_limit_bytes() &&
@@ -186,6 +192,9 @@ absl::StatusOr<bool> OwnTimeline::WriteHead(const Confirmer::Answer& confirmed, 
   *head.mutable_to() = MessageOf(end_.at);
   *head.mutable_end() = MessageOf(end_.link);
   head.set_silent_ms(options_.silent_ms());
+  const identity::HistoryId history = options_.history();
+  head.set_history(history.value);
+  head.set_parent_history(history.parent);
   // A later start that lacks the setting by mistake must not delete what the setting has kept.
   if (options_.keep) head.clear_default_keep_ms();
   head.set_is_closed(closes && end() == log_.last().index);

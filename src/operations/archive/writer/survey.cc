@@ -9,6 +9,7 @@
 #include "operations/archive/format/base_backup.h"
 #include "operations/archive/format/pack.h"
 #include "operations/archive/writer/archiver_options.h"
+#include "operations/archive/writer/later_writes.h"
 
 namespace kvorum::archive {
 
@@ -86,7 +87,7 @@ absl::StatusOr<Survey::Verdict> Survey::Evaluate(uint64_t committed) {
       if (is_highest || !member_.writes || !IsInactive(newest_)) return Verdict::kOwn;
       // A newer timeline was a test restore, or is unusable. Restores choose the highest number, so fork to
       // get a higher one.
-      newest_ = timeline_;
+      superseded_ = std::exchange(newest_, timeline_);
       newest_match_ = HistoryMatch::kDifferent;
       evaluated_ = catalogs_.size();
       break;
@@ -160,7 +161,53 @@ absl::StatusOr<Timeline> Survey::Fork() {
   next.NoteTime(member_.now_ms, newest_.LastWritten());
   KVORUM_ASSIGN_OR_RETURN(const std::optional<Position> common, LastCommon(newest_.catalog));
   if (common) *parting.mutable_common() = MessageOf(*common);
+  KVORUM_ASSIGN_OR_RETURN(const bool lacks_writes,
+                          superseded_ ? HasServedFrom(*superseded_) : LacksWrites(next.head));
+  if (lacks_writes) {
+    const Catalog& ahead = (superseded_ ? *superseded_ : newest_).catalog;
+    next.head.mutable_undecided()->set_timeline(ahead.timeline.Name());
+    next.head.mutable_undecided()->set_revision(HighestRevision(std::span(&ahead, 1)));
+  } else if (newest_.head.has_undecided() && IsOfOwnHistory(newest_.head)) {
+    *next.head.mutable_undecided() = newest_.head.undecided();
+  }
   return next;
+}
+
+bool Survey::IsOfOwnHistory(const kvorumpb::TimelineHead& head) const {
+  const identity::HistoryId& own = member_.history;
+  return head.history() != 0 &&
+         (head.history() == own.value || (own.is_forced() && head.history() == own.parent));
+}
+
+absl::StatusOr<bool> Survey::HasServedFrom(const Timeline& other) {
+  const kvorumpb::TimelineHead& head = other.head;
+  const uint64_t own = member_.history.value;
+  const bool is_forced = head.origin() != newest_.head.origin() && ForcedRevisionOf(head.origin()) != 0;
+  if (own == 0 || other.catalog.bases.empty() ||
+      (head.history() != own && !(is_forced && head.parent_history() == own)) ||
+      HighestRevision(std::span(&other.catalog, 1)) <= head.parting().common().revision())
+    return false;
+  const absl::StatusOr<std::vector<cluster::Member>> members =
+      MembersIn(*target_, other.catalog, other.catalog.bases.front());
+  if (IsUnusable(members.status())) return true;
+  KVORUM_RETURN_IF_ERROR(members.status());
+  return std::ranges::any_of(*members, [this](const cluster::Member& one) {
+    return HasMember(member_.members, one.id, one.client_urls);
+  });
+}
+
+absl::StatusOr<bool> Survey::LacksWrites(const kvorumpb::TimelineHead& next) {
+  if (newest_match_ != HistoryMatch::kDifferent) return false;
+  if (next.parting().has_common())
+    return HasWritesAfter(*target_, newest_.catalog, next.parting().common().index());
+  const identity::HistoryId& own = member_.history;
+  if (next.origin() == newest_.head.origin()) return own.value != 0 && newest_.head.history() == own.value;
+  // A forced start has replaced the log, so only the revisions can be compared.
+  const int64_t forced_at = ForcedRevisionOf(next.origin());
+  const bool is_second_attempt = own.is_forced() && newest_.head.parent_history() == own.parent &&
+                                 ForcedRevisionOf(newest_.head.origin()) >= forced_at;
+  return forced_at != 0 && (IsOfOwnHistory(newest_.head) || is_second_attempt) &&
+         HighestRevision(std::span(&newest_.catalog, 1)) > forced_at;
 }
 
 /// Finds the last common entry by binary search. From the oldest entry on, the comparison with this log is

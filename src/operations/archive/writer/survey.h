@@ -19,6 +19,8 @@ class Survey {
   struct Member {
     ClusterId cluster;
     std::string origin;  ///< see ArchiverOptions
+    identity::HistoryId history{};
+    std::vector<cluster::Member> members{};
     bool writes = false;
     bool has_quorum = false;  ///< a quorum was confirmed recently
     bool is_alone = false;
@@ -64,6 +66,12 @@ class Survey {
   /// The default retention of the next timeline; 0 unless the archive is new or known to have one.
   int64_t DefaultKeepMs() const;
   absl::StatusOr<std::optional<Position>> LastCommon(const Catalog& catalog);
+  /// Whether the member has the history of `head`, or was forced from that history.
+  bool IsOfOwnHistory(const kvorumpb::TimelineHead& head) const;
+  /// Whether this cluster has served from other data meanwhile, rather than a copy or a restore.
+  absl::StatusOr<bool> HasServedFrom(const Timeline& other);
+  /// Whether `next` lacks writes of the newest timeline without an operator's decision, such as a restore.
+  absl::StatusOr<bool> LacksWrites(const kvorumpb::TimelineHead& next);
 
   Target* target_;
   OwnLog* log_;
@@ -77,6 +85,7 @@ class Survey {
   Timeline timeline_;
   Tip end_;
   Timeline newest_;                           ///< the newest readable timeline
+  std::optional<Timeline> superseded_;        ///< a newer timeline, if the fork only gets a higher number
   std::optional<HistoryMatch> newest_match_;  ///< how newest_ relates to this log
 };
 

@@ -99,6 +99,7 @@ class Pruner {
       }
       if ((retention_.keep_ms == 0 && retention_.keep_bytes == 0) || own->catalog.bases.empty()) continue;
       const bool is_own = catalog.timeline == own->catalog.timeline;
+      if (!is_own && own->head.has_undecided()) continue;
       KVORUM_RETURN_IF_ERROR(is_own ? Shorten(own, &catalog) : PruneEarlier(&catalog, own));
     }
     uint64_t earlier_bytes = 0;
