@@ -265,7 +265,7 @@ def test_the_cluster_that_goes_on_has_the_newest_timeline():
         member.terminate()
         shutil.copytree(member.directory, image)
         for name, leaves, comes in (("good", good, image), ("wrong", image, good)):
-            start(member)
+            start(member, "--abandon-revision=4")
             fill(member, name, 2)
             member.terminate()
             os.rename(member.directory, leaves)
