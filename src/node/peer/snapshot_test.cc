@@ -122,7 +122,7 @@ TEST_F(SnapshotTest, MessagesPassASnapshot) {
   StartBoth();
   Fill(50000, 1000);
   SendSnapshot();
-  one_.Send({.type = MessageType::kHeartbeat, .to = NodeId(2), .from = NodeId(1)});
+  one_.Send({.type = MessageType::kHeartbeat, .to = NodeId(2), .from = NodeId(1), .term = raft::Term(3)});
   ASSERT_TRUE(two_.receiver.AwaitMessages(1));
   EXPECT_THAT(two_.receiver.snapshots(), IsEmpty());
   ASSERT_TRUE(two_.receiver.AwaitSnapshots(1));

@@ -42,7 +42,11 @@ Message App(uint64_t from, uint64_t to, uint64_t index, size_t bytes = 1) {
 }
 
 Message AppResp(uint64_t from, uint64_t to, uint64_t index) {
-  return {.type = MessageType::kAppResp, .to = NodeId(to), .from = NodeId(from), .index = Index(index)};
+  return {.type = MessageType::kAppResp,
+          .to = NodeId(to),
+          .from = NodeId(from),
+          .term = Term(3),
+          .index = Index(index)};
 }
 
 std::vector<uint64_t> Indexes(const std::vector<Message>& messages) {

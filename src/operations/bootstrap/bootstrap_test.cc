@@ -235,7 +235,7 @@ TEST_F(BootstrapTest, HostNamesThatMeanTheSameAreTheSame) {
 }
 
 TEST_F(BootstrapTest, RefusesADamagedLog) {
-  RunFirst(2);
+  RunFirst(0);
   RunFirst(2);
   const std::string path = "data/member/wal/0000000000000000-0000000000000000.wal";
   std::string content = *env_.ReadFile(path);

@@ -92,6 +92,7 @@ TEST(ArchiveScenario, WhatIsLeftOfAnAbandonedClusterBeginsNoTimeline) {
     vault.SetReachable(true);
     has_written ? scene.Let(60 * kSecond) : left.Pause();
     forced.SetForceNewCluster(true);
+    forced.SetAbandonRevision(32);  // the last of the abandoned writes
     scene.Start(forced);
     scene.Put(forced, "k", "new");
     scene.Let(10 * kSecond);

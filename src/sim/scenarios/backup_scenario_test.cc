@@ -15,6 +15,7 @@
 #include "fmt/format.h"
 #include "gtest/gtest.h"
 #include "operations/restore/restore.h"
+#include "sim/scenarios/abandon.h"
 #include "sim/scenarios/scene.h"
 #include "sim/storage/memory_databases.h"
 #include "store/mvcc/record_format.h"
@@ -24,7 +25,6 @@ namespace kvorum::sim {
 namespace {
 
 constexpr Instant kDay = 86'400 * kSecond;
-constexpr std::string_view kAbandon = "--abandon-revision=";
 
 /// A cluster whose history forks, with clocks that jump and an archive that fails, lies and loses objects.
 ///
@@ -108,8 +108,8 @@ class BackupRun {
         scene_.Let(kSecond);
         status = node->Start();
       }
-      if (const std::string text(status.message()); text.contains(kAbandon)) {
-        node->SetAbandonRevision(std::stoll(text.substr(text.find(kAbandon) + kAbandon.size())));
+      if (const int64_t revision = AdvisedRevision(status); revision != 0) {
+        node->SetAbandonRevision(revision);
         return Fork(std::move(parent));
       }
       KVORUM_CHECK(status.ok(), "{}", status.ToString());

@@ -7,6 +7,7 @@
 #include "base/random.h"
 #include "gtest/gtest.h"
 #include "operations/restore/restore.h"
+#include "sim/scenarios/abandon.h"
 #include "sim/scenarios/scene.h"
 #include "sim/storage/memory_databases.h"
 
@@ -93,7 +94,14 @@ class ForkRun {
     if (from_copy) node.PutImage(std::move(image));
     scene_.CutOff(node);
     node.SetForceNewCluster(true);
-    Supervise(scene_, {&node}, 6 * kSecond);
+    for (int attempt = 0; attempt < 100 && !node.up(); ++attempt) {
+      if (const int64_t revision = AdvisedRevision(node.Start()); revision != 0) {
+        node.SetAbandonRevision(revision);
+        node.SetFlagSpent(false);  // the archive may still be growing
+      }
+      scene_.Let(100 * kMillisecond);
+    }
+    Supervise(scene_, {&node}, 4 * kSecond);
     node.SetForceNewCluster(false);
     Mark({&node}, "forced");
     scene_.network().HealAll();

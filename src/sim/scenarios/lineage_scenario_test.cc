@@ -5,7 +5,6 @@
 #include <string>
 #include <vector>
 
-#include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "base/random.h"
 #include "fmt/format.h"
@@ -13,6 +12,7 @@
 #include "gtest/gtest.h"
 #include "operations/archive/format/timeline.h"
 #include "operations/restore/restore.h"
+#include "sim/scenarios/abandon.h"
 #include "sim/scenarios/scene.h"
 #include "sim/storage/memory_databases.h"
 
@@ -42,13 +42,6 @@ absl::Status StartAlone(Scene& scene, Node& node) {
     status = node.Start();
   }
   return status;
-}
-
-/// The revision that a refusal advises to abandon; 0 for another status.
-int64_t AdvisedRevision(const absl::Status& refusal) {
-  constexpr std::string_view kFlag = "--abandon-revision=";
-  const std::string text(refusal.message());
-  return text.contains(kFlag) ? std::stoll(text.substr(text.find(kFlag) + kFlag.size())) : 0;
 }
 
 /// Recovers a cluster three times in a row, each time in any way, and from any earlier state of any lineage.
