@@ -243,7 +243,7 @@ def test_the_log_of_a_first_restore_is_not_held_against_the_second():
         a, b, c = leave_one_member_of_a_first_restore(fleet)
         restore(fleet, a)
         fleet.boot(a, wait=False)
-        wait_until(lambda: a.log().count("MsgPreVoteResp rejection") >= 2, "a has polled c for an election timeout")
+        wait_until(lambda: a.log().count("MsgPreVoteResp message with lower term") >= 2, "a has polled c for an election timeout")
         for member in (c, b):
             restore(fleet, member)
         start_without_campaigning(fleet, b)
