@@ -167,8 +167,9 @@ absl::StatusOr<Timeline> Survey::Fork() {
     const Catalog& ahead = (superseded_ ? *superseded_ : newest_).catalog;
     next.head.mutable_undecided()->set_timeline(ahead.timeline.Name());
     next.head.mutable_undecided()->set_revision(HighestRevision(std::span(&ahead, 1)));
-  } else if (newest_.head.has_undecided() && IsOfOwnHistory(newest_.head)) {
-    *next.head.mutable_undecided() = newest_.head.undecided();
+  } else if (const auto& last = (superseded_ ? *superseded_ : newest_).head;
+             last.has_undecided() && IsOfOwnHistory(last)) {
+    *next.head.mutable_undecided() = last.undecided();
   }
   return next;
 }
@@ -183,6 +184,8 @@ absl::StatusOr<bool> Survey::HasServedFrom(const Timeline& other) {
   const kvorumpb::TimelineHead& head = other.head;
   const uint64_t own = member_.history.value;
   const bool is_forced = head.origin() != newest_.head.origin() && ForcedRevisionOf(head.origin()) != 0;
+  if (is_forced && member_.history.is_forced() && head.parent_history() == member_.history.parent)
+    return true;  // a second forced start from the same history, possibly of another survivor
   if (own == 0 || other.catalog.bases.empty() ||
       (head.history() != own && !(is_forced && head.parent_history() == own)) ||
       HighestRevision(std::span(&other.catalog, 1)) <= head.parting().common().revision())
