@@ -80,8 +80,8 @@ STAGES = {
                  folders=("src", "tests/scenarios"), quick=False, slow=False, targets=("src/all", "tests/scenarios/all")),
     "processes": Part("real processes: durability, access control, restores, stored releases, clusters with etcd 3.7", ("",),
                       folders=("tests", "bench"), quick=False, slow=False, needs=PROCESS_NEEDS),
-    "sanitized": Part("the unit tests of HTTP and gRPC, with the address and undefined-behaviour sanitizers", ("",), "unit",
-                      folders=("src/net/http", "src/net/grpc"), targets=("http_test", "grpc_test")),
+    "sanitized": Part("the unit tests and fuzzer corpora of HTTP and gRPC, with the address and undefined-behaviour sanitizers", ("",), "unit",
+                      folders=("src/net/http", "src/net/grpc"), targets=("src/net/http/all", "src/net/grpc/all")),
 }
 
 PARTS = {
