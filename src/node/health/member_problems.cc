@@ -368,12 +368,11 @@ class MemberProblems {
       Add(Code::kArchiveAhead, Severity::kCritical,
           fmt::format("the archive has acknowledged writes, up to revision {}, that {} lacks", revision,
                       name_),
-          fmt::format("The cluster was started on old data, and reuses revisions that clients may remember. "
-                      "`kvorumutl list` names the timeline with those writes, which is kept until you "
-                      "decide. Restore one of the "
+          fmt::format("Either the cluster was started on old data and reuses revisions that clients may "
+                      "remember, or a copy of a member has written to the archive. `kvorumutl list` names "
+                      "the timeline with those writes, which is kept until you decide. Restore one of the "
                       "timelines with --timeline, which also makes clients read again. To only give the "
-                      "writes up, restart the "
-                      "members with {} set to {}.",
+                      "writes up, restart the members with {} set to {}.",
                       SettingFor(health_, "abandon-revision"), revision));
     }
     if (vitals.is_archive_cut_short) {

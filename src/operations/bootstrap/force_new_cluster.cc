@@ -235,7 +235,8 @@ class ForcedStart {
     backend_.EndEntry(backend_.applied());
     KVORUM_RETURN_IF_ERROR(CommitAndWait(backend_));
     // The archive sees from a new origin that this history continues none of its timelines.
-    prepared_.origin = fmt::format("{}{}, term {}", archive::kForcedOrigin, revision, hard_state_.term);
+    prepared_.origin = fmt::format("{}{}, term {}{}{}", archive::kForcedOrigin, revision, hard_state_.term,
+                                   archive::kRaisedTo, raised);
     KVORUM_RETURN_IF_ERROR(WriteOrigin(*options_.wal.env, prepared_.layout.member_dir, prepared_.origin));
     v2store::Store& v2 = state.v2().store();
     v2.SkipTo(raise.Of(v2.index()));

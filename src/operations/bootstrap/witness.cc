@@ -74,8 +74,7 @@ absl::Status Witness::Check(const LocalState& local, Prepared& prepared) {
   }
   const std::string refusal = fmt::format(
       "the archive has acknowledged writes, up to revision {0}, that the data directory {1} lacks. If this "
-      "is "
-      "the wrong directory or volume, start with the right one. To keep those writes, restore the cluster "
+      "is the wrong directory or volume, start with the right one. To keep those writes, restore the cluster "
       "from the archive {2}. To give them up, start again with {3}--abandon-revision={0}. Start a copy of a "
       "member without --archive. See {4}",
       testimony.last_revision, options_.data_dir, options_.archive_place,

@@ -283,7 +283,6 @@ void Assembly::OpenRecorder(const bootstrap::Prepared& prepared, std::unique_ptr
       .keep_bytes = options_.archive_keep_bytes,
       .abandon_revision = bootstrap_.abandon_revision,
       .history = [this] { return member_->history_id(); },
-      .members = [this] { return member_->cluster().members(); },
       .codec =
           [this, backend] {
             return options_.archive_in_zstd || backend->compression().is_enabled() ? archive::Codec::kZstd

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import etcd_release
 import pytest
-from archives import archiving, await_base_backup, fall_behind_archive, fill, run, start
+from archives import QUICK, archiving, await_base_backup, fall_behind_archive, fill, run, start
 from calls import metric, request
 from fleet import logs
 from grpc_proxy import GrpcProxy
@@ -132,20 +132,45 @@ def test_a_return_to_the_abandoned_data_is_reported():
         assert "lacks acknowledged writes" in run("kvorumutl", "restore", place, "--data-dir", f"{members.folder}/new", status=1)
 
 
+def force_and_go_back(members, writes, at_new_address=False):
+    """Forces the leader, and leaves all members stopped, on their data from before. Returns that member and its last revision."""
+    survivor = await_base_backup(members.start().leader())
+    fill(survivor, "old", 1)
+    members.check_same()
+    for member in members.members:
+        member.terminate()
+    image, port = shutil.copytree(survivor.directory, f"{members.folder}/image"), survivor.client_port
+    survivor.client_port = cluster.free_port() if at_new_address else port
+    start(survivor, FORCE)
+    await_base_backup(survivor)
+    revision = fill(survivor, "new", writes)
+    survivor.kill()
+    survivor.client_port = port
+    shutil.rmtree(survivor.directory)
+    os.rename(image, survivor.directory)
+    return survivor, revision
+
+
 def test_a_second_forced_start_of_the_same_data_is_refused():
     with archiving(3) as (members, _):
-        survivor = members.start().leader()
-        fill(survivor, "old", 1)
-        for member in members.members:
-            member.kill()
-        image = shutil.copytree(survivor.directory, f"{members.folder}/image")
-        start(survivor, FORCE)
-        revision = fill(survivor, "new", 1)
-        survivor.kill()
-        shutil.rmtree(survivor.directory)
-        os.rename(image, survivor.directory)
+        survivor, revision = force_and_go_back(members, writes=1)
         survivor.start(extra=[FORCE])
         assert advised(survivor) == f"--abandon-revision={revision}"
+
+
+def test_a_forced_start_without_writes_can_be_repeated():
+    with archiving(3) as (members, _):
+        survivor, revision = force_and_go_back(members, writes=0)
+        start(survivor, FORCE)
+        assert fill(survivor, "after", 1) > revision
+        assert metric(survivor, "kvorum_archive_ahead_revision") == 0
+
+
+def test_old_members_report_the_writes_of_a_survivor_at_another_address():
+    with archiving(3, QUICK) as (members, _):
+        _, revision = force_and_go_back(members, writes=1, at_new_address=True)
+        members.start()
+        wait_until(lambda: metric(members.leader(), "kvorum_archive_ahead_revision") == revision, "the leader reports the writes")
 
 
 def test_a_forced_restore_with_the_same_ids_is_a_decision():

@@ -72,13 +72,18 @@ int64_t Timeline::LastWritten() const {
 
 uint64_t Timeline::LastIndex() const { return std::max(catalog.LastIndex(), head.to().index()); }
 
-int64_t ForcedRevisionOf(std::string_view origin) {
-  if (!origin.starts_with(kForcedOrigin)) return 0;
-  origin.remove_prefix(kForcedOrigin.size());
-  int64_t revision = 0;
-  std::from_chars(std::to_address(origin.begin()), std::to_address(origin.end()), revision);
-  return revision;
+static int64_t NumberAfter(std::string_view label, std::string_view origin) {
+  const size_t at = origin.find(label);
+  if (!origin.starts_with(kForcedOrigin) || at == std::string_view::npos) return 0;
+  origin.remove_prefix(at + label.size());
+  int64_t number = 0;
+  std::from_chars(std::to_address(origin.begin()), std::to_address(origin.end()), number);
+  return number;
 }
+
+int64_t ForcedRevisionOf(std::string_view origin) { return NumberAfter(kForcedOrigin, origin); }
+
+int64_t RaisedRevisionOf(std::string_view origin) { return NumberAfter(kRaisedTo, origin); }
 
 std::string NameOfHead(const Catalog& catalog) { return catalog.folder() + "head"; }
 

@@ -39,6 +39,10 @@ struct Timeline {
 inline constexpr std::string_view kForcedOrigin = "a forced start at revision ";
 /// That revision; 0 for another origin.
 int64_t ForcedRevisionOf(std::string_view origin);
+/// In the origin of a forced start, the revision after the start follows this text.
+inline constexpr std::string_view kRaisedTo = ", raised to revision ";
+/// That revision; 0 if the origin does not name one.
+int64_t RaisedRevisionOf(std::string_view origin);
 
 std::string NameOfHead(const Catalog& catalog);
 /// Returns an empty head if the object is missing or corrupt.

@@ -219,7 +219,6 @@ absl::StatusOr<Archiver::Phase> Archiver::List() {
                     {.cluster = options_.cluster,
                      .origin = options_.origin,
                      .history = options_.history(),
-                     .members = options_.members(),
                      .writes = ShouldWrite() && !finishing_.load(),
                      .has_quorum = confirmer_.last().unix_ms > options_.now_ms() - options_.silent_ms(),
                      .is_alone = options_.is_alone(),

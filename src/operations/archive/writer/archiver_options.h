@@ -53,7 +53,6 @@ struct ArchiverOptions {
   uint64_t keep_bytes = 0;       ///< size limit; 0: none
   int64_t abandon_revision = 0;  ///< see kvorumpb::TimelineHead::undecided
   std::function<identity::HistoryId()> history = [] { return identity::HistoryId(); };
-  std::function<std::vector<cluster::Member>()> members = [] { return std::vector<cluster::Member>(); };
   std::function<Codec()> codec = [] { return Codec::kDeflate; };
 
   // Borrowed.

@@ -9,7 +9,6 @@
 #include "base/status.h"
 #include "consensus/wal/wal.h"
 #include "operations/archive/format/base_backup.h"
-#include "operations/archive/format/timeline.h"
 #include "operations/archive/writer/own_log.h"
 #include "store/apply/contested.h"
 #include "store/apply/entry_view.h"
@@ -45,6 +44,13 @@ std::optional<std::vector<std::string>> PublishedUrls(const raft::Entry& entry, 
   if (!view || view->kind != KindNumber(RequestKind::kClusterMemberAttrSet)) return std::nullopt;
   const std::optional<apply::MemberAttributes> published = apply::ParseMemberAttributes(view->body);
   return published && published->id == id ? std::optional(published->client_urls) : std::nullopt;
+}
+
+absl::StatusOr<std::vector<cluster::Member>> MembersIn(Target& target, const Catalog& catalog,
+                                                       const BaseBackup& base) {
+  KVORUM_ASSIGN_OR_RETURN(const BaseInfo info, ReadBaseInfo(target, catalog.cluster, base));
+  KVORUM_ASSIGN_OR_RETURN(cluster::Roster roster, cluster::RosterFromV2StoreJson(info.snapshot.data.view()));
+  return std::move(roster.members);
 }
 
 enum class Search : uint8_t { kFound, kNotFound, kIncomplete };
@@ -115,7 +121,9 @@ class Examination {
   bool IsCopy(MemberId id, const std::vector<std::string>& client_urls) const {
     if (id.value() == log_.metadata.node_id && std::ranges::is_permutation(client_urls, member_.client_urls))
       return false;
-    return !HasMember(members_, id, client_urls);
+    return std::ranges::none_of(members_, [&](const cluster::Member& member) {
+      return member.id == id && std::ranges::is_permutation(client_urls, member.client_urls);
+    });
   }
 
   /// Whether the timeline `own` has ended, and an earlier start from the same data has gone on in another
@@ -127,12 +135,14 @@ class Examination {
       const bool has_history = member_.history != 0 && head.history() == member_.history;
       const bool continues =
           head.origin() == own.head.origin()
-              ? has_history && HighestRevision(std::span(&child.catalog, 1)) > revision
+              ? has_history
               : (has_history || (member_.history != 0 && head.parent_history() == member_.history)) &&
                     ForcedRevisionOf(head.origin()) >= revision;
       if (!continues || child.catalog.bases.empty() ||
           head.parting().seen_unix_ms() < own.head.complete_unix_ms())
         continue;
+      KVORUM_ASSIGN_OR_RETURN(const bool has_writes, HasWritesBeyond(target_, child, revision));
+      if (!has_writes) continue;
       KVORUM_ASSIGN_OR_RETURN(const auto members,
                               MembersIn(target_, child.catalog, child.catalog.bases.front()));
       if (std::ranges::any_of(members, [this](const auto& one) { return !IsCopy(one.id, one.client_urls); }))
@@ -205,23 +215,17 @@ absl::Status FindLaterWrites(Target& target, const StoppedMember& member, Testim
   return absl::OkStatus();
 }
 
-absl::StatusOr<std::vector<cluster::Member>> MembersIn(Target& target, const Catalog& catalog,
-                                                       const BaseBackup& base) {
-  KVORUM_ASSIGN_OR_RETURN(const BaseInfo info, ReadBaseInfo(target, catalog.cluster, base));
-  KVORUM_ASSIGN_OR_RETURN(cluster::Roster roster, cluster::RosterFromV2StoreJson(info.snapshot.data.view()));
-  return std::move(roster.members);
-}
-
-bool HasMember(std::span<const cluster::Member> members, MemberId id,
-               const std::vector<std::string>& client_urls) {
-  return std::ranges::any_of(members, [&](const cluster::Member& member) {
-    return member.id == id && std::ranges::is_permutation(client_urls, member.client_urls);
-  });
-}
-
 absl::StatusOr<bool> HasWritesAfter(Target& target, const Catalog& catalog, uint64_t index) {
   KVORUM_ASSIGN_OR_RETURN(const Search search, FindEntry(target, catalog, index, IsClientWrite));
   return search != Search::kNotFound;
+}
+
+absl::StatusOr<bool> HasWritesBeyond(Target& target, const Timeline& timeline, int64_t revision) {
+  const Catalog& catalog = timeline.catalog;
+  const int64_t highest = HighestRevision(std::span(&catalog, 1));
+  if (catalog.bases.empty() || highest != RaisedRevisionOf(timeline.head.origin())) return highest > revision;
+  if (ForcedRevisionOf(timeline.head.origin()) > revision) return true;
+  return HasWritesAfter(target, catalog, catalog.bases.front().at.index);  // leases and users
 }
 
 int64_t HighestRevision(std::span<const Catalog> timelines) {

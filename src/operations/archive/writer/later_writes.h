@@ -8,7 +8,7 @@
 
 #include "absl/status/statusor.h"
 #include "base/env.h"
-#include "operations/archive/format/catalog.h"
+#include "operations/archive/format/timeline.h"
 #include "store/cluster/cluster.h"
 
 namespace kvorum::archive {
@@ -36,14 +36,10 @@ struct Testimony {
 /// Sets the first two fields of `testimony`. Changes no file. Errors: those of the storage and of the WAL.
 absl::Status FindLaterWrites(Target& target, const StoppedMember& member, Testimony& testimony);
 
-absl::StatusOr<std::vector<cluster::Member>> MembersIn(Target& target, const Catalog& catalog,
-                                                       const BaseBackup& base);
-/// Whether `members` has that ID with those URLs. A copy of a member has the ID alone.
-bool HasMember(std::span<const cluster::Member> members, MemberId id,
-               const std::vector<std::string>& client_urls);
-
 /// Whether a client has written after the entry `index`. A part that is missing or corrupt counts as a write.
 absl::StatusOr<bool> HasWritesAfter(Target& target, const Catalog& catalog, uint64_t index);
+/// Whether the timeline has writes beyond `revision`. The raise of a forced start is no write.
+absl::StatusOr<bool> HasWritesBeyond(Target& target, const Timeline& timeline, int64_t revision);
 
 int64_t HighestRevision(std::span<const Catalog> timelines);
 /// Of all clusters in the archive, because a restored cluster has a new ID.

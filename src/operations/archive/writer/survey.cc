@@ -37,9 +37,8 @@ absl::Status Survey::CheckExists(std::string_view place) const {
   }
   return absl::FailedPreconditionError(fmt::format(
       "the archive that this cluster has written to {} {}. Check that the volume is mounted, and that "
-      "--archive is "
-      "the "
-      "same storage on all members. To start a new archive there, run `kvorumctl settings reset archive`",
+      "--archive is the same storage on all members. To start a new archive there, run `kvorumctl settings "
+      "reset archive`",
       place, is_listed ? "cannot be read back" : "is missing"));
 }
 
@@ -184,19 +183,12 @@ absl::StatusOr<bool> Survey::HasServedFrom(const Timeline& other) {
   const kvorumpb::TimelineHead& head = other.head;
   const uint64_t own = member_.history.value;
   const bool is_forced = head.origin() != newest_.head.origin() && ForcedRevisionOf(head.origin()) != 0;
+  // A second forced start from the same history, possibly of another survivor.
   if (is_forced && member_.history.is_forced() && head.parent_history() == member_.history.parent)
-    return true;  // a second forced start from the same history, possibly of another survivor
-  if (own == 0 || other.catalog.bases.empty() ||
-      (head.history() != own && !(is_forced && head.parent_history() == own)) ||
-      HighestRevision(std::span(&other.catalog, 1)) <= head.parting().common().revision())
-    return false;
-  const absl::StatusOr<std::vector<cluster::Member>> members =
-      MembersIn(*target_, other.catalog, other.catalog.bases.front());
-  if (IsUnusable(members.status())) return true;
-  KVORUM_RETURN_IF_ERROR(members.status());
-  return std::ranges::any_of(*members, [this](const cluster::Member& one) {
-    return HasMember(member_.members, one.id, one.client_urls);
-  });
+    return HasWritesBeyond(*target_, other, ForcedRevisionOf(newest_.head.origin()));
+  if (own == 0 || (head.history() != own && !(is_forced && head.parent_history() == own))) return false;
+  return HasWritesBeyond(*target_, other,
+                         is_forced ? ForcedRevisionOf(head.origin()) : head.parting().common().revision());
 }
 
 absl::StatusOr<bool> Survey::LacksWrites(const kvorumpb::TimelineHead& next) {
@@ -209,8 +201,8 @@ absl::StatusOr<bool> Survey::LacksWrites(const kvorumpb::TimelineHead& next) {
   const int64_t forced_at = ForcedRevisionOf(next.origin());
   const bool is_second_attempt = own.is_forced() && newest_.head.parent_history() == own.parent &&
                                  ForcedRevisionOf(newest_.head.origin()) >= forced_at;
-  return forced_at != 0 && (IsOfOwnHistory(newest_.head) || is_second_attempt) &&
-         HighestRevision(std::span(&newest_.catalog, 1)) > forced_at;
+  if (forced_at == 0 || (!IsOfOwnHistory(newest_.head) && !is_second_attempt)) return false;
+  return HasWritesBeyond(*target_, newest_, forced_at);
 }
 
 /// Finds the last common entry by binary search. From the oldest entry on, the comparison with this log is

@@ -20,7 +20,6 @@ class Survey {
     ClusterId cluster;
     std::string origin;  ///< see ArchiverOptions
     identity::HistoryId history{};
-    std::vector<cluster::Member> members{};
     bool writes = false;
     bool has_quorum = false;  ///< a quorum was confirmed recently
     bool is_alone = false;
@@ -68,7 +67,7 @@ class Survey {
   absl::StatusOr<std::optional<Position>> LastCommon(const Catalog& catalog);
   /// Whether the member has the history of `head`, or was forced from that history.
   bool IsOfOwnHistory(const kvorumpb::TimelineHead& head) const;
-  /// Whether this cluster has served from other data meanwhile, rather than a copy or a restore.
+  /// Whether this cluster, or a copy of a member, has taken writes on other data. A restore does not count.
   absl::StatusOr<bool> HasServedFrom(const Timeline& other);
   /// Whether `next` lacks writes of the newest timeline without an operator's decision, such as a restore.
   absl::StatusOr<bool> LacksWrites(const kvorumpb::TimelineHead& next);
