@@ -80,6 +80,11 @@ void Apis::AddGrpc() {
                          .certificates = config_.client_cert_auth};
   if (config_.older_clients)
     options.credentials.older_clients = &older_clients_.emplace(options.clock, parts_.metrics);
+  options.verifies_certificates = config_.client_cert_auth || !config_.trusted_ca_file.empty();
+  options.v2_root_hash = [this]() -> std::optional<std::string> {
+    const auto root = v2_users_.enabled() ? v2_users_.FindUser(auth::kRoot) : nullptr;
+    return root == nullptr ? std::nullopt : std::optional(root->password);
+  };
   options.bcrypt_cost = static_cast<int>(config_.bcrypt_cost);
   options.user_limits = parts_.login->user_limits.get();
   options.audit = parts_.login->audit.get();
@@ -93,7 +98,7 @@ void Apis::AddGrpc() {
   options.archive = config_.archive;
   // The assembly has already opened the same location, so this cannot fail.
   if (auto target = parts_.platform->OpenArchive(); target.ok() && *target != nullptr) {
-    archive_relay_.emplace(*std::move(target), member_.cluster_id());
+    archive_relay_.emplace(*std::move(target), member_.cluster_id(), config_.archive_key_file);
     options.read_archive = std::bind_front(&ArchiveRelay::Read, &*archive_relay_);
   }
   if (config_.is_shadow())
@@ -121,6 +126,7 @@ void Apis::AddHttp() {
   admin.metrics = parts_.metrics;
   admin.set_log_level = [logger = parts_.logger](LogLevel level) { logger->SetLevel(level); };
   admin.check_root = services_->NewRootCheck(api_v3::Confirmation::kNone);
+  admin.open_passage = services_->NewPassages();
   admin.access = AccessOptions(config_);
   admin.command_line = parts_.arguments;
   if (config_.enable_grpc_gateway) {
@@ -145,7 +151,8 @@ void Apis::AddHttp() {
                                       .metrics = parts_.metrics,
                                       .discovery_scheme = DiscoveryScheme(config_),
                                       .check_v3_root = services_->NewRootCheck(api_v3::Confirmation::kAlways),
-                                      .check_v3_root_locally = admin.check_root});
+                                      .check_v3_root_locally = admin.check_root,
+                                      .open_passage = admin.open_passage});
     admin.v2 = v2_handler_.get();
     admin.serves_v2 = &serves_v2_;
   }

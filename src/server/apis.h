@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "api/console/reporter.h"
+#include "api/v2/auth_table.h"
 #include "api/v3/older_clients.h"
 #include "api/v3/services.h"
 #include "base/config/config.h"
@@ -61,6 +62,7 @@ class Apis {
 
   // Each field may use the fields above.
   std::atomic<bool> serves_v2_{config_.v2_requested};
+  const api_v2::AuthTable v2_users_{&member_.v2_store()};
   std::optional<api_v3::OlderClients> older_clients_;
   std::unique_ptr<api_v3::Services> services_;
   std::optional<ArchiveRelay> archive_relay_;

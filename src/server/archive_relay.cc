@@ -1,5 +1,6 @@
 #include "server/archive_relay.h"
 
+#include <filesystem>
 #include <utility>
 #include <vector>
 
@@ -8,17 +9,21 @@
 #include "base/utf8.h"
 #include "operations/archive/format/catalog.h"
 #include "operations/archive/format/condition.h"
+#include "operations/archive/format/encryption.h"
 
 namespace kvorum::server {
 
-ArchiveRelay::ArchiveRelay(std::unique_ptr<archive::Target> target, ClusterId cluster)
-    : target_(std::move(target)), folder_(archive::FolderOf(cluster)) {}
+ArchiveRelay::ArchiveRelay(std::unique_ptr<archive::Target> target, ClusterId cluster,
+                           const std::string& key_file)
+    : target_(std::move(target)),
+      folder_(archive::FolderOf(cluster)),
+      key_file_(key_file.empty() ? "" : std::filesystem::absolute(key_file).string()) {}
 
-void ArchiveRelay::Read(const kvorumpb::ArchiveRequest& request,
+void ArchiveRelay::Read(const kvorumpb::ArchiveRequest& request, bool may_decrypt,
                         absl::AnyInvocable<void(absl::StatusOr<std::string>)> done) {
-  thread_.Post([this, request, done = std::move(done)]() mutable {
+  thread_.Post([this, request, may_decrypt, done = std::move(done)]() mutable {
     const absl::StatusOr<kvorumpb::ArchiveResponse> response =
-        request.request_case() == kvorumpb::ArchiveRequest::kRead ? ReadObject(request.read())
+        request.request_case() == kvorumpb::ArchiveRequest::kRead ? ReadObject(request.read(), may_decrypt)
                                                                   : List(request.list());
     if (response.ok()) return done(response->SerializeAsString());
     const absl::Status& error = response.status();
@@ -45,11 +50,22 @@ absl::StatusOr<kvorumpb::ArchiveResponse> ArchiveRelay::List(const std::string& 
   return response;
 }
 
-absl::StatusOr<kvorumpb::ArchiveResponse> ArchiveRelay::ReadObject(const std::string& name) {
+absl::StatusOr<kvorumpb::ArchiveResponse> ArchiveRelay::ReadObject(const std::string& name,
+                                                                   bool may_decrypt) {
   if (!name.starts_with(folder_) || absl::StrContains(name, "..") || !archive::IsArchiveObject(name))
     return absl::NotFoundError("kvorum: this cluster's archive has no such object");
-  absl::StatusOr<std::string> content = target_->Read(name);
   kvorumpb::ArchiveResponse response;
+  if (!may_decrypt && !key_file_.empty()) {
+    KVORUM_ASSIGN_OR_RETURN(std::string stored, target_->WithoutKeys().Read(name));
+    // An object from before the first key is refused, as with a login.
+    if (!stored.starts_with(archive::kEncryptedMagic)) return archive::Decrypt({}, name, stored).status();
+    response.set_stored(std::move(stored));
+    response.set_key_file(ToUtf8(key_file_));
+    response.set_why_locked(
+        "while authentication is off, only kvorumctl 2.1 or later reads an encrypted archive");
+    return response;
+  }
+  absl::StatusOr<std::string> content = target_->Read(name);
   if (archive::IsLocked(content.status())) {
     response.set_why_locked(ToUtf8(MessageView(content.status())));
     return response;

@@ -17,21 +17,23 @@ namespace kvorum::server {
 /// nor a snapshot. Thread-safe.
 class ArchiveRelay {
  public:
-  ArchiveRelay(std::unique_ptr<archive::Target> target, ClusterId cluster);
+  /// `key_file` is empty unless `target` decrypts.
+  ArchiveRelay(std::unique_ptr<archive::Target> target, ClusterId cluster, const std::string& key_file);
 
   /// `done` gets an encoded kvorumpb.ArchiveResponse. Errors: NotFound, DataLoss, and FailedPrecondition for
   /// everything else, so that clients do not mistake a storage error for the member's.
-  void Read(const kvorumpb::ArchiveRequest& request,
+  void Read(const kvorumpb::ArchiveRequest& request, bool may_decrypt,
             absl::AnyInvocable<void(absl::StatusOr<std::string>)> done);
   /// Interrupts the storage, and joins the thread.
   void Stop();
 
  private:
   absl::StatusOr<kvorumpb::ArchiveResponse> List(const std::string& prefix);
-  absl::StatusOr<kvorumpb::ArchiveResponse> ReadObject(const std::string& name);
+  absl::StatusOr<kvorumpb::ArchiveResponse> ReadObject(const std::string& name, bool may_decrypt);
 
   const std::unique_ptr<archive::Target> target_;
   const std::string folder_;
+  const std::string key_file_;  // absolute, or empty
   ThreadExecutor thread_{"archive-relay"};
 };
 

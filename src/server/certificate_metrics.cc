@@ -25,9 +25,7 @@ void Publish(const ProcessTls* tls, metrics::Registry* metrics, Executor* execut
   metrics::Family<metrics::Gauge>& lifetimes = metrics->NewGaugeFamily(
       metrics::vital::kCertificateLifetime,
       "The whole validity period of the certificate that expires first.", {"certificate"});
-  metrics::Family<metrics::Gauge>& rejections = metrics->NewGaugeFamily(
-      metrics::vital::kRejectedTlsFiles,
-      "Whether changed TLS files cannot be loaded, so that the previous ones stay in use.", {"certificate"});
+  metrics::Family<metrics::Gauge>& rejections = RejectedTlsFiles(*metrics);
   const std::map<std::string, http::Validity> certificates = CertificatesInUse(*tls);
   if (certificates.empty()) return;
   for (const auto& [kind, validity] : certificates) {
@@ -45,6 +43,13 @@ void Publish(const ProcessTls* tls, metrics::Registry* metrics, Executor* execut
 }
 
 }  // namespace
+
+metrics::Family<metrics::Gauge>& RejectedTlsFiles(metrics::Registry& metrics) {
+  return metrics.NewGaugeFamily(metrics::vital::kRejectedTlsFiles,
+                                "Whether changed TLS files cannot be loaded, so that the previous ones stay "
+                                "in use; for peer-ca, whether the new CAs would cost the quorum.",
+                                {"certificate"});
+}
 
 std::map<std::string, http::Validity> CertificatesInUse(const ProcessTls& tls) {
   std::map<std::string, http::Validity> certificates;

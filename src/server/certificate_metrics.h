@@ -13,6 +13,9 @@ namespace kvorum::server {
 /// By the kinds of health::Vitals::certificates. May wait for the disk.
 std::map<std::string, http::Validity> CertificatesInUse(const ProcessTls& tls);
 
+/// By side, and "peer-ca" for PeerCaRemoval.
+metrics::Family<metrics::Gauge>& RejectedTlsFiles(metrics::Registry& metrics);
+
 /// Exports the expiry times of the certificates in use, and rejected replacements: now, and then every few
 /// seconds on `executor`, which may wait for the disk. Everything is borrowed until the executor has stopped.
 void PublishCertificateExpiry(const ProcessTls* tls, metrics::Registry* metrics, Executor* executor);

@@ -4,6 +4,7 @@
 #include <functional>
 #include <utility>
 
+#include "base/config/protection.h"
 #include "base/crc32c.h"
 #include "base/hex.h"
 #include "base/piped_input.h"
@@ -135,7 +136,9 @@ bootstrap::JoinOptions Joining::Options(const member::MemberOptions& member) {
                 member::Terms terms = TermsOf(config_);
                 terms.restore_unix_seconds = restore_unix_seconds_;
                 return terms;
-              }};
+              },
+          .admits_local_programs = config::AdmitsLocalPrograms(config_),
+          .has_root_password = !config_.root_password_file.empty()};
 }
 
 void Joining::OnRunning(maintenance::Maintenance* member) {

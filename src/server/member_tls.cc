@@ -146,6 +146,7 @@ absl::StatusOr<SideTls> MakePeers(const config::Config& config, AutoTls auto_tls
   options.trusted_ca_file = config.peer_trusted_ca_file;
   options.crl_file = config.peer_crl_file;
   options.client_cert_auth = config.peer_client_cert_auth;
+  options.confirms_removal = true;  // see PeerCaRemoval
   options.allowed_common_names = config.peer_cert_allowed_cn;
   options.allowed_hostnames = config.peer_cert_allowed_hostname;
   options.protocols = {"http/1.1"};

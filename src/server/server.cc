@@ -161,6 +161,14 @@ std::vector<Executor*> Server::QuickExecutors() {
 
 void Server::Start(absl::AnyInvocable<void()> ready) {
   PublishCertificateExpiry(&tls_, &metrics_, platform_.threads().background);
+  if (!config_.peer_trusted_ca_file.empty() && tls_.peers.server != nullptr) {
+    peer_ca_removal_.emplace(PeerCaRemoval::Parts{.peers = &tls_.peers,
+                                                  .cluster = &member().cluster(),
+                                                  .loop = &peer_loops_.at(0),
+                                                  .executor = platform_.threads().background,
+                                                  .is_refused = &RejectedTlsFiles(metrics_).With({"peer-ca"}),
+                                                  .logger = host_.logger});
+  }
   FollowMemoryLimit(member().options().memory, host_.logger, platform_.threads().background);
   vitals_.emplace(&metrics_, &tls_, &member().notices(), platform_.threads().background, host_.logger);
   listeners_.StartInner(apis_->handlers());

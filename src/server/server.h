@@ -15,6 +15,7 @@
 #include "server/assembly/assembly.h"
 #include "server/listeners.h"
 #include "server/login.h"
+#include "server/peer_ca_removal.h"
 #include "server/root_account.h"
 #include "server/system_platform.h"
 #include "server/vitals_monitor.h"
@@ -107,6 +108,7 @@ class Server {
   std::unique_ptr<RootAccount> root_account_;  // null without --root-password-file
   std::unique_ptr<Apis> apis_;
   std::optional<VitalsMonitor> vitals_;
+  std::optional<PeerCaRemoval> peer_ca_removal_;
 };
 
 }  // namespace kvorum::server

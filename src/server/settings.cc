@@ -163,6 +163,7 @@ bootstrap::Options BootstrapOptions(const config::Config& config, Logger* logger
                                       ? bootstrap::ClusterState::kExisting
                                       : bootstrap::ClusterState::kNew;
   options.advertise_peer_urls = config::Texts(config.initial_advertise_peer_urls);
+  options.may_bootstrap = config::CheckNewCluster(config);
   options.force_new_cluster = config.force_new_cluster;
   if (!config.archive.empty()) options.open_archive = [config] { return OpenArchiveTarget(config); };
   options.archive_place = config.archive;

@@ -22,12 +22,14 @@ bool IsAddressOrLocalhost(std::string_view host) {
          !http::AddressBytes(std::string(host)).empty();
 }
 
-/// These pages need no login and have no keys. Monitors often identify themselves as browsers.
-bool IsForMonitors(std::string_view path) {
-  for (const std::string_view checks : {"/livez/", "/readyz/"}) {
-    if (path.starts_with(checks)) return path.find_first_of("/.%", checks.size()) == std::string_view::npos;
+/// These pages need no login and have no keys, so a GET of them needs no guess about the caller.
+bool IsPublic(std::string_view path) {
+  for (const std::string_view tree : {"/livez/", "/readyz/", "/v2/stats/", "/v2/members/"}) {
+    if (path.starts_with(tree)) return path.find_first_of("/.%", tree.size()) == std::string_view::npos;
   }
-  return path == "/health" || path == "/livez" || path == "/readyz" || path == "/metrics";
+  constexpr std::string_view kPages[] = {"/health",  "/livez",      "/readyz",     "/metrics",
+                                         "/version", "/v2/members", "/v2/machines"};
+  return std::ranges::contains(kPages, path);
 }
 
 bool IsWarningDue(std::atomic<MonotonicTime>& next) {
@@ -72,7 +74,8 @@ bool AccessRules::Admit(const http::Request& request, http::ResponseWriter& writ
 bool AccessRules::IsHostAllowed(const http::Request& request) const {
   // With TLS, the browser has checked the name. As in etcd, a list applies to all clients.
   if (request.secure) return true;
-  if (options_.host_whitelist.empty() && (!http::IsFromBrowser(request) || IsForMonitors(request.path)))
+  const bool reads = request.method == "GET" || request.method == "HEAD";
+  if (options_.host_whitelist.empty() && (!http::IsFromBrowser(request) || (reads && IsPublic(request.path))))
     return true;
   const std::string_view host = HostOf(request.authority);
   return Lists(options_.host_whitelist, "*") || Lists(options_.host_whitelist, host) ||

@@ -21,7 +21,8 @@ struct HandlerOptions {
   metrics::Registry* metrics = nullptr;  ///< borrowed
   /// Changes the log level at run time (PUT /config/local/log); empty: that path is 404. Thread-safe.
   std::function<void(LogLevel)> set_log_level;
-  http::RootCheck check_root;  ///< who may do that
+  http::RootCheck check_root;           ///< who may do that
+  http::OpenPassage open_passage = {};  ///< for the change of the log level
   AccessRules::Options access;
   std::vector<std::string> command_line;  ///< for /debug/vars
   /// Answers /v3/… and /v3beta/… (rewritten to /v3/…); null: 404. Borrowed.

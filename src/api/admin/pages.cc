@@ -180,6 +180,9 @@ class LogLevelSink final : public http::RequestSink {
     if (verdict == http::RootVerdict::kDenied)
       return ReplyJsonError(writer_, 401, "Insufficient credentials");
     if (verdict == http::RootVerdict::kUnknown) return ReplyJsonError(writer_, 503, "Try again");
+    if (const absl::Status admitted = writer_.Admit(verdict == http::RootVerdict::kRoot, body.size());
+        !admitted.ok())
+      return ReplyJsonError(writer_, 429, std::string(admitted.message()));
     const std::optional<std::string> text = LevelOf(body);
     if (!text.has_value()) return ReplyJsonError(writer_, 400, "Invalid json body");
     const std::optional<LogLevel> level = ParseLevel(*text);
@@ -203,6 +206,7 @@ std::unique_ptr<http::RequestSink> ServeLogLevel(const HandlerOptions& options, 
     ReplyMethodNotAllowed(writer, "PUT");
     return std::make_unique<Exchange>();
   }
+  if (options.open_passage) options.open_passage(request, request.path, writer);
   return std::make_unique<LogLevelSink>(options, request, writer);
 }
 

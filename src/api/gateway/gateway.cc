@@ -233,6 +233,9 @@ class Gateway final : public http::Handler {
       return Refuse(writer, absl::InvalidArgumentError(fmt::format("invalid grpc-timeout: {}", *timeout)));
     }
     if (route->may_take_long) writer.ExpectLongWait();
+    // Tells nginx to pass a page's watch on at once.
+    if (route->server_streams && request.Find("origin") != nullptr)
+      writer.AddHeader("x-accel-buffering", "no");
     auto sink = std::make_unique<CallSink>(*route, options_, writer, request);
     sink->Begin(*options_.grpc, request);
     return sink;

@@ -2,6 +2,7 @@
 
 #include "api/v2/http_status.h"
 #include "base/alive.h"
+#include "base/status.h"
 #include "store/cluster/cluster.h"
 
 namespace kvorum::api_v2 {
@@ -15,7 +16,8 @@ class GatedSink final : public http::RequestSink {
         exchange_(std::make_shared<Exchange>(call.writer)),
         serve_(std::move(serve)),
         has_body_(gate.body_limit == 0),
-        allowed_(gate.access == nullptr) {}
+        allowed_(gate.access == nullptr),
+        is_checked_(gate.access != nullptr && gate.access->enabled()) {}
   ~GatedSink() override {
     exchange_->Gone();
     Release();
@@ -79,6 +81,8 @@ class GatedSink final : public http::RequestSink {
   }
   void ServeIfReady() {
     if (!serve_ || !has_body_ || !allowed_) return;
+    if (const absl::Status admitted = writer_.Admit(is_checked_, body_.size()); !admitted.ok())
+      return Refuse(kTooManyRequests, MessageView(admitted));
     Release();
     std::exchange(serve_, nullptr)(exchange_, std::move(body_));
   }
@@ -92,6 +96,7 @@ class GatedSink final : public http::RequestSink {
   Serve serve_;  // empty once served or refused
   bool has_body_;
   bool allowed_;
+  const bool is_checked_;
   std::string body_;
   size_t kept_ = 0;  // bytes that the connection accounts for
   std::unique_ptr<AccessControl::Ticket> ticket_;

@@ -19,10 +19,17 @@ namespace {
 
 bool IsUnderV2(std::string_view path) { return path == "/v2" || path.starts_with("/v2/"); }
 
+/// The name of a discovery token is a credential.
+std::string_view WithoutToken(std::string_view path) {
+  const size_t registry = path.find(kRegistryKey);
+  return registry == std::string_view::npos ? path : path.substr(0, registry + kRegistryKey.size());
+}
+
 class V2Handler final : public http::Handler {
  public:
   explicit V2Handler(const HandlerOptions& options)
       : cluster_(options.member->cluster()),
+        open_passage_(options.open_passage),
         access_(NewAccessControl(options)),
         keys_(NewKeysEndpoint(options, access_.get())),
         members_(NewMembersEndpoint(options, access_.get())),
@@ -64,6 +71,7 @@ class V2Handler final : public http::Handler {
       // The users of the v2 API are missing too, so no path is safe. Clients go on to another member.
       ReplyMessage(writer, 503, apply::kLacksV2Keys);
     } else {
+      if (open_passage_) open_passage_(request, WithoutToken(*path), writer);
       return (*endpoint)->Start({request, *path, writer});
     }
     return IgnoreBody();
@@ -76,6 +84,7 @@ class V2Handler final : public http::Handler {
   }
 
   const cluster::Cluster& cluster_;
+  const http::OpenPassage open_passage_;
   const std::unique_ptr<AccessControl> access_;
   const std::unique_ptr<Endpoint> keys_;
   const std::unique_ptr<Endpoint> members_;

@@ -26,6 +26,7 @@ struct HandlerOptions {
   http::RootCheck check_v3_root = {};
   /// The same without a confirmed read, for keys, which must stay readable without a quorum.
   http::RootCheck check_v3_root_locally = {};
+  http::OpenPassage open_passage = {};
 };
 
 /// Answers everything under /v2 on the client listener (docs/internals/etcd/v2-keys.md): /v2/keys,

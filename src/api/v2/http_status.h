@@ -14,6 +14,7 @@ inline constexpr int kMethodNotAllowed = 405;
 inline constexpr int kConflict = 409;
 inline constexpr int kGone = 410;
 inline constexpr int kTooLarge = 413;
+inline constexpr int kTooManyRequests = 429;
 inline constexpr int kUnsupportedType = 415;
 inline constexpr int kInternalError = 500;
 inline constexpr int kUnavailable = 503;

@@ -8,6 +8,7 @@
 #include <variant>
 
 #include "api/v2/form.h"
+#include "api/v2/http_status.h"
 #include "api/v2/key_listing.h"
 #include "api/v2/key_metrics.h"
 #include "api/v2/key_reply.h"
@@ -281,6 +282,11 @@ class KeyCall final : public http::RequestSink, public ProposalBatcher::Writer {
   }
 
   void Execute(const KeyRequest& key, AccessControl::Permit permit) {
+    const size_t bytes = key.request.path.size() + key.request.value.size();
+    if (const absl::Status admitted = writer_.Admit(permit != nullptr, bytes); !admitted.ok()) {
+      DropTexts();
+      return ReplyMessage(writer_, kTooManyRequests, MessageView(admitted));
+    }
     if (key.IsWatch()) {
       rest_ = service_.Watch(key.request, std::move(permit), writer_);
       return;
@@ -409,7 +415,8 @@ class KeysEndpoint final : public Endpoint {
       return sink;
     }
     // What does not wait needs nothing that waits.
-    if (method == KeyMethod::kDelete || service_.access.enabled()) return StartCall(call, method);
+    if (method == KeyMethod::kDelete || service_.access.enabled() || call.writer.has_passage())
+      return StartCall(call, method);
     KeyTexts texts(call);
     auto parsed = ParseKeyRequest({.method = method,
                                    .path = texts.path(),

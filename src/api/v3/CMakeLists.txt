@@ -16,6 +16,7 @@ kvorum_library(api_v3
     first_key.cc
     flat_message.cc
     history_service.cc
+    http_passage.cc
     key_calls.cc
     kv_service.cc
     inner_calls.cc

@@ -7,6 +7,7 @@
 
 #include "api/v3/errors.h"
 #include "base/check.h"
+#include "base/status.h"
 #include "google/protobuf/descriptor.h"
 #include "google/protobuf/dynamic_message.h"
 #include "store/auth/errors.h"
@@ -69,12 +70,7 @@ std::string TextOf(std::string_view method, std::string_view request, bool has_s
   // No valid setting is a secret, but a mistaken one may be.
   if (!has_succeeded || known->input_type()->full_name() != "kvorumpb.SettingsRequest")
     RemoveSecrets(*message);
-  std::string text = message->ShortDebugString();
-  if (text.size() > kMaxRequestBytes) {
-    text.resize(kMaxRequestBytes);
-    text += "…";
-  }
-  return text;
+  return message->ShortDebugString();
 }
 
 }  // namespace
@@ -83,23 +79,37 @@ void AuditLog::Record(const grpc::CallInfo& info, std::string_view user, std::st
                       const absl::Status& status, int64_t revision) {
   const api_methods::Method* const method = api_methods::FindMethod(info.method);
   KVORUM_CHECK(method != nullptr, "{} has no row in api/methods", info.method);
-  const bool refused = WasRefused(status);
+  const Outcome outcome = WasRefused(status) ? Outcome::kRefused
+                          : status.ok()      ? Outcome::kDone
+                                             : Outcome::kFailed;
   const bool is_change = method->MayChange(request);
-  const bool is_login = method->effect == api_methods::Effect::kLogin;
-  if (scope_ == Scope::kChanges && !is_change && !is_login && !refused) return;
-  const std::string_view certificate =
-      info.request == nullptr ? std::string_view() : info.request->common_name;
+  if (!Covers(is_change || method->effect == api_methods::Effect::kLogin, outcome)) return;
+  Write({.outcome = outcome,
+         .user = user,
+         .certificate = info.request == nullptr ? std::string_view() : info.request->common_name,
+         .remote = info.remote,
+         .method = info.method,
+         .request = TextOf(info.method, request, status.ok()),
+         .revision = is_change && status.ok() ? revision : 0,
+         .error = MessageView(status)});
+}
+
+void AuditLog::Write(Line line) {
+  if (line.request.size() > kMaxRequestBytes) {
+    line.request.resize(kMaxRequestBytes);
+    line.request += "…";
+  }
   logger_.Write(LogLevel::kInfo, __FILE__, __LINE__,
-                refused       ? "refused"
-                : status.ok() ? "done"
-                              : "failed",
-                {{"user", user},
-                 {"certificate", certificate},
-                 {"remote", info.remote},
-                 {"method", info.method},
-                 {"request", TextOf(info.method, request, status.ok())},
-                 {"revision", is_change && status.ok() ? revision : int64_t{0}},
-                 {"error", std::string(status.message())}});
+                line.outcome == Outcome::kRefused ? "refused"
+                : line.outcome == Outcome::kDone  ? "done"
+                                                  : "failed",
+                {{"user", line.user},
+                 {"certificate", line.certificate},
+                 {"remote", line.remote},
+                 {"method", line.method},
+                 {"request", line.request},
+                 {"revision", line.revision},
+                 {"error", line.error}});
 }
 
 }  // namespace kvorum::api_v3

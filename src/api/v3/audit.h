@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
 #include <string_view>
 
 #include "absl/status/status.h"
@@ -24,6 +25,23 @@ class AuditLog {
   /// `user` is empty for an anonymous caller. `revision` is logged only for a change that succeeded.
   void Record(const grpc::CallInfo& info, std::string_view user, std::string_view request,
               const absl::Status& status, int64_t revision);
+
+  enum class Outcome : uint8_t { kDone, kFailed, kRefused };
+  struct Line {
+    Outcome outcome = Outcome::kDone;
+    std::string_view user;
+    std::string_view certificate;
+    std::string_view remote;
+    std::string_view method;
+    std::string request;  ///< without secrets
+    int64_t revision = 0;
+    std::string_view error;
+  };
+  /// Whether the scope covers a call. A login counts as a change.
+  bool Covers(bool is_change, Outcome outcome) const {
+    return scope_ == Scope::kAll || is_change || outcome == Outcome::kRefused;
+  }
+  void Write(Line line);
 
  private:
   Logger& logger_;

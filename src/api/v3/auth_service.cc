@@ -102,6 +102,82 @@ void ProposeWithHash(Call call, RequestKind kind, Request request) {
   ProposeHashed(std::move(call), kind, request);
 }
 
+// ---- While only v2's authentication is on, anybody may change v3's users, and v3's administrators are about
+// to become v2's. So v3's root can only get the password of v2's root, and nobody else the role root.
+
+std::optional<std::string> GuardingV2Hash(const Call& call) {
+  const auto& read = call.core().options().v2_root_hash;
+  return read && !call.core().gate().closed() ? read() : std::nullopt;
+}
+
+absl::Status NeedsV2RootError() {
+  return absl::PermissionDeniedError(
+      "kvorum: while only the v2 API's authentication is on, the user root must get the password of v2's "
+      "root, with `user add root` or `user passwd root`. After `auth enable`, you can change that password");
+}
+
+absl::Status OtherAdministratorError(std::string_view user) {
+  return absl::PermissionDeniedError(
+      fmt::format("kvorum: while only the v2 API's authentication is on, the user {} cannot have the role "
+                  "root. Grant that role after `auth enable`",
+                  user));
+}
+
+/// Root gets the very hash of v2's root, by which AuthEnable recognises the approval.
+template <typename Request>
+void ProposeWithV2Hash(Call call, RequestKind kind, Request request, const std::string& hash) {
+  struct Approval {
+    Call call;
+    Request request;
+    std::unique_ptr<auth::Passwords::Ticket> ticket = nullptr;
+  };
+  const auto approval = std::make_shared<Approval>(Approval{std::move(call), std::move(request)});
+  approval->ticket = approval->call.core().passwords().Check(
+      std::string(auth::kRoot), hash, approval->request.password(), approval->call.loop(),
+      [approval, kind, hash](auth::Verdict verdict) {
+        auto& [call, request, ticket] = *approval;
+        if (verdict != auth::Verdict::kAllowed)
+          return call.FailWith(verdict == auth::Verdict::kBusy ? BusyError() : NeedsV2RootError());
+        request.set_hashedpassword(absl::Base64Escape(hash));
+        request.set_password(member::PasswordForEtcd34(call.member().cluster().version(), &request.password(),
+                                                       &SystemEntropy));
+        ProposeHashed(std::move(call), kind, request);
+      });
+}
+
+void UserGrantRole(Call call) {
+  etcdserverpb::AuthUserGrantRoleRequest request;
+  if (!Parse(call.request(), &request)) return call.FailWith(MalformedRequestError());
+  if (request.role() == auth::kRoot && request.user() != auth::kRoot && GuardingV2Hash(call))
+    return call.FailWith(OtherAdministratorError(request.user()));
+  Propose(std::move(call), RequestKind::kAuthUserGrantRole, request.SerializeAsString());
+}
+
+absl::Status CheckV2Approval(const Call& call) {
+  const std::optional<std::string> hash = GuardingV2Hash(call);
+  if (!hash) return absl::OkStatus();
+  const auth::Store& store = call.member().auth();
+  const std::optional<auth::User> root = store.FindUser(auth::kRoot);
+  if (!root || root->password != *hash || root->no_password.value_or(false)) return NeedsV2RootError();
+  for (const std::string& name : store.UserNames()) {
+    const std::optional<auth::User> user = store.FindUser(name);
+    if (name != auth::kRoot && user && std::ranges::contains(user->roles, auth::kRoot))
+      return OtherAdministratorError(name);
+  }
+  return absl::OkStatus();
+}
+
+void Enable(Call call) {
+  // A member that lags may not know yet that v2's authentication is on.
+  WhenReadConfirmed(std::move(call), [](Call confirmed) {
+    if (const absl::Status approved = CheckV2Approval(confirmed); !approved.ok())
+      return confirmed.FailWith(approved);
+    Proposes<etcdserverpb::AuthEnableRequest>(RequestKind::kAuthEnable)(std::move(confirmed));
+  });
+}
+
+// ---- Passwords.
+
 /// Hashes the password and proposes the request. The entry contains the plain password only for etcd 3.4.
 template <typename Request>
 void HashAndPropose(Call call, RequestKind kind, Request request) {
@@ -134,6 +210,10 @@ void UserAdd(Call call) {
   if (request.name().size() > kMaxNameBytes) return call.FailWith(NameTooLongError());
   const bool passwordless = request.options().no_password();
   if (passwordless) request.clear_hashedpassword();
+  if (const auto hash = request.name() == auth::kRoot ? GuardingV2Hash(call) : std::nullopt) {
+    if (passwordless) return call.FailWith(NeedsV2RootError());
+    return ProposeWithV2Hash(std::move(call), RequestKind::kAuthUserAdd, std::move(request), *hash);
+  }
   if (passwordless || (request.password().empty() && !request.hashedpassword().empty())) {
     return ProposeWithHash(std::move(call), RequestKind::kAuthUserAdd, std::move(request));
   }
@@ -144,6 +224,9 @@ void UserChangePassword(Call call) {
   etcdserverpb::AuthUserChangePasswordRequest request;
   if (!Parse(call.request(), &request)) return call.FailWith(MalformedRequestError());
   if (request.name().size() > kMaxNameBytes) return call.FailWith(NameTooLongError());
+  if (const auto hash = request.name() == auth::kRoot ? GuardingV2Hash(call) : std::nullopt)
+    return ProposeWithV2Hash(std::move(call), RequestKind::kAuthUserChangePassword, std::move(request),
+                             *hash);
   if (request.password().empty()) {
     return ProposeWithHash(std::move(call), RequestKind::kAuthUserChangePassword, std::move(request));
   }
@@ -295,7 +378,7 @@ void RegisterAuth(Core* core, grpc::Server* server) {
     AddUnary(core, server, fmt::format("/etcdserverpb.Auth/{}", method), implementation);
   };
   add("AuthStatus", &Status);
-  add("AuthEnable", Proposes<AuthEnableRequest>(RequestKind::kAuthEnable));
+  add("AuthEnable", &Enable);
   add("AuthDisable", Proposes<AuthDisableRequest>(RequestKind::kAuthDisable));
   add("Authenticate", &Authenticate);
   add("UserAdd", &UserAdd);
@@ -303,7 +386,7 @@ void RegisterAuth(Core* core, grpc::Server* server) {
   add("UserList", Proposes<AuthUserListRequest>(RequestKind::kAuthUserList));
   add("UserDelete", Proposes<AuthUserDeleteRequest>(RequestKind::kAuthUserDelete));
   add("UserChangePassword", &UserChangePassword);
-  add("UserGrantRole", Proposes<AuthUserGrantRoleRequest>(RequestKind::kAuthUserGrantRole));
+  add("UserGrantRole", &UserGrantRole);
   add("UserRevokeRole", Proposes<AuthUserRevokeRoleRequest>(RequestKind::kAuthUserRevokeRole));
   add("RoleAdd", Proposes<AuthRoleAddRequest>(RequestKind::kAuthRoleAdd));
   add("RoleGet", Proposes<AuthRoleGetRequest>(RequestKind::kAuthRoleGet));

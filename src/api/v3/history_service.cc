@@ -173,7 +173,7 @@ void Log(Call call) {
 absl::Status CheckCallerWithoutLogin(const Call& call) {
   const std::string_view remote = call.info().remote;
   const bool is_local = remote == "@" || remote.starts_with("127.") || remote.starts_with("[::1]:");
-  const bool has_certificate = call.core().options().credentials.certificates &&
+  const bool has_certificate = call.core().options().verifies_certificates &&
                                call.info().request != nullptr && call.info().request->secure;
   if (!is_local && !has_certificate) {
     return absl::FailedPreconditionError(
@@ -190,18 +190,19 @@ void Archive(Call call) {
   if (!Parse(call.request(), &request)) return call.FailWith(MalformedRequestError());
   const auto& read = call.core().options().read_archive;
   if (!read) return call.FailWith(absl::FailedPreconditionError("kvorum: this member has no archive"));
-  if (!call.core().gate().closed()) {
-    if (const absl::Status allowed = CheckCallerWithoutLogin(call); !allowed.ok())
-      return call.FailWith(allowed);
-  }
-  read(request, [call = std::move(call)](absl::StatusOr<std::string> body) mutable {
-    http::Loop& loop = call.loop();
-    loop.Post([call = std::move(call), body = std::move(body)]() mutable {
-      if (!body.ok()) return call.FailWith(body.status());
-      if (!TryReserve(call, std::ssize(*body))) return call.Refuse();
-      call.ReplyWithBody(call.member().current_revision(), call.member().status().term, *std::move(body));
-    });
-  });
+  const bool has_login = call.core().gate().closed();
+  const absl::Status allowed = has_login ? call.core().gate().Admit(call.info(), Audience::kAdministrators)
+                                         : CheckCallerWithoutLogin(call);
+  if (!allowed.ok()) return has_login ? call.Fail(allowed) : call.FailWith(allowed);
+  read(
+      request, /*may_decrypt=*/has_login, [call = std::move(call)](absl::StatusOr<std::string> body) mutable {
+        http::Loop& loop = call.loop();
+        loop.Post([call = std::move(call), body = std::move(body)]() mutable {
+          if (!body.ok()) return call.FailWith(body.status());
+          if (!TryReserve(call, std::ssize(*body))) return call.Refuse();
+          call.ReplyWithBody(call.member().current_revision(), call.member().status().term, *std::move(body));
+        });
+      });
 }
 
 }  // namespace

@@ -3,6 +3,7 @@
 #include <chrono>
 #include <functional>
 #include <memory>
+#include <optional>
 
 #include "api/v3/audit.h"
 #include "api/v3/call_trace.h"
@@ -40,9 +41,12 @@ struct ServicesOptions {
   std::string archive;
   /// Answers kvorumpb.History/Archive: `done` gets the response without its header, on any thread. Null
   /// without an archive.
-  std::function<void(const kvorumpb::ArchiveRequest&,
+  std::function<void(const kvorumpb::ArchiveRequest&, bool may_decrypt,
                      absl::AnyInvocable<void(absl::StatusOr<std::string>)> done)>
       read_archive = {};
+  /// The bcrypt hash of the password of v2's root, while v2's authentication is on. Any thread; may be null.
+  std::function<std::optional<std::string>()> v2_root_hash = {};
+  bool verifies_certificates = false;  ///< a client over TLS has shown a trusted certificate
   /// Asks the members how they are (kvorumpb.Console/Members): `done` gets MembersResponse without its
   /// header, on any thread. Null: Unimplemented.
   std::function<void(int64_t since_unix_seconds, absl::AnyInvocable<void(std::string body)> done)>
@@ -76,6 +80,8 @@ class Services {
   /// For routes outside of these services: takes a token, a client certificate or, by Basic authentication, a
   /// user's name and password.
   http::RootCheck NewRootCheck(Confirmation confirmation);
+  /// For the same routes: the audit log and the rate limits.
+  http::OpenPassage NewPassages();
   /// Waits for the ends of long reads, after which nothing of the database is in use. REQUIRES: every call
   /// was ended, and none follows
   void Stop();

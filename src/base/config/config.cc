@@ -47,6 +47,12 @@ bool TurnsOn(const Flag& flag, std::string_view text) {
   return !text.empty() && !(value.ok() && *value == Value(false));
 }
 
+/// Whether `text` may be meant for the flag. A word such as "yes" may be a mistaken value, but a path is none
+/// for a switch or a number.
+bool CouldBelong(const Flag& flag, std::string_view text) {
+  return ParseValue(flag, text).ok() || text.find_first_of("/\\.:") == std::string_view::npos;
+}
+
 /// Whether Kubernetes sets such a variable in every pod, for a service whose name begins with "etcd".
 bool IsServiceLink(const std::string& name, std::string_view value) {
   const auto has = [&name](const char* part) { return absl::StrContains(name + "_", part); };
@@ -56,21 +62,21 @@ bool IsServiceLink(const std::string& name, std::string_view value) {
 }
 
 void IgnoreVariable(const std::string& name, std::string_view value, Loaded* out) {
-  if (IsServiceLink(name, value)) {
+  const std::string meant = SimilarVariable(name);
+  const Flag* const protection = ProtectionNamed(name);
+  const Flag* const flag = protection != nullptr ? protection : FlagNamed(meant);
+  if (IsServiceLink(name, value) || (flag != nullptr && !CouldBelong(*flag, value))) {
     out->notes.push_back(
         {LogLevel::kWarn, "unrecognized environment variable", {{"environment-variable", name}}});
     return;
   }
-  const std::string meant = SimilarVariable(name);
-  const Flag* const protection = ProtectionNamed(name);
   const std::string advised = protection != nullptr ? protection->EnvironmentName() : meant;
   const std::string mistake = fmt::format("unknown variable {}{}", ShownName(name),
                                           advised.empty() ? "" : ": did you mean " + advised + "?");
   // The value may be a password.
   out->notes.push_back(
       {LogLevel::kWarn, "unrecognized environment variable", {{"environment-variable", name}}, mistake});
-  if (const Flag* const flag = protection != nullptr ? protection : FlagNamed(meant);
-      flag != nullptr && TurnsOn(*flag, value) && MeansProtection(name, *flag))
+  if (flag != nullptr && TurnsOn(*flag, value) && MeansProtection(name, *flag))
     out->notes.back().protections = {flag->name};
   // Other programs use the prefix too.
   if (!meant.empty()) out->config.ignored_settings.push_back(mistake);
@@ -426,7 +432,7 @@ void NoteIgnoredProtections(const CommandLine& command_line, const std::vector<s
       is_on[flag->name] |= TurnsOn(*flag, ValueOf(variable));
     if (flag != nullptr || !variable.starts_with("ETCD_")) continue;
     if (const Flag* const meant = ProtectionNamed(NameOf(variable)))
-      is_on[meant->name] |= TurnsOn(*meant, ValueOf(variable));
+      is_on[meant->name] |= TurnsOn(*meant, ValueOf(variable)) && CouldBelong(*meant, ValueOf(variable));
   }
   for (const auto& [flag, text] : command_line.flags) {
     if (IsProtection(*flag)) is_on[flag->name] = TurnsOn(*flag, text);

@@ -8,6 +8,7 @@
 #include "absl/strings/ascii.h"
 #include "base/config/join.h"
 #include "base/edit_distance.h"
+#include "base/manual.h"
 #include "base/status.h"
 #include "fmt/format.h"
 
@@ -79,10 +80,9 @@ std::string_view FirstSet(const Config& config, std::initializer_list<std::strin
 
 bool HasTls(const std::vector<Url>& urls) { return std::ranges::any_of(urls, &Url::IsSecure); }
 
-absl::Status NeedsHttps(std::string_view flag, const PortFlags& port) {
-  return absl::InvalidArgumentError(fmt::format(
-      "--{} has no effect without TLS, so anybody could connect: use https in --{}, or remove the setting",
-      flag, port.urls));
+std::string AdviceForRunningCluster() {
+  return "To add certificates to a running cluster, follow " +
+         InManual("Encrypt a running cluster", "guide/security.md");
 }
 
 /// REQUIRES: the port has TLS
@@ -107,43 +107,44 @@ absl::Status CheckPlainUrls(std::string_view flag, const std::vector<Url>& urls,
   if (flag.empty() || open == urls.end()) return absl::OkStatus();
   return absl::InvalidArgumentError(fmt::format(
       "--{} has no effect on http://{}, so anybody could connect there: use https in --{}, or listen "
-      "without TLS only on localhost",
-      flag, open->host, urls_flag));
-}
-
-absl::Status CheckClientPort(const Config& config, bool is_proxy) {
-  const PortFlags& port = kClientPort;
-  std::string_view flag = FirstSet(config, {port.auth, port.allowed_names, port.allowed_hosts});
-  // A proxy also verifies the members with these files.
-  if (flag.empty() && !is_proxy) flag = FirstSet(config, {port.ca, port.crl});
-  if (!HasTls(config.listen_client_urls)) return flag.empty() ? absl::OkStatus() : NeedsHttps(flag, port);
-  KVORUM_RETURN_IF_ERROR(CheckCa(config, port));
-  KVORUM_RETURN_IF_ERROR(CheckPlainUrls(flag, config.listen_client_urls, port.urls));
-  return CheckPlainUrls(flag, config.listen_client_http_urls, "listen-client-http-urls");
+      "without TLS only on localhost. {}",
+      flag, open->host, urls_flag, AdviceForRunningCluster()));
 }
 
 absl::Status CheckPeerPort(const Config& config) {
   const PortFlags& port = kPeerPort;
-  if (HasTls(config.listen_peer_urls)) KVORUM_RETURN_IF_ERROR(CheckCa(config, port));
+  const std::string_view flag =
+      FirstSet(config, {port.auth, port.ca, port.crl, port.allowed_names, port.allowed_hosts});
+  const bool signs_itself = config.peer_auto_tls && config.peer_cert_file.empty();
+  if (HasTls(config.listen_peer_urls)) {
+    const absl::Status has_ca = CheckCa(config, port);
+    if (signs_itself && !flag.empty() && (!has_ca.ok() || ExpectsPeers(config))) {
+      return absl::InvalidArgumentError(fmt::format(
+          "no member would pass --{}, because no CA has signed the certificates of --peer-auto-tls: replace "
+          "--peer-auto-tls with --peer-cert-file, --peer-key-file and --peer-trusted-ca-file, or remove "
+          "every check of peer certificates",
+          flag));
+    }
+    KVORUM_RETURN_IF_ERROR(has_ca);
+  }
   // A single member often keeps the default peer URL, which no other machine can reach.
-  return CheckPlainUrls(
-      FirstSet(config, {port.auth, port.ca, port.crl, port.allowed_names, port.allowed_hosts}),
-      config.listen_peer_urls, port.urls);
+  return CheckPlainUrls(flag, config.listen_peer_urls, port.urls);
+}
+
+bool RequiresPeerCertificate(const Config& config) {
+  return !config.peer_trusted_ca_file.empty() && std::ranges::all_of(config.listen_peer_urls, &Url::IsSecure);
 }
 
 absl::Status CheckJoinSecret(const Config& config) {
-  const bool requires_certificate =
-      !config.peer_trusted_ca_file.empty() && std::ranges::all_of(config.listen_peer_urls, &Url::IsSecure);
   const bool is_open_on_purpose = std::ranges::contains(config.disable_abilities, "peer-encryption");
-  if (config.join_secret_file.empty() || EncryptsBySecret(config) || requires_certificate ||
+  if (config.join_secret_file.empty() || EncryptsBySecret(config) || RequiresPeerCertificate(config) ||
       is_open_on_purpose)
     return absl::OkStatus();
   return absl::InvalidArgumentError(
       "--join-secret-file does not protect a peer port that has TLS settings, so anybody could act as a "
-      "member: "
-      "remove --peer-auto-tls, the peer certificates and https, or use only https with "
-      "--peer-trusted-ca-file. "
-      "While you move a running cluster to certificates, set --disable-abilities to peer-encryption");
+      "member: remove --peer-auto-tls, the peer certificates and https, or use only https with "
+      "--peer-trusted-ca-file. While you move a running cluster to certificates, set --disable-abilities to "
+      "peer-encryption");
 }
 
 absl::Status CheckRootPassword(const Config& config) {
@@ -212,11 +213,54 @@ std::vector<absl::Status> FindIgnoredProtections(const Config& config, const std
 
 std::vector<absl::Status> FindIneffectiveProtections(const Config& config) {
   const bool is_proxy = config.proxy != "off";
-  std::vector<absl::Status> errors = {CheckClientPort(config, is_proxy), CheckJoinSecret(config),
-                                      CheckRootPassword(config)};
+  std::vector<absl::Status> errors = {CheckClientCertificates(config, "use https in --listen-client-urls"),
+                                      CheckJoinSecret(config), CheckRootPassword(config)};
   if (!is_proxy) errors.push_back(CheckPeerPort(config));
   std::erase(errors, absl::OkStatus());
   return errors;
+}
+
+absl::Status CheckClientCertificates(const Config& config, std::string_view how_to_use_tls) {
+  const PortFlags& port = kClientPort;
+  std::string_view flag = FirstSet(config, {port.auth, port.allowed_names, port.allowed_hosts});
+  // --proxy also verifies the members with these files.
+  if (flag.empty() && config.proxy == "off") flag = FirstSet(config, {port.ca, port.crl});
+  if (!HasTls(config.listen_client_urls) && !HasTls(config.listen_client_http_urls) &&
+      !HasTls(config.listen_metrics_urls)) {
+    if (flag.empty()) return absl::OkStatus();
+    return absl::InvalidArgumentError(
+        fmt::format("--{} has no effect without TLS, so anybody could connect: {}, or remove the setting",
+                    flag, how_to_use_tls));
+  }
+  KVORUM_RETURN_IF_ERROR(CheckCa(config, port));
+  KVORUM_RETURN_IF_ERROR(CheckPlainUrls(flag, config.listen_client_urls, port.urls));
+  return CheckPlainUrls(flag, config.listen_client_http_urls, "listen-client-http-urls");
+}
+
+absl::Status CheckNewCluster(const Config& config) {
+  if ((!config.peer_cert_file.empty() || config.peer_auto_tls) && !HasTls(config.listen_peer_urls) &&
+      !HasTls(config.initial_advertise_peer_urls) &&
+      !std::ranges::all_of(config.listen_peer_urls, IsLoopback)) {
+    return absl::InvalidArgumentError(fmt::format(
+        "--{} has no effect, because no peer URL begins with https, so the members would send all data in "
+        "plain text: use https in all peer URLs, or remove the setting",
+        config.peer_cert_file.empty() ? "peer-auto-tls" : "peer-cert-file"));
+  }
+  if (config.root_password_file.empty() || !AdmitsLocalPrograms(config)) return absl::OkStatus();
+  return absl::InvalidArgumentError(
+      "with --join, any program on this machine could become a member and read all data without the password "
+      "of --root-password-file: set --join-secret-file, or accept the risk with --join-trust-network");
+}
+
+bool AdmitsLocalPrograms(const Config& config) {
+  return !config.join.empty() && config.join_secret_file.empty() && !config.join_trust_network &&
+         !RequiresPeerCertificate(config);
+}
+
+bool ExpectsPeers(const Config& config) {
+  const auto members = InitialCluster(config);
+  return !config.join.empty() || config.initial_cluster_state == "existing" || !members.ok() ||
+         members->size() != 1;
 }
 
 bool EncryptsBySecret(const Config& config) {

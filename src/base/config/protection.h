@@ -27,6 +27,20 @@ std::vector<absl::Status> FindIgnoredProtections(const Config& config, const std
 /// One error for each protection that `config` has, but that its other settings leave without effect.
 std::vector<absl::Status> FindIneffectiveProtections(const Config& config);
 
+/// The part of those errors that concerns the client port's certificate check, for a member and for the gRPC
+/// proxy. `how_to_use_tls` is the advice for a port without TLS.
+absl::Status CheckClientCertificates(const Config& config, std::string_view how_to_use_tls);
+
+/// Why no new cluster may start with these settings. A member of an existing cluster starts with them, so
+/// that an upgrade causes no outage.
+absl::Status CheckNewCluster(const Config& config);
+
+/// Whether any local program could join through --join, without the operator having accepted that.
+bool AdmitsLocalPrograms(const Config& config);
+
+/// False for a cluster of one member, which works with any peer certificate.
+bool ExpectsPeers(const Config& config);
+
 /// Whether the peer port is protected by the join secret, and not by certificates.
 bool EncryptsBySecret(const Config& config);
 

@@ -2,26 +2,12 @@
 
 #include <algorithm>
 
+#include "base/config/protection.h"
 #include "fmt/format.h"
-#include "net/http/tls/context.h"
+#include "net/http/tls/trust.h"
 
 namespace kvorum::cmd {
 namespace {
-
-/// Why `verifier` would refuse the certificate of `presenter`, or an empty string.
-std::string WhyRefused(const http::TlsContext& verifier, const http::TlsContext& presenter,
-                       const std::string& host) {
-  return static_cast<const http::SslContext&>(verifier)
-      .Judge(static_cast<const http::SslContext&>(presenter), host)
-      .why;
-}
-
-/// A single member works with any peer certificate.
-bool ExpectsPeers(const config::Config& config) {
-  const auto members = config::InitialCluster(config);
-  return !config.join.empty() || config.initial_cluster_state == "existing" || !members.ok() ||
-         members->size() != 1;
-}
 
 void CheckPeerCertificates(const config::Config& config, const server::SideTls& peers,
                            std::vector<CertificateFault>& faults) {
@@ -30,16 +16,16 @@ void CheckPeerCertificates(const config::Config& config, const server::SideTls& 
     if (why.empty()) return;
     faults.push_back(
         {fmt::format("other members would refuse the peer certificate {} {}: {}", file, when, why),
-         ExpectsPeers(config)});
+         config::ExpectsPeers(config)});
   };
   for (const config::Url& url : config.initial_advertise_peer_urls) {
     if (url.IsSecure() && !url.IsSocket())
       add(config.peer_cert_file, "at " + url.Text(),
-          WhyRefused(*peers.client, *peers.server, url.Hostname()));
+          http::WhyRefused(*peers.client, *peers.server, url.Hostname()));
   }
   if (std::ranges::none_of(config.listen_peer_urls, &config::Url::IsSecure)) return;
   add(config.peer_client_cert_file.empty() ? config.peer_cert_file : config.peer_client_cert_file,
-      "when this member connects to them as a client", WhyRefused(*peers.server, *peers.client, ""));
+      "when this member connects to them as a client", http::WhyRefused(*peers.server, *peers.client, ""));
 }
 
 /// Clients may use other names than the advertised ones, so these faults are only warnings.
@@ -51,7 +37,7 @@ void CheckServerCertificate(const config::Config& config, const server::SideTls&
   if (!client.ok()) return;
   for (const config::Url& url : config.advertise_client_urls) {
     if (!url.IsSecure() || url.IsSocket()) continue;
-    if (const std::string why = WhyRefused(**client, *clients.server, url.Hostname()); !why.empty())
+    if (const std::string why = http::WhyRefused(**client, *clients.server, url.Hostname()); !why.empty())
       faults.push_back({fmt::format("clients would refuse the certificate {} at {}: {}", config.cert_file,
                                     url.Text(), why)});
   }

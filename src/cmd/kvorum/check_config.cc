@@ -14,6 +14,7 @@
 #include "base/config/flag_table.h"
 #include "base/config/join.h"
 #include "base/config/log_stream.h"
+#include "base/config/protection.h"
 #include "base/config/root_password.h"
 #include "base/counted.h"
 #include "base/piped_input.h"
@@ -180,7 +181,12 @@ class FileChecks {
     if (!is_valid) return;
     Ports();
     // A member with a WAL ignores the settings for its first start.
-    if (is_proxy || wal::Exists(PosixEnv(), config_.WalDirectory()).value_or(true)) return;
+    if (is_proxy) return;
+    if (wal::Exists(PosixEnv(), config_.WalDirectory()).value_or(true)) {
+      if (const absl::Status status = config::CheckNewCluster(config_); !status.ok())
+        findings_.Warn(std::string(status.message()));
+      return;
+    }
     if (!HasDatabase()) return FirstStart();
     // Usually `wal-dir` has been changed, or its volume is not mounted.
     findings_.Error(
@@ -348,6 +354,7 @@ class FileChecks {
   void FirstStart() {
     if (!config_.restore_from.empty()) findings_.Check(RestoreSource());
     findings_.Check(server::DiscoveryTls(config_).status());
+    if (config_.initial_cluster_state != "existing") findings_.Check(config::CheckNewCluster(config_));
     // With discovery-srv, the members come from DNS.
     if (!config_.join.empty() || !config_.discovery_srv.empty()) return;
     bootstrap::Options options = server::BootstrapOptions(config_, &findings_, nullptr);

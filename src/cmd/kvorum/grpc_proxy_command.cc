@@ -9,6 +9,7 @@
 #include "api/proxy/grpc/proxy.h"
 #include "base/config/flag_table.h"
 #include "base/config/go_text.h"
+#include "base/config/protection.h"
 #include "base/config/url.h"
 #include "base/cpu_limit.h"
 #include "base/json_logger.h"
@@ -184,6 +185,12 @@ absl::Status ReadListenTls(FlagReader& flags, Logger& logger, proxy_grpc::ProxyO
   const bool given = !files.cert_file.empty() || !files.key_file.empty();
   const uint64_t years = flags.Uint("self-signed-cert-validity", 100);
   if (!flags.error().empty()) return absl::InvalidArgumentError(flags.error());
+  config::Config port = config::Defaults();
+  port.trusted_ca_file = flags.Text("trusted-ca-file");
+  port.client_crl_file = flags.Text("client-crl-file");
+  port.listen_client_urls = {
+      {.scheme = given || flags.IsOn("auto-tls") ? "https" : "http", .host = options->listen_address}};
+  KVORUM_RETURN_IF_ERROR(config::CheckClientCertificates(port, "set --cert-file and --key-file"));
   if (!given && flags.IsOn("auto-tls")) {
     KVORUM_ASSIGN_OR_RETURN(files,
                             server::SelfSignedCertificate(flags.Text("data-dir") + "/fixtures/proxy",
@@ -192,10 +199,6 @@ absl::Status ReadListenTls(FlagReader& flags, Logger& logger, proxy_grpc::ProxyO
     return absl::InvalidArgumentError(fmt::format(
         "KeyFile and CertFile must both be present[key: {}, cert: {}]", files.key_file, files.cert_file));
   } else if (!given) {
-    for (const char* name : {"trusted-ca-file", "client-crl-file"}) {
-      if (flags.Text(name).empty()) continue;
-      return absl::InvalidArgumentError(fmt::format("--{} needs --cert-file and --key-file", name));
-    }
     return absl::OkStatus();
   }
   http::TlsOptions tls{.cert_file = files.cert_file,

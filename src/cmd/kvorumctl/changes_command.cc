@@ -203,7 +203,7 @@ absl::Status ShowChanges(Session& session) {
            }});
   if (window.Lacks(reach.compact_revision, reach.compact_unix_seconds)) {
     const absl::Status read =
-        RebuildFromArchive(*connection, reach, {.changes = &window},
+        RebuildFromArchive(*connection, session.Text(kArchiveKeyFlag.name), reach, {.changes = &window},
                            [](backend::Backend&, const restore::RebuiltPoint&) { return absl::OkStatus(); });
     if (!read.ok()) incomplete = read;
     // The replay may have taken longer than the member keeps its history.
@@ -233,7 +233,8 @@ std::vector<Command> ChangesCommands() {
        .group = Group::kKeys,
        .flags = {{"since", "", "A time, such as 10:30 or 2h, or a revision (default: the last compaction)"},
                  {"deleted", "false", "Only deletions", true},
-                 {"by", "", "Only the changes that this user has made (--user logs in)"}},
+                 {"by", "", "Only the changes that this user has made (--user logs in)"},
+                 kArchiveKeyFlag},
        .output = Output::kText,
        .run = &ShowChanges}};
 }

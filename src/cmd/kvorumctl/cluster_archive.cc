@@ -1,10 +1,12 @@
 #include "cmd/kvorumctl/cluster_archive.h"
 
 #include <algorithm>
+#include <filesystem>
 #include <memory>
 #include <utility>
 #include <vector>
 
+#include "base/piped_input.h"
 #include "base/status.h"
 #include "cmd/cli/change_line.h"
 #include "cmd/cli/ending.h"
@@ -14,6 +16,7 @@
 #include "cmd/cli/terminal_logger.h"
 #include "fmt/format.h"
 #include "operations/archive/format/condition.h"
+#include "operations/archive/format/encryption.h"
 #include "proto/history.pb.h"
 
 namespace kvorum::ctl {
@@ -27,7 +30,8 @@ constexpr std::chrono::milliseconds kArchivePollInterval(250);
 /// A read-only archive behind kvorumpb.History/Archive.
 class RelayedTarget final : public archive::Target {
  public:
-  explicit RelayedTarget(cli::Connection* connection) : connection_(*connection) {}
+  RelayedTarget(cli::Connection* connection, std::string key_file)
+      : connection_(*connection), key_file_(std::move(key_file)) {}
 
   absl::StatusOr<std::vector<Object>> List(const std::string& prefix) override {
     kvorumpb::ArchiveRequest request;
@@ -43,6 +47,10 @@ class RelayedTarget final : public archive::Target {
     kvorumpb::ArchiveRequest request;
     request.set_read(name);
     KVORUM_ASSIGN_OR_RETURN(kvorumpb::ArchiveResponse response, Call(request));
+    if (!response.stored().empty()) {
+      KVORUM_RETURN_IF_ERROR(LoadKeys(response.key_file()));
+      return archive::Decrypt(keys_, name, response.stored());
+    }
     if (!response.why_locked().empty()) return archive::LacksKeyError(response.why_locked());
     return std::move(*response.mutable_content());
   }
@@ -54,6 +62,23 @@ class RelayedTarget final : public archive::Target {
  private:
   static absl::Status ReadOnly() { return absl::PermissionDeniedError("only members write to the archive"); }
 
+  absl::Status LoadKeys(const std::string& members_file) {
+    if (!keys_.empty()) return absl::OkStatus();
+    std::error_code ignored;
+    const bool is_given = !key_file_.empty();
+    if (is_given || std::filesystem::is_regular_file(members_file, ignored)) {
+      absl::StatusOr<std::vector<std::string>> keys = archive::ReadKeys(
+          PosixEnv(), is_given ? Rereadable(key_file_) : members_file, "--archive-key-file");
+      if (keys.ok()) keys_ = *std::move(keys);
+      if (keys.ok() || is_given) return keys.status();
+    }
+    return absl::FailedPreconditionError(fmt::format(
+        "the archive is encrypted, and a member does not decrypt it while authentication is off. Pass the "
+        "keys with --archive-key-file, or run this command on the member's machine, as a user who may read "
+        "{}",
+        members_file));
+  }
+
   absl::StatusOr<kvorumpb::ArchiveResponse> Call(const kvorumpb::ArchiveRequest& request) {
     const auto timeout =
         std::max<std::chrono::nanoseconds>(connection_.settings().command_timeout, kArchiveCallTimeout);
@@ -62,6 +87,8 @@ class RelayedTarget final : public archive::Target {
   }
 
   cli::Connection& connection_;
+  const std::string key_file_;  // empty: the one that the member names
+  std::vector<std::string> keys_;
 };
 
 /// Stops waiting without an error, because the reader explains what an archive lacks.
@@ -94,13 +121,14 @@ std::string PointText(int64_t revision, int64_t unix_seconds) {
 }
 
 absl::Status RebuildFromArchive(
-    cli::Connection& connection, const HistoryReach& reach, const restore::RebuildOptions& options,
+    cli::Connection& connection, const std::string& key_file, const HistoryReach& reach,
+    const restore::RebuildOptions& options,
     absl::FunctionRef<absl::Status(backend::Backend&, const restore::RebuiltPoint&)> use) {
   const std::string history = fmt::format("the history is compacted, and reaches back to {}",
                                           PointText(reach.compact_revision, reach.compact_unix_seconds));
   bool is_rebuilt = false;
   const auto rebuild = [&]() -> absl::Status {
-    RelayedTarget target(&connection);
+    RelayedTarget target(&connection, key_file);
     KVORUM_RETURN_IF_ERROR(AwaitRevision(target, options.goal.revision.value_or(reach.compact_revision)));
     cli::PrintNotice(history + "; reading the cluster's archive\n");
     KVORUM_ASSIGN_OR_RETURN(const auto directory, cli::ScratchDirectory::Make());
@@ -110,8 +138,8 @@ absl::Status RebuildFromArchive(
                                  .flags = {.timeline = "kvorumutl's --timeline",
                                            .revision = "a revision",
                                            .index = "kvorumutl's --to-index"}};
-    const auto open = [&connection](const std::string&, const std::string&, Env*) {
-      return std::make_unique<RelayedTarget>(&connection);
+    const auto open = [&](const std::string&, const std::string&, Env*) {
+      return std::make_unique<RelayedTarget>(&connection, key_file);
     };
     return restore::RebuildPoint(source, options, directory->path() + "/backend",
                                  {.env = PosixEnv(), .logger = logger, .open_archive = open},

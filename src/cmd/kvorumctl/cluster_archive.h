@@ -5,6 +5,7 @@
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
+#include "base/arguments.h"
 #include "cmd/cli/connection.h"
 #include "operations/restore/point.h"
 
@@ -27,7 +28,12 @@ std::string PointText(int64_t revision, int64_t unix_seconds);
 /// restore::RebuildPoint. Waits a few seconds for an archive that has not yet reached the last compaction.
 /// Errors: those of `use`; for all others, an error that says how far back the history reaches.
 absl::Status RebuildFromArchive(
-    cli::Connection& connection, const HistoryReach& reach, const restore::RebuildOptions& options,
+    cli::Connection& connection, const std::string& key_file, const HistoryReach& reach,
+    const restore::RebuildOptions& options,
     absl::FunctionRef<absl::Status(backend::Backend&, const restore::RebuiltPoint&)> use);
+
+/// The flag for `key_file`.
+inline constexpr CommandFlag kArchiveKeyFlag = {
+    "archive-key-file", "", "The archive's keys, while authentication is off (default: the member's file)"};
 
 }  // namespace kvorum::ctl

@@ -141,7 +141,7 @@ class RollbackRun {
       return RollBackTo(reached.revision, goal.unix_seconds ? archive::UtcText(*goal.unix_seconds)
                                                             : std::to_string(reached.revision));
     };
-    return RebuildFromArchive(*connection_, reach, {.goal = goal}, use);
+    return RebuildFromArchive(*connection_, session_.Text(kArchiveKeyFlag.name), reach, {.goal = goal}, use);
   }
 
   absl::Status ArrangeNamespace(int64_t revision, std::vector<client::KeyVersions>& keys) {
@@ -239,7 +239,8 @@ std::vector<Command> RollbackCommands() {
                   "Restore this deleted namespace; PREFIX is then the API server's, by default /registry/"},
                  {"as-of", "0", "Revision printed by the preview: keys that changed after it are skipped"},
                  {"exact", "false", "Only this key, not all keys that begin with it", true},
-                 {"max-txn-ops", "64", "Maximum number of keys per transaction"}},
+                 {"max-txn-ops", "64", "Maximum number of keys per transaction"},
+                 kArchiveKeyFlag},
        .output = Output::kText,
        .run = &RunRollback},
   };

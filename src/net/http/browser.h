@@ -7,10 +7,11 @@
 
 namespace kvorum::http {
 
-/// Whether a web page may have caused the request. A page cannot remove all signs of its browser.
+/// Whether a web page may have caused the request, judged by headers that a page cannot change. A GET has no
+/// such header, so a program that sends Accept-Language counts as a browser there.
 bool IsFromBrowser(const Request& request);
 
-/// Whether the request has an Origin header that names another host or port than the request itself.
+/// Whether a web page of another host or port than the request's own has caused the request.
 bool IsCrossOrigin(const Request& request);
 
 /// An origin as a browser writes it: "https://host:443" becomes "https://host".

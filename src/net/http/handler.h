@@ -12,6 +12,7 @@
 #include "absl/functional/any_invocable.h"
 #include "base/bytes.h"
 #include "net/http/io/loop.h"
+#include "net/http/passage.h"
 
 namespace kvorum::admission {
 class Client;
@@ -64,6 +65,14 @@ class ResponseWriter {
   /// A header that every head gets, behind those it is sent with. Before the head; the texts live until then.
   void AddHeader(std::string_view name, std::string_view value) { added_.emplace_back(name, value); }
 
+  /// Before the head.
+  void SetPassage(std::unique_ptr<Passage> passage) { passage_ = std::move(passage); }
+  bool has_passage() const { return passage_ != nullptr; }
+  /// See Passage::Admit.
+  absl::Status Admit(bool is_checked, size_t bytes) {
+    return passage_ == nullptr ? absl::OkStatus() : passage_->Admit(is_checked, bytes);
+  }
+
   /// The head may take any time. An HTTP/1.1 client that closes its side before then counts as gone at once.
   /// Others get a few seconds for their answer, because they may have closed only the side that sends.
   void ExpectLongWait() { long_wait_ = true; }
@@ -113,12 +122,16 @@ class ResponseWriter {
   void ReplyError(int status, std::string_view text);
 
  protected:
-  /// What an implementation's heads end with.
-  std::span<const HeaderView> added_headers() const { return added_; }
+  /// An implementation calls this for the head, and ends the head with the result.
+  std::span<const HeaderView> BeginHead(int status) {
+    if (passage_ != nullptr) passage_->OnHead(status);
+    return added_;
+  }
   bool long_wait() const { return long_wait_; }
 
  private:
   absl::InlinedVector<HeaderView, 3> added_;
+  std::unique_ptr<Passage> passage_;
   bool long_wait_ = false;
 };
 

@@ -78,6 +78,8 @@ struct JoinOptions {
   std::function<member::Terms()> terms;  ///< a file to restore from may come later
   /// Writes the data and the log of a new cluster's only founder, if `self` has a place to restore from.
   std::function<absl::Status(const Place&)> restore = nullptr;
+  bool admits_local_programs = false;  ///< see maintenance::JoinHandshakes::Options
+  bool has_root_password = false;
 };
 
 struct Options {
@@ -94,6 +96,7 @@ struct Options {
   std::function<absl::StatusOr<ClusterMap>(MemberId own, Attempt attempt)> discover;
   std::optional<JoinOptions> join;  ///< counts instead of the four above
   std::vector<std::string> advertise_peer_urls;
+  absl::Status may_bootstrap;  ///< the error of a start that would begin a new cluster
   /// --force-new-cluster: a restart goes on as the only member, whoever else there was. See force_flag.h.
   bool force_new_cluster = false;
   bool is_reopened = false;  ///< this process has started the member before, and so never forces

@@ -64,6 +64,7 @@ class Iteration {
     if (plan.action == Action::kRefuse && force_flag_.IgnoreIfSpent()) return std::nullopt;
     if (plan.action == Action::kForce || plan.action == Action::kRestart)
       KVORUM_RETURN_IF_ERROR(witness_.Check(local_, prepared_));
+    if (BeginsCluster(plan)) KVORUM_RETURN_IF_ERROR(options_.may_bootstrap);
     if (plan.action == Action::kForce) KVORUM_RETURN_IF_ERROR(ClearSpentFlag(options_, prepared_.layout));
     KVORUM_RETURN_IF_ERROR(Save(plan));
     const std::string text = plan.advice.empty() ? plan.reason : plan.reason + ". " + plan.advice;
@@ -113,6 +114,12 @@ class Iteration {
   }
 
  private:
+  bool BeginsCluster(const Plan& plan) const {
+    return plan.action == Action::kBootstrap || plan.action == Action::kRestore ||
+           (plan.action == Action::kStartByFlags && !local_.has_log &&
+            options_.initial_cluster_state == ClusterState::kNew);
+  }
+
   /// Whether a response from the leader decides the start, so that an unreachable member causes no delay.
   bool IsPlainRestart() const {
     return !options_.force_new_cluster && local_.has_log && local_.record.history.is_committed() &&

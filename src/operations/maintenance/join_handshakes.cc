@@ -42,6 +42,10 @@ Greeting JoinHandshakes::Own() const {
   return own;
 }
 
+bool JoinHandshakes::NeedsSecret() const {
+  return options_.admits_local_programs && (options_.has_root_password || member_.auth().enabled());
+}
+
 Greeting JoinHandshakes::Answer(const Greeting& other) {
   const cluster::Cluster& cluster = member_.cluster();
   const health::ClusterHealth health = member_.health().Current();
@@ -59,6 +63,10 @@ Greeting JoinHandshakes::Answer(const Greeting& other) {
   if (const std::string why = WhyManual(health); !why.empty()) own.objection = "autopilot is " + why;
   if (health.is_paused()) own.objection = "autopilot is paused";
   if (own.members.size() >= kMaxMembers) own.objection = "the cluster has the maximum number of members";
+  if (NeedsSecret()) {
+    own.objection =
+        "a cluster with passwords needs --join-secret-file on all members, or --join-trust-network";
+  }
   if (other.cluster == own.cluster) executor_.Post([this, other] { OnHint(other); });
   return own;
 }
@@ -201,7 +209,7 @@ void JoinHandshakes::OnAnswer(const Greeting& other) {
   const cluster::Member* const leader = other.Find(other.leader);
   if (leader != nullptr && !leader->peer_urls.empty() && member_.status().leader == MemberId(0))
     next_urls_.insert(leader->peer_urls.front());
-  if (other.stage != Greeting::Stage::kEmpty || Applicants().size() >= kMaxMembers) return;
+  if (other.stage != Greeting::Stage::kEmpty || NeedsSecret() || Applicants().size() >= kMaxMembers) return;
   applicants_[other.id] = {.member = other.AsMember(cluster::Role::kLearner),
                            .until = executor_.clock().Now() + member_.options().request_timeout()};
   member_.health().PollSoon();

@@ -23,6 +23,9 @@ class JoinHandshakes {
     std::function<std::vector<std::string>()> addresses;  ///< returns the addresses of --join; must not block
     /// Called when this member must shut down, because of a removal or because a clone takes precedence.
     std::function<void(bool is_removed)> on_displaced;
+    /// Neither a secret nor a certificate guards the peer port, so a cluster with passwords admits nobody.
+    bool admits_local_programs = false;
+    bool has_root_password = false;  ///< authentication is on, or about to be turned on
   };
   /// Borrows the pointers.
   JoinHandshakes(Options options, member::Member* member, member::PeerCalls* calls, Executor* executor,
@@ -41,6 +44,7 @@ class JoinHandshakes {
 
  private:
   member::Greeting Own() const;
+  bool NeedsSecret() const;
   void OnHint(const member::Greeting& other);
   void Send(const std::string& url, MemberId applicant = {});
   void RecordReachability(const std::string& url, MemberId applicant,

@@ -134,7 +134,9 @@ std::optional<maintenance::JoinHandshakes::Options> Assembly::HandshakeOptions(
       .own = *prepared.greeting,
       .addresses = [list = bootstrap_.join->list] { return list().all(); },
       .on_displaced =
-          [this](bool is_removed) { is_removed ? OnRemoved() : owner_.on_displaced(/*can_stop=*/false); }};
+          [this](bool is_removed) { is_removed ? OnRemoved() : owner_.on_displaced(/*can_stop=*/false); },
+      .admits_local_programs = bootstrap_.join->admits_local_programs,
+      .has_root_password = bootstrap_.join->has_root_password};
 }
 
 uint64_t Assembly::FreeWalBytes() const {

@@ -2,9 +2,12 @@
 
 import os
 import subprocess
+import tempfile
 
 import pytest
+from calls import call, login, secure
 from certificates import Authority
+from fleet import Fleet, logs, with_secret
 from secure import LOCAL
 
 import cluster
@@ -45,8 +48,6 @@ REFUSED = [
     (f"{CLIENT_TLS} {CLIENT_CA} --listen-client-urls=https://{{client}},http://0.0.0.0:{{other}}", None, "has no effect on http://0.0.0.0"),
     (f"{CLIENT_TLS} {CLIENT_CA} --listen-client-http-urls=http://0.0.0.0:{{other}}", None, "use https in --listen-client-http-urls"),
     (f"{PEER_TLS} {PEER_CA} --listen-peer-urls=https://{{peer}},http://0.0.0.0:{{other}}", None, "use https in --listen-peer-urls"),
-    (f"{CLIENT_FILES} {CLIENT_CA} --listen-metrics-urls=https://127.0.0.1:{{other}}", None, "use https in --listen-client-urls"),
-    (f"{CLIENT_FILES} {CLIENT_CA} --listen-client-http-urls=https://127.0.0.1:{{other}}", None, "use https in --listen-client-urls"),
     (CLIENT_CA, None, "use https in --listen-client-urls"),
     (f"--proxy=on {CLIENT_CA}", None, "use https in --listen-client-urls"),
     (f"--listen-peer-urls=http://0.0.0.0:{{peer_port}} {PEER_CA}", None, "use https in --listen-peer-urls"),
@@ -54,11 +55,35 @@ REFUSED = [
     (f"{PEER_TLS} --peer-client-cert-auth", None, "any certificate of a public CA: set --peer-trusted-ca-file"),
     (f"{CLIENT_TLS} --client-cert-allowed-cn=web", None, "no certificate is required: set --trusted-ca-file"),
     (f"{JOIN} --peer-auto-tls", None, "--join-secret-file does not protect"),
+    (f"{PEER_TLS} {PEER_CA} --listen-peer-urls=https://{{peer}},http://0.0.0.0:{{other}}", None, 'follow "Encrypt a running cluster"'),
+    ("ETCD_CLIENT_CERT_AUHT=yes", None, "did you mean ETCD_CLIENT_CERT_AUTH"),
     ("--proxy=on --root-password-file=secret", None, "has no effect on a proxy"),
     (SHADOW, None, "this shadow would serve all keys"),
     (f"{SHADOW} {CLIENT_TLS} {CLIENT_CA} --root-password-file=secret", None, "has no effect on a shadow"),
 ]
+AUTO_TLS = f"--listen-peer-urls=https://{{peer}} --initial-advertise-peer-urls=https://{{peer}} {STATIC} --peer-auto-tls"
+OPEN_PEER = "--listen-peer-urls=http://0.0.0.0:{peer_port} --initial-advertise-peer-urls=http://{peer} --initial-cluster=default=http://{peer}"
+LOCAL_JOIN = "--join=http://{peer} --root-password-file=secret"
+# Settings that are refused, and for each advice in the refusal the settings that follow that advice.
+ADVISED = {
+    f"{AUTO_TLS} --peer-client-cert-auth": {
+        "replace --peer-auto-tls with --peer-cert-file, --peer-key-file and --peer-trusted-ca-file": f"{STATIC} {PEER_TLS} {PEER_CA}",
+        "remove every check of peer certificates": AUTO_TLS},
+    f"{OPEN_PEER} --peer-cert-file=server.pem --peer-key-file=server.key": {"use https in all peer URLs": f"{STATIC} {PEER_TLS}", "remove the setting": OPEN_PEER},
+    LOCAL_JOIN: {"set --join-secret-file": f"{LOCAL_JOIN} --join-secret-file=secret", "--join-trust-network": f"{LOCAL_JOIN} --join-trust-network"},
+    f"{CLIENT_FILES} {CLIENT_CA}": {"use https in --listen-client-urls": f"{CLIENT_TLS} {CLIENT_CA}", "remove the setting": CLIENT_FILES},
+    f"{CLIENT_TLS} --client-cert-auth": {"set --trusted-ca-file": f"{CLIENT_TLS} {CLIENT_CA}"},
+    f"{CLIENT_TLS} --client-cert-allowed-cn=web": {"set --trusted-ca-file": f"{CLIENT_TLS} --client-cert-allowed-cn=web --trusted-ca-file=ca.pem"},
+    f"{CLIENT_TLS} {CLIENT_CA} --listen-client-urls=https://{{client}},http://0.0.0.0:{{other}}": {
+        "without TLS only on localhost": f"{CLIENT_TLS} {CLIENT_CA} --listen-client-urls=https://{{client}},http://localhost:{{other}}"},
+    f"{JOIN} --peer-auto-tls": {
+        "remove --peer-auto-tls, the peer certificates and https": JOIN.replace("https", "http"),
+        "use only https with --peer-trusted-ca-file": f"{JOIN} {PEER_TLS} {PEER_CA}"},
+}
 ACCEPTED = {
+    "a_check_of_the_metrics_url": (f"{CLIENT_FILES} {CLIENT_CA} --listen-metrics-urls=https://0.0.0.0:{{other}}", None),
+    "a_check_of_the_json_port": (f"{CLIENT_FILES} {CLIENT_CA} --listen-client-http-urls=https://0.0.0.0:{{other}}", None),
+    "a_variable_of_a_client": ("ETCD_CLIENT_CERT_PATH=/etc/web.pem", None),
     "kubeadm": (f"{STATIC} {CLIENT_TLS} {CLIENT_CA} {PEER_TLS} {PEER_CA} --listen-metrics-urls=http://127.0.0.1:{{other}}", None),
     "kubespray": (("ETCD_LISTEN_CLIENT_URLS=https://{client} ETCD_CERT_FILE=server.pem ETCD_KEY_FILE=server.key ETCD_TRUSTED_CA_FILE=ca.pem "
                    "ETCD_CLIENT_CERT_AUTH=true ETCD_LISTEN_PEER_URLS=https://{peer} ETCD_PEER_CERT_FILE=server.pem ETCD_PEER_KEY_FILE=server.key "
@@ -110,14 +135,61 @@ def test_a_protection_without_effect_is_refused_and_reported(command, tmp_path):
     assert not list(tmp_path.glob("*.etcd"))
 
 
-@pytest.mark.parametrize("name", ACCEPTED, ids="starts_with_{}".format)
-def test_a_safe_configuration_starts(command, name):
-    with subprocess.Popen(**command(*ACCEPTED[name]), stderr=subprocess.PIPE) as process:
+def check_start(arguments):
+    with subprocess.Popen(**arguments, stderr=subprocess.PIPE) as process:
         try:
             lines = []
             assert any(lines.append(line) or "ready to serve client requests" in line for line in process.stderr), lines[-1]
         finally:
             process.kill()
+
+
+@pytest.mark.parametrize("name", ACCEPTED, ids="starts_with_{}".format)
+def test_a_safe_configuration_starts(command, name):
+    check_start(command(*ACCEPTED[name]))
+
+
+def test_the_advice_of_each_refusal_works(command, tmp_path):
+    for settings, remedies in ADVISED.items():
+        for more in ([], ["--check-config"]):
+            done = subprocess.run(**command(settings, None, *more), capture_output=True, timeout=PATIENCE, check=False)
+            assert done.returncode == 1 and all(advice in done.stderr for advice in remedies), (settings, done.stderr)
+        for number, followed in enumerate(remedies.values()):
+            check_start(command(followed, None, f"--data-dir={tempfile.mkdtemp(str(number), dir=tmp_path)}"))
+
+
+def test_automatic_peer_certificates_beside_a_ca_are_refused_for_several_members(command):
+    settings = f"{AUTO_TLS} --peer-trusted-ca-file=ca.pem"
+    done = subprocess.run(**command(settings + " --initial-cluster-state=existing", None, "--check-config"), capture_output=True, timeout=PATIENCE, check=False)
+    assert done.returncode == 1 and "no CA has signed" in done.stderr
+    check_start(command(settings, None))
+
+
+def test_an_existing_member_starts_with_unused_peer_certificates(command):
+    check_start(command(OPEN_PEER, None))
+    check_start(command(f"{OPEN_PEER} --peer-cert-file=server.pem --peer-key-file=server.key", None))
+
+
+def test_the_grpc_proxy_refuses_a_check_without_effect(command):
+    for settings, message in ((f"{CLIENT_FILES} --client-crl-file=ca.crl", "no certificate is required"), ("--trusted-ca-file=ca.pem", "has no effect without TLS")):
+        words = [KVORUM, "grpc-proxy", "start", f"--listen-addr=127.0.0.1:{cluster.free_port()}", *settings.split()]
+        done = subprocess.run(**command("", None) | {"args": words}, capture_output=True, timeout=PATIENCE, check=False)
+        assert done.returncode == 1 and message in done.stderr, done.stderr
+
+
+def test_a_cluster_with_passwords_admits_no_local_program_without_a_secret():
+    with Fleet(1) as fleet:
+        (first,) = fleet.boot().members
+        secure(first)
+        second = fleet.new_member("kvorum")
+        fleet.boot(second, wait=False)
+        logs(second, "a cluster with passwords needs --join-secret-file")
+        token = login(first, "root")
+        assert len(call(first, "cluster/member/list", {}, token)["members"]) == 1
+        for member in fleet.members:
+            member.terminate()
+        with_secret(fleet).boot(wait=False)
+        logs(second, "ready to serve client requests")
 
 
 def test_a_shadow_beside_an_etcd_without_client_certificates_says_so(command):

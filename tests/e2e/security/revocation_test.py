@@ -4,11 +4,14 @@ import contextlib
 import json
 import re
 import shutil
+import subprocess
 from pathlib import Path
 
 import pytest
 from calls import call, login, refusal, secure
+from certificates import Authority
 from secure import LOCAL, SecureClient, SecureCluster
+from tool import KVORUMCTL
 
 import cluster
 from cluster import LOST, text64, wait_until
@@ -117,3 +120,54 @@ def test_a_crl_cuts_a_connected_peer_off():
             return False
 
         wait_until(misses_a_write, "the revoked member is cut off, and the others work")
+
+
+def trust_only(path, *authorities):
+    Path(path + ".new").write_text("".join(Path(authority.file).read_text() for authority in authorities))
+    Path(path + ".new").replace(path)
+
+
+def test_a_removed_ca_loses_its_connections():
+    with SecureCluster(["kvorum"], flags=["--trusted-ca-file={folder}/trusted.pem"]) as members:
+        old = Authority(members.folder, "old")
+        old.make("stolen")
+        trust_only(members.path("trusted.pem"), old, members.authority)
+        (member,) = members.start().members
+        stolen, innocent = open_watch(members, "stolen"), open_watch(members, "client")
+        trust_only(members.path("trusted.pem"), members.authority)
+        with pytest.raises(LOST) as ended:
+            stolen.read()
+        assert not isinstance(ended.value, TimeoutError)
+        member.client().put("k", "v")
+        assert b'"events"' in innocent.readline()
+
+
+def test_a_removed_peer_ca_loses_its_connections_unless_that_costs_the_quorum():
+    with SecureCluster([], flags=["--peer-trusted-ca-file={folder}/trusted.pem"]) as members:
+        old, trusted = Authority(members.folder, "old"), members.path("trusted.pem")
+        for name in "abc":
+            certificate, key = old.make(name, LOCAL)
+            members.new_member("kvorum", flags=[f"--peer-cert-file={certificate}", f"--peer-key-file={key}"])
+        trust_only(trusted, old, members.authority)
+        first, _, stolen = members.start().members
+
+        def doctor():
+            return subprocess.run([KVORUMCTL, "doctor", f"--endpoints={members.endpoints([first])}", *members.ctl_flags()], capture_output=True, text=True, check=False).stdout
+
+        members.authority.make("a", LOCAL)
+        trust_only(trusted, members.authority)
+        for member in members.members:
+            wait_until(lambda member=member: "keeping the peer connections of a removed CA open" in member.log(), "the member refuses the removal")
+        wait_until(lambda: "keeps the peer connections of a removed CA open" in doctor(), "doctor reports that")
+        first.client().put("k", "v")
+
+        members.authority.make("b", LOCAL)
+
+        def misses_a_write():
+            with contextlib.suppress(cluster.Refused, *LOST):
+                first.client().put("k", "v")
+                return not stolen.serves()
+            return False
+
+        wait_until(misses_a_write, "the member with the old certificate is cut off, and the others work")
+        wait_until(lambda: "removed CA" not in doctor(), "the report ends")

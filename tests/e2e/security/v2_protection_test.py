@@ -8,7 +8,7 @@ import shutil
 import subprocess
 
 import pytest
-from calls import basic, call, login, request, secure
+from calls import basic, call, login, refusal, request, secure
 
 import cluster
 from cluster import wait_until
@@ -226,3 +226,22 @@ def test_adopt_keeps_enable_v2_only_if_etcd_obeyed_it(tmp_path, version, is_drop
     assert "ExecStart=/usr/bin/kvorum" in by_variable.stdout, by_variable
     assert ("UnsetEnvironment=ETCD_ENABLE_V2" in by_variable.stdout) == is_dropped
     assert ("ignores enable-v2" in by_file.stdout + by_file.stderr) == is_dropped, by_file
+
+
+def test_v3_authentication_needs_the_approval_of_v2s_root(new_cluster):
+    (member,) = new_cluster(["kvorum"], flags=CHEAP).start().members
+    for name in ("root", "early"):
+        call(member, "auth/user/add", {"name": name, "password": "stranger"})
+        call(member, "auth/user/grant", {"user": name, "role": "root"})
+    assert status(member, "PUT", "/v2/auth/users/root", None, {"user": "root", "password": "owner"}) == 201
+    assert status(member, "PUT", "/v2/auth/enable") == 200
+    for path, body in (("enable", {}), ("user/changepw", {"name": "root", "password": "stranger"}), ("user/changepw", {"name": "root", "hashedPassword": ""})):
+        assert "must get the password of v2's root" in refusal(member, "auth/" + path, body), path
+    call(member, "auth/user/changepw", {"name": "root", "password": "owner"})
+    assert "the user early cannot have the role root" in refusal(member, "auth/enable")
+    call(member, "auth/user/revoke", {"name": "early", "role": "root"})
+    assert "cannot have the role root" in refusal(member, "auth/user/grant", {"user": "early", "role": "root"})
+    call(member, "auth/enable")
+    token = login(member, "root", "owner")
+    call(member, "auth/user/changepw", {"name": "root", "password": "other"}, token)
+    assert [status(member, "GET", "/v2/auth/users", basic("root", password)) for password in ("owner", "other", "stranger")] == [200, 200, 401]

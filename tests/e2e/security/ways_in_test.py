@@ -4,6 +4,7 @@ import base64
 import contextlib
 import json
 import os
+import shutil
 import socket
 import ssl
 import subprocess
@@ -13,6 +14,7 @@ import pytest
 from calls import fields
 from certificates import Authority
 from secure import LOCAL
+from tool import KVORUMCTL
 
 from cluster import KVORUM, PATIENCE, free_port, text64, wait_until
 
@@ -60,24 +62,26 @@ class Caller:
                     received += piece
         return received.decode(errors="replace")
 
-    def open_ways(self):
-        """The requests that reveal or change something."""
-        succeeded = {
-            "gRPC read": SECRET in self.grpc("/etcdserverpb.KV/Range", fields("secret")),
-            "gRPC cached read": SECRET in self.grpc("/etcdserverpb.KV/Range", fields("secret", "", 0, 0, 0, 0, 1)),
-            "gRPC write": "grpc-status: 0" in self.grpc("/etcdserverpb.KV/Put", fields("intruder", "x")),
-            "gRPC lease": "grpc-status: 0" in self.grpc("/etcdserverpb.Lease/LeaseGrant", fields(60)),
-            "gRPC status": "grpc-status: 0" in self.grpc("/etcdserverpb.Maintenance/Status", b""),
-            "JSON read": text64(SECRET) in self.json("kv/range", {"key": text64("secret")}),
-            "JSON write": '"revision"' in self.json("kv/put", PUT),
-            "WebSocket read": '"kvs"' in self.websocket("kv/range", {"key": text64("secret")}),
-            "WebSocket write": '"revision"' in self.websocket("kv/put", PUT),
-            "console": text64("secret") in self.json("console/level", {}),
-            "v2 read": SECRET in self.curl("/v2/keys/secret"),
-            "v2 write": '"action"' in self.curl("/v2/keys/intruder", "-XPUT", "-dvalue=x"),
-            "v2 users": '"roles"' in self.curl("/v2/auth/roles"),
+    def ways(self):
+        """For each way in, a function that sends a request, and returns whether that has revealed or changed something."""
+        return {
+            "gRPC read": lambda: SECRET in self.grpc("/etcdserverpb.KV/Range", fields("secret")),
+            "gRPC cached read": lambda: SECRET in self.grpc("/etcdserverpb.KV/Range", fields("secret", "", 0, 0, 0, 0, 1)),
+            "gRPC write": lambda: "grpc-status: 0" in self.grpc("/etcdserverpb.KV/Put", fields("intruder", "x")),
+            "gRPC lease": lambda: "grpc-status: 0" in self.grpc("/etcdserverpb.Lease/LeaseGrant", fields(60)),
+            "gRPC status": lambda: "grpc-status: 0" in self.grpc("/etcdserverpb.Maintenance/Status", b""),
+            "JSON read": lambda: text64(SECRET) in self.json("kv/range", {"key": text64("secret")}),
+            "JSON write": lambda: '"revision"' in self.json("kv/put", PUT),
+            "WebSocket read": lambda: '"kvs"' in self.websocket("kv/range", {"key": text64("secret")}),
+            "WebSocket write": lambda: '"revision"' in self.websocket("kv/put", PUT),
+            "console": lambda: text64("secret") in self.json("console/level", {}),
+            "v2 read": lambda: SECRET in self.curl("/v2/keys/secret"),
+            "v2 write": lambda: '"action"' in self.curl("/v2/keys/intruder", "-XPUT", "-dvalue=x"),
+            "v2 users": lambda: '"roles"' in self.curl("/v2/auth/roles"),
         }
-        return {name for name, is_open in succeeded.items() if is_open}
+
+    def open_ways(self):
+        return {name for name, is_open in self.ways().items() if is_open()}
 
 
 GRPC = {"gRPC read", "gRPC cached read", "gRPC write", "gRPC lease", "gRPC status"}
@@ -164,3 +168,65 @@ def test_no_way_in_is_open_without_credentials(tmp_path, protection):
                 strangers += [Caller(root.port, None if is_plain else site.tls(site.nameless), "Basic " + text64("root:"))]
             for stranger in strangers:
                 assert stranger.open_ways() == set(), (name, stranger.tls, stranger.token)
+
+
+def entrances(site):
+    """Each entrance with its ways, for root. A shadow has settings of its own."""
+    for name, served in SERVED.items():
+        if name != "shadow":
+            yield wait_until(lambda name=name: site.as_root(name, None, has_users=True), f"the {name} serves"), served
+
+
+def test_each_way_in_is_in_the_audit_log(tmp_path):
+    (tmp_path / "password").write_text("root")
+    log = tmp_path / "audit.log"
+    with Site(tmp_path, has_certificates=False) as site:
+        site.start([f"--root-password-file={tmp_path}/password", "--audit-log=all", f"--audit-log-file={log}"], has_open_proxies=True)
+        for root, served in entrances(site):
+            for caller, line in ((root, '"msg":"done","user":"root"'), (Caller(root.port, None, "Basic " + text64("root:guess")), '"msg":"refused","user":""')):
+                for way in served:
+                    before = log.read_text().count(line)
+                    caller.ways()[way]()
+                    wait_until(lambda line=line, before=before: log.read_text().count(line) > before, f"{way} at port {root.port} is logged with {line}")
+        assert SECRET not in log.read_text() and "guess" not in log.read_text()
+
+
+def test_each_way_in_has_the_rate_limit(tmp_path):
+    (tmp_path / "password").write_text("root")
+    with Site(tmp_path, has_certificates=False) as site:
+        site.start([f"--root-password-file={tmp_path}/password", "--auth-limits=bulk=1000/1"], has_open_proxies=True)
+        owner = site.as_root("member", None, has_users=True)
+        owner.json("auth/user/add", {"name": "bulk", "password": "bulk"})
+        owner.json("auth/user/grant", {"user": "bulk", "role": "root"})
+        token = owner.json("auth/authenticate", {"name": "bulk", "password": "bulk"}).partition('"token":"')[2].partition('"')[0]
+        # A byte a second: this request uses up the allowance for an hour.
+        assert '"revision"' in Caller(owner.port, None, token).json("kv/put", PUT | {"value": text64("x" * 3600)})
+        for root, served in entrances(site):
+            assert (Caller(root.port, None, token).open_ways(), root.open_ways()) == (set(), served)
+
+
+def test_no_way_in_decrypts_the_archive_without_a_login(tmp_path):
+    keys = tmp_path / "keys"
+    keys.write_text(os.urandom(32).hex())
+    with Site(tmp_path, has_certificates=False) as site:
+        site.start([f"--archive={tmp_path}/archive", f"--archive-key-file={keys}"], has_open_proxies=True)
+
+        def ctl(name, *words, hides_keys=False):
+            # Like a client on another machine.
+            hidden = ["unshare", "--mount", "sh", "-c", f'mount --bind /dev/null {keys} && exec "$@"', "sh"] if hides_keys else []
+            done = subprocess.run([*hidden, KVORUMCTL, f"--endpoints={site.url(name)}", *words], capture_output=True, text=True, timeout=PATIENCE, check=False)
+            return done.stdout + done.stderr
+
+        wait_until(lambda: list(tmp_path.glob("archive/**/info")), "the archive has a base backup")
+        for value in ("purged", "later"):
+            ctl("member", "put", "secret", value)
+        revision = json.loads(ctl("member", "get", "secret", "-w", "json"))["header"]["revision"]
+        ctl("member", "compaction", str(revision))
+        copy = shutil.copy(keys, tmp_path / "copy")
+        rollback = ["rollback", "secret", f"--to={revision - 1}"]
+        for name in ("member", "TCP gateway", "gRPC proxy"):
+            wait_until(lambda name=name: site.as_root(name, None, has_users=False), f"the {name} serves")
+            said = ctl(name, *rollback, hides_keys=True)
+            assert "purged" not in said and "Pass the keys with --archive-key-file" in said
+            assert "purged" in ctl(name, *rollback, f"--archive-key-file={copy}", hides_keys=True)
+        assert "purged" in ctl("member", *rollback)

@@ -4,11 +4,18 @@ import contextlib
 import http.client
 import http.server
 import json
+import re
+import ssl
 import threading
+from pathlib import Path
 
 import pytest
+import websocket
 from browser import browser
 from calls import request
+from certificates import Authority
+from nginx import nginx
+from tool import run
 
 import cluster
 from cluster import text64
@@ -29,6 +36,13 @@ REQUESTS = """
   });
   (async () => {
     const seen = [await read('/v2/keys/secret'), await read('/v3/kv/range', {method: 'POST', body}), await socket('/v3/kv/range')];
+    // Each header that a page may set, and that a program might send.
+    for (const headers of [{'Accept-Language': '*'}, {'Accept-Language': ''}, {'User-Agent': 'node', 'Accept-Language': '*', Accept: '*/*'}]) {
+      const hidden = {headers, referrerPolicy: 'no-referrer', cache: 'no-store'};
+      seen[0] += await read('/v2/keys/secret', hidden) + await read('/%76%32/keys/secret', hidden);
+      seen[1] += await read('/v3/kv/range', {method: 'POST', body, ...hidden});
+      await read('/v2/keys/hidden', {method: 'PUT', body: new URLSearchParams({value: 'x'}), ...hidden});
+    }
     for (const mode of ['cors', 'no-cors']) {
       await read('/v3/kv/deleterange', {method: 'POST', body, mode});
       await read('/v2/keys/added', {method: 'POST', body: new URLSearchParams({value: 'x'}), mode});
@@ -107,8 +121,8 @@ def test_only_browsers_need_a_known_host_name(new_cluster):
                 for path in ("/v2/keys", "/livez/../v2/keys"):
                     assert status(port, path, Host="news.test", **headers) == 421, (path, headers)
             assert status(port, Host="news.test") == 200
-            assert status(port, Host="news.test", Accept_Language="*", Sec_Fetch_Mode="cors") == 200, "Node's fetch"
-            assert status(port, Host="news.test", User_Agent="Mozilla/5.0 (Windows NT 10.0; en-US) PowerShell/7.4.1") == 200
+            assert status(port, "/v2/keys", Host="news.test", User_Agent="Mozilla/5.0 (Windows NT 10.0; en-US) PowerShell/7.4.1") == 200
+            assert status(port, "/v2/keys/k", "PUT", Host="news.test", Accept_Language="en", **BROWSER) in (200, 201), "a browser would send an Origin"
             behind_nginx = [status(port, Origin="https://kv.test", Sec_Fetch_Site=site, **BROWSER) for site in ("same-origin", "same-site")]
             assert behind_nginx == [200, 403]
     assert (status(member.listen_port), status(member.listen_port, **BROWSER)) == (200, 403)
@@ -117,7 +131,7 @@ def test_only_browsers_need_a_known_host_name(new_cluster):
 def test_refusals_do_not_flood_the_log(new_cluster):
     (member,) = new_cluster(["kvorum"]).start().members
     for _ in range(100):
-        assert (status(member.client_port, Origin="http://news.test"), status(member.client_port, Host="news.test", **BROWSER)) == (403, 421)
+        assert (status(member.client_port, Origin="http://news.test"), status(member.client_port, "/v2/keys", Host="news.test", **BROWSER)) == (403, 421)
     cluster.wait_until(lambda: member.log().count("rejecting HTTP request") >= 2, "both refusals are logged")
     assert member.log().count("rejecting HTTP request") < 20
 
@@ -129,3 +143,50 @@ def test_the_settings_add_origins_and_names(new_cluster):
     assert [status(port, Origin=origin) for origin in origins] == [200, 200, 403, 403]
     assert [status(port, Host=host, **BROWSER) for host in ("console.test", "localhost", "news.test")] == [200, 200, 421]
     assert [status(port, "/new", Sec_Fetch_Site=site) for site in ("cross-site", "none")] == [403, 200]
+
+
+NODE = """
+const [base, key] = process.argv.slice(1);
+const post = (path, body) => fetch(`http://${base}/v3/${path}`, {method: 'POST', body: JSON.stringify(body)});
+const socket = new WebSocket(`ws://${base}/v3/watch`);
+socket.onopen = () => socket.send(JSON.stringify({create_request: {key}}));
+socket.onmessage = async ({data}) => {
+  if (JSON.parse(data).result.events) return socket.close();
+  console.log((await post('kv/put', {key})).status, (await fetch(`http://${base}/version`)).status, (await fetch(`http://${base}/v2/keys/k`, {method: 'PUT'})).status);
+};"""
+
+
+@pytest.mark.part("clients")
+def test_node_is_served_under_any_name(new_cluster, tmp_path):
+    (member,) = new_cluster(["kvorum"]).start().members
+    (tmp_path / "hosts").write_text("127.0.0.1 localhost store\n")
+    with_name = ["unshare", "--mount", "sh", "-c", f'mount --bind {tmp_path}/hosts /etc/hosts && exec "$@"', "sh"]
+    assert run(*with_name, "node", "-e", NODE, f"store:{member.client_port}", text64("k")).split() == ["200", "200", "201"]
+
+
+def guides_nginx():
+    guide = Path(__file__).parents[3] / "docs/guide/console.md"
+    return re.search(r"```nginx\n(.*?)```", guide.read_text(), re.DOTALL)[1]
+
+
+@pytest.mark.part("clients")
+@pytest.mark.parametrize("passes_websockets", [True, False], ids=["watches_work_behind_the_guides_nginx", "watches_work_behind_a_bare_nginx"])
+def test_watches_work_behind_nginx(new_cluster, tmp_path, passes_websockets):
+    (member,) = new_cluster(["kvorum"]).start().members
+    port, authority = cluster.free_port(), Authority(str(tmp_path))
+    authority.make("kv", "DNS:localhost,DNS:kv.test")
+    server = guides_nginx().replace("443", str(port)).replace("2379", str(member.client_port)).replace("/etc/nginx", str(tmp_path))
+    if not passes_websockets:
+        server = re.sub(r"proxy_(?!pass).*;", "", server)
+    with nginx(tmp_path, server, port), browser(member, "--host-resolver-rules=MAP *.test 127.0.0.1", "--no-proxy-server", "--ignore-certificate-errors") as page:
+        page.driver.get(f"https://kv.test:{port}/console/#/keys/")
+        page.wait_for_requests("console/level", 1)
+        for key in ("first", "second"):
+            member.client().put(key, "v")
+            page.wait(key, "[role=tree]")
+        if passes_websockets:
+            context = ssl.create_default_context(cafile=authority.file)
+            with contextlib.closing(websocket.create_connection(f"wss://localhost:{port}/v3/watch", sslopt={"context": context}, timeout=cluster.PATIENCE,
+                                                                http_no_proxy=["localhost"])) as watch:
+                watch.send(json.dumps({"create_request": {"key": text64("first"), "start_revision": 1}}))
+                assert '"created":true' in watch.recv() and text64("first") in watch.recv()

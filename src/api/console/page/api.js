@@ -224,16 +224,45 @@ export const putOperation = (key, value, options = {}) => ({
 });
 export const deleteOperation = (key) => ({ request_delete_range: { key: toBase64(key) } });
 
+/** Returns a function that closes the connection, after which no callback runs. */
+function watchBySocket(request, onAnswer, onClose) {
+  const url = new URL('../v3/watch', location.href);
+  url.protocol = url.protocol.replace('http', 'ws');
+  const socket = new WebSocket(url, token ? ['Bearer', token] : []);
+  socket.onopen = () => socket.send(JSON.stringify(request));
+  socket.onmessage = ({ data }) => onAnswer(JSON.parse(data));
+  socket.onclose = onClose;
+  return () => Object.assign(socket, { onopen: null, onmessage: null, onclose: null }).close();
+}
+
+/** Like watchBySocket. */
+function watchByPost(request, onAnswer, onClose) {
+  const stop = new AbortController();
+  const { signal } = stop;
+  (async () => {
+    try {
+      for await (const result of stream('watch', request, { ...LONG, signal })) if (!signal.aborted) onAnswer({ result });
+    } catch (error) {
+      if (!signal.aborted && !(error instanceof Unreachable)) onAnswer({ error });
+    }
+    if (!signal.aborted) onClose();
+  })();
+  return () => stop.abort();
+}
+
 /**
  * Watches a range, and resumes after a lost connection without missing a change. Uses a WebSocket, because browsers allow
- * only a few HTTP connections per server.
+ * only a few HTTP connections per server. Behind a reverse proxy, a WebSocket may fail although other requests work, so the
+ * watch alternates with a streaming POST until one of the two connects.
  */
 export class Watch {
+  static #usesSocket = true;
+
   isConnected = false;
 
   #range;
   #listener;
-  #socket = null;
+  #close = () => {};
   #timer = 0;
   #nextRevision = 0;
 
@@ -246,26 +275,31 @@ export class Watch {
 
   reconnect() {
     this.end();
-    const url = new URL('../v3/watch', location.href);
-    url.protocol = url.protocol.replace('http', 'ws');
-    const socket = new WebSocket(url, token ? ['Bearer', token] : []);
+    const request = { create_request: { ...this.#range, start_revision: String(this.#nextRevision) } };
+    const usesSocket = Watch.#usesSocket;
     const sentToken = token;
-    this.#socket = socket;
-    socket.onopen = () => socket.send(JSON.stringify({ create_request: { ...this.#range, start_revision: String(this.#nextRevision) } }));
-    socket.onmessage = ({ data }) => this.#receive(JSON.parse(data), sentToken);
-    socket.onclose = () => this.#retry();
-    this.#timer = setTimeout(() => this.reconnect(), TIMEOUT_MS);
+    const onAnswer = (answer) => {
+      Watch.#usesSocket = usesSocket;
+      this.#receive(answer, sentToken);
+    };
+    const onClose = () => {
+      const triesPost = usesSocket && !this.isConnected;
+      if (!this.isConnected) Watch.#usesSocket = !usesSocket;
+      this.#retry(triesPost ? 0 : RECONNECT_MS);
+    };
+    this.#close = (usesSocket ? watchBySocket : watchByPost)(request, onAnswer, onClose);
+    this.#timer = setTimeout(onClose, TIMEOUT_MS);
   }
 
   end() {
     clearTimeout(this.#timer);
     this.isConnected = false;
-    if (this.#socket) Object.assign(this.#socket, { onopen: null, onmessage: null, onclose: null }).close();
+    this.#close();
   }
 
-  #retry() {
+  #retry(delayMs = RECONNECT_MS) {
     this.end();
-    this.#timer = setTimeout(() => this.reconnect(), RECONNECT_MS);
+    this.#timer = setTimeout(() => this.reconnect(), delayMs);
   }
 
   #receive({ result, error }, sentToken) {

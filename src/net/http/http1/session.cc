@@ -342,7 +342,7 @@ class Http1Session::Exchange final : public ResponseWriter {
       if (name == "date") has_date = true;
       head.AddHeader(name, value);
     }
-    for (const auto& [name, value] : added_headers()) head.AddHeader(name, value);
+    for (const auto& [name, value] : BeginHead(status)) head.AddHeader(name, value);
     const bool has_length = length_ && !never_body;
     if (has_length) {
       head.Add("Content-Length: ");

@@ -50,14 +50,14 @@ void Http2Stream::SendHead(int status, const Headers& headers) {
   if (!MaySend()) return;
   KVORUM_CHECK(!std::exchange(head_sent_, true), "a second head");
   no_body_ = request_->method == "HEAD" || status == 204 || status == 304;
-  session_->sender_.SendHead(*this, status, headers, added_headers(), /*end=*/false);
+  session_->sender_.SendHead(*this, status, headers, BeginHead(status), /*end=*/false);
   session_->host_->WantFlush();
 }
 
 void Http2Stream::SendOnlyHead(int status, const Headers& headers) {
   if (MaySend()) {
     KVORUM_CHECK(!std::exchange(head_sent_, true), "a second head");
-    session_->sender_.SendHead(*this, status, headers, added_headers(), /*end=*/true);
+    session_->sender_.SendHead(*this, status, headers, BeginHead(status), /*end=*/true);
     session_->host_->WantFlush();
   }
   ended_ = true;

@@ -196,6 +196,14 @@ std::string KeyError(const X509* certificate) {
   }
 }
 
+std::string KeyDigestOf(const X509* certificate) {
+  std::string digest(EVP_MAX_MD_SIZE, '\0');
+  unsigned size = 0;
+  X509_pubkey_digest(certificate, EVP_sha256(), reinterpret_cast<unsigned char*>(digest.data()), &size);
+  digest.resize(size);
+  return digest;
+}
+
 std::string SerialOf(const ASN1_INTEGER* number) {
   const std::string_view bytes(reinterpret_cast<const char*>(ASN1_STRING_get0_data(number)),
                                static_cast<size_t>(ASN1_STRING_length(number)));

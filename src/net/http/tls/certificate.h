@@ -28,6 +28,9 @@ std::string_view MlDsaNameOf(const ASN1_OBJECT* algorithm);
 /// The bytes of a serial number, without its sign.
 std::string SerialOf(const ASN1_INTEGER* number);
 
+/// The SHA-256 of the certificate's public key.
+std::string KeyDigestOf(const X509* certificate);
+
 /// The bytes of an address, 4 or 16; empty for a name.
 std::string AddressBytes(const std::string& host);
 /// The inverse of AddressBytes: "10.0.0.1", also for an IPv4-mapped address.

@@ -128,7 +128,7 @@ Refusal VerifyPeer(X509_STORE_CTX* store, const Verification& verification) {
     refusal.why = "tls: failed to verify certificate: " + refusal.why;
     return refusal;
   }
-  const std::string serial = RevokedSerial(*verification.revoked, X509_STORE_CTX_get0_untrusted(store));
+  const std::string serial = RevokedSerial(verification.trust->revoked, X509_STORE_CTX_get0_untrusted(store));
   if (!serial.empty()) {
     return {.error = X509_V_ERR_CERT_REVOKED,
             .why = fmt::format("transport: certificate serial {} revoked", serial)};
@@ -152,6 +152,11 @@ int Verify(X509_STORE_CTX* store, void*) {
       for (int i = 0; i < sk_X509_num(chain); ++i)
         verification->serials.push_back(SerialOf(X509_get0_serialNumber(sk_X509_value(chain, i))));
     }
+  }
+  if (refusal.error == X509_V_OK && !verification->options->trusted_ca_file.empty()) {
+    const STACK_OF(X509)* const chain = X509_STORE_CTX_get0_chain(store);
+    for (int i = 0; i < sk_X509_num(chain); ++i)
+      verification->keys.push_back(KeyDigestOf(sk_X509_value(chain, i)));
   }
   if (refusal.error == X509_V_OK) return LimitTicketLifetime(ssl, X509_STORE_CTX_get0_chain(store)) ? 1 : 0;
   verification->refused = std::move(refusal.why);
@@ -289,6 +294,10 @@ SslContext::Loaded SslContext::Current() const {
   stamp_ = std::move(now);
   absl::StatusOr<Loaded> loaded = Load();
   if (loaded.ok()) {
+    Trust with_removed = *loaded->trust;
+    with_removed.ca_keys.insert(current_.trust->ca_keys.begin(), current_.trust->ca_keys.end());
+    if (options_.confirms_removal && with_removed.ca_keys != loaded->trust->ca_keys)
+      loaded->pending = std::exchange(loaded->trust, std::make_shared<const Trust>(std::move(with_removed)));
     current_ = *std::move(loaded);
     KVORUM_LOG(*options_.logger, kInfo, "reloaded the changed TLS files", {"cert-file", options_.cert_file},
                {"key-file", options_.key_file}, {"trusted-ca-file", options_.trusted_ca_file},
@@ -301,18 +310,38 @@ SslContext::Loaded SslContext::Current() const {
   return current_;
 }
 
-std::shared_ptr<const RevokedSerials> SslContext::RecentlyRevoked(MonotonicTime now) const {
+std::shared_ptr<const Trust> SslContext::RecentTrust(MonotonicTime now) const {
   {
     absl::MutexLock lock(&mutex_);
-    if (now < next_crl_check_) return current_.revoked;
-    next_crl_check_ = now + std::chrono::seconds(1);
+    if (now < next_trust_check_) return current_.trust;
+    next_trust_check_ = now + std::chrono::seconds(1);
   }
-  return Current().revoked;
+  return Current().trust;
+}
+
+void SslContext::ConfirmRemoval(const std::shared_ptr<const Trust>& pending) const {
+  absl::MutexLock lock(&mutex_);
+  if (pending != nullptr && pending == current_.pending)
+    current_.trust = std::exchange(current_.pending, nullptr);
+}
+
+std::shared_ptr<const Trust> PendingRemoval(const TlsContext& context) {
+  return static_cast<const SslContext&>(context).PendingRemoval();
+}
+
+void ConfirmRemoval(const TlsContext& context, const std::shared_ptr<const Trust>& pending) {
+  static_cast<const SslContext&>(context).ConfirmRemoval(pending);
+}
+
+std::string WhyRefused(const TlsContext& verifier, const TlsContext& presenter, const std::string& host) {
+  return static_cast<const SslContext&>(verifier).Judge(static_cast<const SslContext&>(presenter), host).why;
 }
 
 absl::StatusOr<SslContext::Loaded> SslContext::Load() const {
   const bool server = side_ == Side::kServer;
   Loaded loaded;
+  const auto trust = std::make_shared<Trust>();
+  loaded.trust = trust;
   loaded.context.reset(SSL_CTX_new(server ? TLS_server_method() : TLS_client_method()), &SSL_CTX_free);
   SSL_CTX* const context = loaded.context.get();
   if (context == nullptr) {
@@ -340,8 +369,8 @@ absl::StatusOr<SslContext::Loaded> SslContext::Load() const {
   if (!options_.crl_file.empty()) {
     KVORUM_ASSIGN_OR_RETURN(lists, ReadRevocationLists(options_.crl_file));
   }
-  loaded.revoked = std::make_shared<const RevokedSerials>(SerialsOf(lists));
-  KVORUM_RETURN_IF_ERROR(LoadCas(context, lists));
+  trust->revoked = SerialsOf(lists);
+  KVORUM_RETURN_IF_ERROR(LoadCas(context, lists, *trust));
   STACK_OF(X509)* chain = nullptr;
   SSL_CTX_get0_chain_certs(context, &chain);
   loaded.expiry.certificate = ExpiryOfChain(SSL_CTX_get0_certificate(context), chain);
@@ -422,7 +451,7 @@ absl::Status SslContext::LoadCertificate(SSL_CTX* context) const {
   return absl::InvalidArgumentError(fmt::format("tls: {} ({})", LibraryErrorText(), options_.cert_file));
 }
 
-absl::Status SslContext::LoadCas(SSL_CTX* context, const std::vector<CrlPtr>& lists) const {
+absl::Status SslContext::LoadCas(SSL_CTX* context, const std::vector<CrlPtr>& lists, Trust& trust) const {
   if (options_.trusted_ca_file.empty()) {
     const bool wanted = side_ == Side::kServer ? options_.client_cert_auth : !options_.skip_verify;
     if (wanted) TrustSystemCas(context);
@@ -438,6 +467,7 @@ absl::Status SslContext::LoadCas(SSL_CTX* context, const std::vector<CrlPtr>& li
                  {"common-name", PeerOf(ca.get()).common_name});
       continue;
     }
+    trust.ca_keys.insert(KeyDigestOf(ca.get()));
     // Parses the extensions before threads share the CA. OpenSSL would otherwise publish them later, through
     // an atomic flag that ThreadSanitizer cannot see.
     X509_get_extension_flags(ca.get());
@@ -479,7 +509,7 @@ SSL* SslContext::NewConnection(const std::string& host, const std::vector<std::s
   KVORUM_CHECK(ssl != nullptr, "OpenSSL: {}", LibraryErrorText());
   SSL_set_ex_data(ssl, VerificationIndex(), verification);
   verification->options = &options_;
-  verification->revoked = loaded.revoked;
+  verification->trust = loaded.trust;
   verification->of_client = side_ == Side::kServer;
   if (side_ == Side::kServer) {
     SSL_set_accept_state(ssl);

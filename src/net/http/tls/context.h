@@ -7,28 +7,26 @@
 #include <string>
 #include <vector>
 
-#include "absl/container/flat_hash_set.h"
 #include "absl/synchronization/mutex.h"
 #include "net/http/tls/chain.h"
 #include "net/http/tls/expiry.h"
 #include "net/http/tls/files.h"
 #include "net/http/tls/secret.h"
 #include "net/http/tls/tls.h"
+#include "net/http/tls/trust.h"
 
 namespace kvorum::http {
-
-/// Serial numbers in the format of SerialOf.
-using RevokedSerials = absl::flat_hash_set<std::string>;
 
 /// The inputs and the result of verifying the peer's certificate.
 struct Verification {
   bool of_client = false;
-  std::string host;                               ///< the certificate must cover this host; empty on servers
-  const TlsOptions* options = nullptr;            ///< further requirements
-  std::shared_ptr<const RevokedSerials> revoked;  ///< shared with the SslContext
-  std::vector<std::string> serials;  ///< of the peer's chain; only with a CRL file, and no resumption
-  std::string refused;               ///< Go's error message; empty unless rejected
-  TlsPeer peer;                      ///< the names in a rejected certificate
+  std::string host;                     ///< the certificate must cover this host; empty on servers
+  const TlsOptions* options = nullptr;  ///< further requirements
+  std::shared_ptr<const Trust> trust;   ///< shared with the SslContext
+  std::vector<std::string> serials;     ///< of the peer's chain; only with a CRL file, and no resumption
+  std::vector<std::string> keys;        ///< of the verified chain; only with a CA file, and no resumption
+  std::string refused;                  ///< Go's error message; empty unless rejected
+  TlsPeer peer;                         ///< the names in a rejected certificate
 };
 
 /// The OpenSSL implementation of TlsContext, which the streams use.
@@ -52,9 +50,13 @@ class SslContext final : public TlsContext {
     return options_.is_required == nullptr || !options_.is_required->load();
   }
   Side side() const { return side_; }
-  bool has_crl() const { return !options_.crl_file.empty(); }
-  /// The revoked serial numbers, as of at most a second before `now`.
-  std::shared_ptr<const RevokedSerials> RecentlyRevoked(MonotonicTime now) const;
+  /// Whether a change of the files can end an open connection.
+  bool has_changing_trust() const { return !options_.crl_file.empty() || !options_.trusted_ca_file.empty(); }
+  /// As of at most a second before `now`.
+  std::shared_ptr<const Trust> RecentTrust(MonotonicTime now) const;
+  /// See the functions of these names in trust.h.
+  std::shared_ptr<const Trust> PendingRemoval() const { return Current().pending; }
+  void ConfirmRemoval(const std::shared_ptr<const Trust>& pending) const;
   Expiry expiry() const { return Current().expiry; }
   bool has_rejected_files() const { return Current().is_outdated; }
 
@@ -67,7 +69,8 @@ class SslContext final : public TlsContext {
   /// The result of loading the files once. Shared with the connections.
   struct Loaded {
     std::shared_ptr<SSL_CTX> context;
-    std::shared_ptr<const RevokedSerials> revoked;
+    std::shared_ptr<const Trust> trust;
+    std::shared_ptr<const Trust> pending;  ///< if set, `trust` still has the removed CAs
     Expiry expiry;
     bool is_outdated = false;  ///< the files have changed since, and cannot be loaded
   };
@@ -83,7 +86,7 @@ class SslContext final : public TlsContext {
 
   absl::StatusOr<Loaded> Load() const;
   absl::Status LoadCertificate(SSL_CTX* context) const;
-  absl::Status LoadCas(SSL_CTX* context, const std::vector<CrlPtr>& lists) const;
+  absl::Status LoadCas(SSL_CTX* context, const std::vector<CrlPtr>& lists, Trust& trust) const;
   absl::Status SetVersions(SSL_CTX* context) const;
   absl::Status SetCiphers(SSL_CTX* context) const;
 
@@ -94,7 +97,7 @@ class SslContext final : public TlsContext {
 
   mutable absl::Mutex mutex_;
   mutable Loaded current_ ABSL_GUARDED_BY(mutex_);
-  mutable MonotonicTime next_crl_check_ ABSL_GUARDED_BY(mutex_);
+  mutable MonotonicTime next_trust_check_ ABSL_GUARDED_BY(mutex_);
   mutable Stamp stamp_ ABSL_GUARDED_BY(mutex_);  // at the last attempt to load
 };
 

@@ -1,6 +1,7 @@
 #include "net/http/tls/names.h"
 
 #include <algorithm>
+#include <functional>
 #include <memory>
 #include <utility>
 
@@ -32,44 +33,49 @@ class Check final : public std::enable_shared_from_this<Check> {
   Check(Loop& loop, std::vector<std::string> names, std::string host, Done done)
       : loop_(loop), names_(std::move(names)), host_(std::move(host)), done_(std::move(done)) {}
 
-  /// Asks where the next of the names leads, and at last what the address is called.
-  void Next() {
-    while (next_ < names_.size() && names_[next_].starts_with("*.")) ++next_;
-    if (next_ == names_.size()) {
-      LookupAddressOn(loop_, host_, [self = shared_from_this()](const Lookup& names) {
-        Loop::Turn turn(self->loop_);
-        self->OnNames(names);
-      });
-      return;
-    }
-    LookupHostOn(loop_, names_[next_++], [self = shared_from_this()](const Lookup& addresses) {
+  /// Looks up the address and the names at the same time, so that a name server that does not answer cannot
+  /// delay a match in /etc/hosts.
+  void Start() {
+    LookupAddressOn(loop_, host_, [self = shared_from_this()](const Lookup& names) {
       Loop::Turn turn(self->loop_);
-      if (addresses.ok() && Has(*addresses, self->host_)) return self->done_("");
-      self->Keep(addresses);
-      self->Next();
+      if (!names.ok() && self->error_.empty()) self->error_ = std::string(names.status().message());
+      self->EndSearch(names.ok() && std::ranges::any_of(*names, std::bind_front(&Check::Covers, self)));
     });
+    LookUpNextName();
   }
 
  private:
-  void OnNames(const Lookup& names) {
-    const auto is_of = [this](const std::string& name) {
-      return std::any_of(names_.begin(), names_.end(), [&](const std::string& allowed) {
-        return allowed.starts_with("*.") ? name.ends_with(allowed.substr(1)) : name == allowed;
-      });
-    };
-    if (names.ok() && std::any_of(names->begin(), names->end(), is_of)) return done_("");
-    if (error_.empty()) Keep(names);
-    done_(fmt::format("tls: \"{}\" does not match any of DNSNames [\"{}\"]{}", host_,
-                      fmt::join(names_, "\" \""), error_.empty() ? "" : fmt::format(" ({})", error_)));
+  void LookUpNextName() {
+    while (next_ < names_.size() && names_[next_].starts_with("*.")) ++next_;
+    if (next_ == names_.size() || done_ == nullptr) return EndSearch(false);
+    LookupHostOn(loop_, names_[next_++], [self = shared_from_this()](const Lookup& addresses) {
+      Loop::Turn turn(self->loop_);
+      if (addresses.ok() && Has(*addresses, self->host_)) return self->EndSearch(true);
+      if (!addresses.ok()) self->error_ = std::string(addresses.status().message());
+      self->LookUpNextName();
+    });
   }
-  void Keep(const Lookup& failed) {
-    if (!failed.ok()) error_ = std::string(failed.status().message());
+
+  bool Covers(const std::string& name) const {
+    return std::ranges::any_of(names_, [&](const std::string& allowed) {
+      return allowed.starts_with("*.") ? name.ends_with(allowed.substr(1)) : name == allowed;
+    });
+  }
+
+  void EndSearch(bool has_match) {
+    if (done_ == nullptr || (!has_match && --open_searches_ > 0)) return;
+    std::exchange(done_, nullptr)(has_match
+                                      ? ""
+                                      : fmt::format("tls: \"{}\" does not match any of DNSNames [\"{}\"]{}",
+                                                    host_, fmt::join(names_, "\" \""),
+                                                    error_.empty() ? "" : fmt::format(" ({})", error_)));
   }
 
   Loop& loop_;
   const std::vector<std::string> names_;
   const std::string host_;
-  Done done_;
+  Done done_;  // null once called
+  int open_searches_ = 2;
   size_t next_ = 0;
   std::string error_;  // of the last lookup of a name that failed
 };
@@ -84,7 +90,7 @@ void CheckCertificateNames(Loop& loop, const TlsPeer& peer, const std::string& r
     return done(
         fmt::format("x509: certificate is valid for {}, not {}", fmt::join(peer.addresses, ", "), host));
   }
-  std::make_shared<Check>(loop, peer.dns_names, host, std::move(done))->Next();
+  std::make_shared<Check>(loop, peer.dns_names, host, std::move(done))->Start();
 }
 
 }  // namespace kvorum::http

@@ -32,7 +32,7 @@ constexpr size_t kOutputLimit = 2 * kOutputBytes;
 constexpr auto kLastOutputWait = std::chrono::seconds(5);
 /// After an alert the input is read and dropped this long, lest a reset overtake it.
 constexpr auto kLinger = std::chrono::seconds(1);
-constexpr auto kRevocationCheckInterval = std::chrono::seconds(2);
+constexpr auto kTrustCheckInterval = std::chrono::seconds(2);
 
 /// The streams of one thread pass this output buffer around, so that an idle stream holds none.
 std::string& SpareOutput() {
@@ -133,9 +133,10 @@ class TlsCore final : public ByteStream::User, public std::enable_shared_from_th
   /// Does what can be done for the operations under way, and tells their users.
   void Advance();
   Step Handshake();
-  /// Breaks the stream once a changed CRL revokes a certificate of the other side.
-  void WatchRevocations();
-  bool IsNewlyRevoked(const RevokedSerials& revoked) const;
+  /// Breaks the stream once changed files revoke a certificate of the other side, or remove its CA.
+  void WatchTrust();
+  bool IsNewlyRevoked(const Trust& trust) const;
+  bool HasLostCa(const Trust& trust) const;
   void AdvanceRead();
   void AdvanceReadable();
   /// What an operation of OpenSSL's says that did not succeed. True: it waits for input or room.
@@ -320,34 +321,44 @@ TlsCore::Step TlsCore::Handshake() {
     return Step::kBlocked;
   }
   established_ = true;
-  if (context_->has_crl()) WatchRevocations();
+  if (context_->has_changing_trust()) WatchTrust();
   return Step::kDone;
 }
 
-void TlsCore::WatchRevocations() {
-  loop_.PostAfter(kRevocationCheckInterval, [weak = weak_from_this()] {
+void TlsCore::WatchTrust() {
+  loop_.PostAfter(kTrustCheckInterval, [weak = weak_from_this()] {
     const std::shared_ptr<TlsCore> self = weak.lock();
     if (self == nullptr || self->closed_ || !self->error_.empty()) return;
-    auto revoked = self->context_->RecentlyRevoked(self->loop_.clock().Now());
-    if (revoked != self->verification_.revoked && self->IsNewlyRevoked(*revoked)) {
+    auto trust = self->context_->RecentTrust(self->loop_.clock().Now());
+    const bool has_changed = trust != self->verification_.trust;
+    const bool is_revoked = has_changed && self->IsNewlyRevoked(*trust);
+    if (is_revoked || (has_changed && self->HasLostCa(*trust))) {
       KVORUM_LOG(*self->verification_.options->logger, kInfo,
-                 "closing a connection because the CRL has changed", {"remote-addr", self->remote()},
-                 {"common-name", self->peer().common_name});
-      self->Break("transport: certificate revoked");
+                 is_revoked ? "closing a connection because the CRL has changed"
+                            : "closing a connection because a CA is no longer trusted",
+                 {"remote-addr", self->remote()}, {"common-name", self->peer().common_name});
+      self->Break(is_revoked ? "transport: certificate revoked" : "transport: the CA is no longer trusted");
       return self->Advance();
     }
-    self->verification_.revoked = std::move(revoked);
-    self->WatchRevocations();
+    self->verification_.trust = std::move(trust);
+    self->WatchTrust();
   });
 }
 
-bool TlsCore::IsNewlyRevoked(const RevokedSerials& revoked) const {
+// A resumed session does not know its chain, so after any such change its client has to present that again.
+
+bool TlsCore::IsNewlyRevoked(const Trust& trust) const {
   const auto is_new = [&](const std::string& serial) {
-    return revoked.contains(serial) && !verification_.revoked->contains(serial);
+    return trust.revoked.contains(serial) && !verification_.trust->revoked.contains(serial);
   };
-  // A resumed session does not know its chain, so its client has to present that again.
-  return SSL_session_reused(ssl_) == 1 ? std::ranges::any_of(revoked, is_new)
+  return SSL_session_reused(ssl_) == 1 ? std::ranges::any_of(trust.revoked, is_new)
                                        : std::ranges::any_of(verification_.serials, is_new);
+}
+
+bool TlsCore::HasLostCa(const Trust& trust) const {
+  const auto is_trusted = [&](const std::string& key) { return trust.ca_keys.contains(key); };
+  if (SSL_session_reused(ssl_) == 1) return !std::ranges::all_of(verification_.trust->ca_keys, is_trusted);
+  return !verification_.keys.empty() && std::ranges::none_of(verification_.keys, is_trusted);
 }
 
 bool TlsCore::Explain(int result) {

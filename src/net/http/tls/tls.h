@@ -23,6 +23,8 @@ struct TlsOptions {
   /// Servers: a client must show a certificate that is vouched for. As in etcd a trusted_ca_file alone asks
   /// for it too.
   bool client_cert_auth = false;
+  /// The connections of a CA that leaves trusted_ca_file stay open until ConfirmRemoval.
+  bool confirms_removal = false;
   bool skip_verify = false;   ///< clients: take any certificate
   std::string server_name{};  ///< clients: the name that must be in it; empty: the host that is dialled
   /// The other side's certificate must have one of these common names, or be for one of these hosts. Either
@@ -52,7 +54,8 @@ void WarnOfUnavailableSuites(const std::vector<std::string>& suites, Logger& log
 ///
 /// Files that change are read again before the next connection, so that certificates, authorities and lists
 /// of revoked ones can be exchanged under way. What cannot be read, or does not fit together yet, leaves that
-/// which was read before in use, and is logged.
+/// which was read before in use, and is logged. Open connections end if their certificate is revoked, or if
+/// their CA is removed.
 class TlsContext {
  public:
   /// Errors: InvalidArgument, with the file's name, for what cannot be read or does not fit together.
