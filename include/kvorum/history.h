@@ -30,7 +30,7 @@ absl::StatusOr<int64_t> RevisionAt(Client& client, std::chrono::system_clock::ti
 
 struct RollbackOptions {
   bool dry_run = false;  ///< only reports what would change
-  size_t max_ops = 64;   ///< maximum number of changes per transaction
+  size_t max_ops = 0;    ///< maximum number of changes per transaction; 0: as many as fit into a request
   /// Called for each key that differs, with the current and the earlier value; null for a missing key.
   std::function<void(const KeyValue* now, const KeyValue* then)> on_change;
   /// Called for each key that is skipped because its earlier lease has ended.
@@ -45,6 +45,7 @@ struct RollbackResult {
   std::vector<std::string> conflicts;  ///< keys that others changed in the meantime; they were left alone
   int64_t left_out = 0;                ///< keys that were left alone because of a lease
   int64_t as_of = 0;                   ///< the revision that was compared with the earlier one
+  int64_t transactions = 0;            ///< with more than one, watchers see the rollback half done
 };
 
 /// Gives keys the values and leases that they had at a revision, and deletes keys that did not exist then. A

@@ -70,6 +70,8 @@ METHODS = {
     "kvorumpb.History/At": (USERS, "history/at", *EMPTY),
     "kvorumpb.History/Hold": (ROOT, "history/hold", *KEY),
     "kvorumpb.History/Log": (USERS, "history/log", *EMPTY),
+    "kvorumpb.History/Deletions": (USERS, "history/deletions", *EMPTY),
+    "kvorumpb.History/PlanUndo": (USERS, "history/planundo", *EMPTY),
     "kvorumpb.History/Archive": (ROOT, "", *EMPTY),
     "kvorumpb.Console/Session": (ANYBODY, "console/session", *EMPTY),
     "kvorumpb.Console/Level": (USERS, "console/level", *EMPTY),

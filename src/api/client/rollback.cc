@@ -1,11 +1,13 @@
 #include "api/client/rollback.h"
 
 #include <map>
+#include <span>
 #include <utility>
 
 #include "api/client/client_impl.h"
 #include "api/client/too_large.h"
 #include "base/byte_sizes.h"
+#include "base/lock_key.h"
 #include "base/record_room.h"
 #include "base/status.h"
 #include "fmt/format.h"
@@ -14,7 +16,13 @@
 namespace kvorum::client {
 namespace {
 
-constexpr size_t kMaxBytes = size_t{1} << 20;
+/// What fits into a request with the default limits of etcd and Kvorum.
+constexpr size_t kMaxBytes = 1500 << 10;
+constexpr size_t kBytesPerStep = 40;
+/// A transaction's limit on operations falls with each level of nesting, so steps form a tree of three
+/// levels.
+constexpr size_t kFanOut = 20;
+constexpr size_t kMaxSteps = kFanOut * kFanOut * kFanOut;
 /// Limits the changes that are buffered before the first write.
 constexpr int64_t kMaxReadAheadBytes = int64_t{512} << 20;
 
@@ -22,8 +30,7 @@ constexpr int64_t kMaxReadAheadBytes = int64_t{512} << 20;
 bool MayDisturbLock(const KeyValue* now, const KeyValue* then) {
   if (now != nullptr)
     return now->lease != 0 && (then == nullptr || (then->lease != 0 && then->lease != now->lease));
-  // etcd's recipes name the key after its lease.
-  return then->lease != 0 && then->key.ends_with(fmt::format("/{:x}", then->lease));
+  return IsLockKey(then->key, then->lease);
 }
 
 /// Writes the changes of a rollback, except to keys that have changed concurrently.
@@ -43,13 +50,10 @@ class Restorer {
       return absl::OkStatus();
     }
     if (options_.on_change) options_.on_change(now, then);
-    if (options_.dry_run) {
-      ++result_.changed;
-      return absl::OkStatus();
-    }
     const std::string& key = now != nullptr ? now->key : then->key;
-    const size_t bytes = key.size() + (then != nullptr ? then->value.size() : 0);
-    if (steps_.size() >= options_.max_ops || bytes_ + bytes > kMaxBytes) KVORUM_RETURN_IF_ERROR(Flush());
+    const size_t bytes = kBytesPerStep + 2 * key.size() + (then != nullptr ? then->value.size() : 0);
+    const size_t max_steps = options_.max_ops == 0 ? kMaxSteps : std::min(options_.max_ops, kMaxSteps);
+    if (steps_.size() >= max_steps || bytes_ + bytes > kMaxBytes) KVORUM_RETURN_IF_ERROR(Flush());
     bytes_ += bytes;
     steps_.push_back({.key = key,
                       .revision = now != nullptr ? now->mod_revision : 0,
@@ -61,14 +65,9 @@ class Restorer {
     const std::vector<Step> steps = std::exchange(steps_, {});
     bytes_ = 0;
     if (steps.empty()) return absl::OkStatus();
-    // NotFound: a lease has ended just now.
-    const absl::StatusOr<bool> all = Try(steps);
-    if (!all.ok() && !absl::IsNotFound(all.status()) && !IsRequestTooLarge(all.status())) return all.status();
-    if (all.value_or(false)) {
-      result_.changed += static_cast<int64_t>(steps.size());
-      return absl::OkStatus();
-    }
-    for (const Step& step : steps) KVORUM_RETURN_IF_ERROR(TryAlone(step));
+    if (!options_.dry_run) return Write(steps);
+    result_.changed += std::ssize(steps);
+    ++result_.transactions;
     return absl::OkStatus();
   }
 
@@ -85,12 +84,65 @@ class Restorer {
     return absl::OkStatus();
   }
 
-  absl::Status TryAlone(const Step& step) {
-    absl::StatusOr<bool> done = Try({step});
-    if (IsRequestTooLarge(done.status()) && step.then) done = PutWithoutGuard(step, *step.then);
-    if (absl::IsNotFound(done.status()) && step.then) return LeaveOut(*step.then);
-    KVORUM_RETURN_IF_ERROR(done.status());
-    if (*done) {
+  /// Uses one transaction, unless the member refuses that as too large, or a lease has ended just now.
+  absl::Status Write(std::span<const Step> steps) {
+    const absl::StatusOr<TxnResult> done = client_.Txn(TxnOf(steps)).Wait();
+    if (done.ok()) {
+      ++result_.transactions;
+      return Count(steps, *done);
+    }
+    const absl::Status& error = done.status();
+    if (!absl::IsNotFound(error) && !IsRequestTooLarge(error) &&
+        !absl::StrContains(error.message(), "too many operations"))
+      return error;
+    if (steps.size() > 1) {
+      KVORUM_RETURN_IF_ERROR(Write(steps.first(steps.size() / 2)));
+      return Write(steps.subspan(steps.size() / 2));
+    }
+    const Step& step = steps.front();
+    if (!step.then) return error;
+    const absl::StatusOr<bool> is_done = absl::IsNotFound(error) ? error : PutWithoutGuard(step, *step.then);
+    if (absl::IsNotFound(is_done.status())) return LeaveOut(*step.then);
+    KVORUM_RETURN_IF_ERROR(is_done.status());
+    ++result_.transactions;
+    return Count(step, *is_done);
+  }
+
+  static size_t GroupSize(size_t steps) {
+    size_t size = 1;
+    while (size * kFanOut < steps) size *= kFanOut;
+    return size;
+  }
+
+  /// Each step has a condition of its own, so that a concurrent write fails only that step.
+  static TxnSpec TxnOf(std::span<const Step> steps) {
+    TxnSpec txn;
+    if (const Step& step = steps.front(); steps.size() == 1) {
+      txn.when.push_back(ModRevision(step.key) == step.revision);
+      txn.then.push_back(step.then ? Op::Put(step.key, step.then->value, {.lease = step.then->lease})
+                                   : Op::Delete(step.key));
+      return txn;
+    }
+    const size_t size = GroupSize(steps.size());
+    for (size_t at = 0; at < steps.size(); at += size)
+      txn.then.push_back(Op::Txn(TxnOf(steps.subspan(at, std::min(size, steps.size() - at)))));
+    return txn;
+  }
+
+  absl::Status Count(std::span<const Step> steps, const TxnResult& done) {
+    if (steps.size() == 1) return Count(steps.front(), done.succeeded);
+    const size_t size = GroupSize(steps.size());
+    for (size_t at = 0, part = 0; at < steps.size(); at += size, ++part) {
+      const auto* const inner =
+          part < done.parts.size() ? std::get_if<std::shared_ptr<TxnResult>>(&done.parts[part]) : nullptr;
+      if (inner == nullptr) return absl::InternalError("the response to a transaction lacks a part");
+      KVORUM_RETURN_IF_ERROR(Count(steps.subspan(at, std::min(size, steps.size() - at)), **inner));
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status Count(const Step& step, bool is_done) {
+    if (is_done) {
       ++result_.changed;
       return absl::OkStatus();
     }
@@ -117,20 +169,14 @@ class Restorer {
     KVORUM_ASSIGN_OR_RETURN(std::optional<KeyValue> replaced, Read(step.key, put.revision - 1));
     if ((replaced ? replaced->mod_revision : 0) == step.revision) return true;
     const Step back{.key = step.key, .revision = put.revision, .then = std::move(replaced)};
-    absl::StatusOr<bool> is_back = Try({back});
+    absl::StatusOr<bool> is_back = Try(back);
     if (IsRequestTooLarge(is_back.status()) && back.then) is_back = PutWithoutGuard(back, *back.then);
     KVORUM_RETURN_IF_ERROR(is_back.status());
     return false;
   }
 
-  absl::StatusOr<bool> Try(const std::vector<Step>& steps) {
-    TxnSpec txn;
-    for (const Step& step : steps) {
-      txn.when.push_back(ModRevision(step.key) == step.revision);
-      txn.then.push_back(step.then ? Op::Put(step.key, step.then->value, {.lease = step.then->lease})
-                                   : Op::Delete(step.key));
-    }
-    KVORUM_ASSIGN_OR_RETURN(const TxnResult done, client_.Txn(txn).Wait());
+  absl::StatusOr<bool> Try(const Step& step) {
+    KVORUM_ASSIGN_OR_RETURN(const TxnResult done, client_.Txn(TxnOf(std::span(&step, 1))).Wait());
     return done.succeeded;
   }
 
@@ -210,12 +256,11 @@ class Comparison {
     };
     KVORUM_RETURN_IF_ERROR(ForEachKey(as_of, add).status());
     // A small rollback is attempted even in the last tenth of the quota.
-    if (IfUncompressed(bytes) <= StoredBytes(std::max<int64_t>(hold.room_bytes(), kMaxBytes)))
+    if (IfUncompressed(bytes) <= StoredBytes(std::max<int64_t>(hold.room_bytes(), 1 << 20)))
       return absl::OkStatus();
     return absl::ResourceExhaustedError(fmt::format(
         "this rollback would write {} bytes, and the database has room for {}; nothing was changed. {}, or "
-        "raise "
-        "the setting quota-backend-bytes",
+        "raise the setting quota-backend-bytes",
         bytes, hold.room_bytes(),
         scope_.read_earlier ? "Free space" : fmt::format("Save the keys with `export --rev {}`", revision_)));
   }
@@ -250,29 +295,31 @@ absl::StatusOr<RollbackResult> RollBack(Client& client, const RollbackScope& sco
       return absl::InvalidArgumentError("the revision of the preview is before the target revision");
   }
   const Comparison comparison(*client.impl(), scope, revision);
-  const bool is_arranged = scope.arrange != nullptr;
-  bool reads_ahead = is_arranged;
+  bool is_arranged = false;
+  bool reads_ahead = false;
   if (!options.dry_run) {
     // The reader's own hold enters the Raft log after this one, and so after any pending compaction.
     const absl::StatusOr<kvorumpb::HoldResponse> hold = comparison.Hold(kvorumpb::HoldRequest::BEGUN);
     if (!hold.ok() && !absl::IsUnimplemented(hold.status())) return hold.status();
     if (hold.ok()) KVORUM_RETURN_IF_ERROR(comparison.CheckQuota(options.as_of, *hold));
     // History that is not held may be compacted at any time, so everything is read before the first write.
-    reads_ahead = is_arranged || !hold.ok() || hold->may_be_ignored();
+    reads_ahead = !hold.ok() || hold->may_be_ignored();
   }
   RollbackResult result;
   Restorer restorer(client, options, &result);
   std::vector<KeyVersions> ahead;
   int64_t bytes = 0;
   const auto take = [&](KeyVersions versions) {
-    if (!is_arranged && !versions.differ()) return absl::OkStatus();
-    if (!reads_ahead) return restorer.Add(versions.now.get(), versions.then.get());
+    const bool needs_arranging = scope.arrange && scope.needs_arranging(versions);
+    if (!needs_arranging && !versions.differ()) return absl::OkStatus();
+    is_arranged = is_arranged || needs_arranging;
+    if (!reads_ahead && !is_arranged) return restorer.Add(versions.now.get(), versions.then.get());
     bytes += GrowthOf(versions) + (versions.now ? std::ssize(versions.now->value) : 0);
     ahead.push_back(std::move(versions));
     return bytes <= kMaxReadAheadBytes ? absl::OkStatus() : ReadAheadLimitError(is_arranged);
   };
   KVORUM_ASSIGN_OR_RETURN(result.as_of, comparison.ForEachKey(options.as_of, take));
-  if (is_arranged) KVORUM_RETURN_IF_ERROR(scope.arrange(ahead));
+  if (scope.arrange) KVORUM_RETURN_IF_ERROR(scope.arrange(ahead));
   for (const KeyVersions& versions : ahead) {
     if (versions.differ()) KVORUM_RETURN_IF_ERROR(restorer.Add(versions.now.get(), versions.then.get()));
   }

@@ -115,6 +115,10 @@ constexpr Method kMethods[] = {
     {"/kvorumpb.History/Hold", kByHandler, kRenewal, kTranslated, {"history/hold"}},
     {"/kvorumpb.History/Log", Confirmed<kvorumpb::LogRequest>(kByRequest), kRead, kRefused, {"history/log"},
      {.runs_on_learner = true}},
+    {"/kvorumpb.History/Deletions", Confirmed<kvorumpb::DeletionsRequest>(kByRequest), kRead, kRefused,
+     {"history/deletions"}, {.runs_on_learner = true}},
+    {"/kvorumpb.History/PlanUndo", Confirmed<kvorumpb::PlanUndoRequest>(kByRequest), kRead, kRefused,
+     {"history/planundo"}, {.runs_on_learner = true}},
     {"/kvorumpb.History/Archive", kRoot, kRead, kRefused, {}, {.may_take_long = true}},
 
     {"/kvorumpb.Console/Session", Confirmed<kvorumpb::SessionRequest>(kAnybody), kRead, kRelayed,

@@ -40,10 +40,11 @@ kvorum_library(api_v3
     stream.cc
     txn_check.cc
     turns.cc
+    undo_calls.cc
     user_limits.cc
     watch_response.cc watch_sender.cc
     watch_service.cc
-  USES base api_methods admission config auth backend bbolt lock mvcc lease cluster v2store health http grpc tracing replication apply quotas reads member
+  USES base api_methods admission config auth backend bbolt lock mvcc lease cluster v2store health http grpc tracing replication apply quotas reads undo member
   LIBS kvorum_proto OpenSSL::Crypto
   TESTS
     audit_test.cc

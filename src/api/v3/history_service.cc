@@ -4,6 +4,7 @@
 #include "api/v3/core.h"
 #include "api/v3/errors.h"
 #include "api/v3/long_read.h"
+#include "api/v3/undo_calls.h"
 #include "api/v3/v2_authentication.h"
 #include "fmt/format.h"
 #include "proto/history.pb.h"
@@ -138,6 +139,10 @@ void AnswerLog(Call call, const reads::KeyTree::LogPage& page) {
     out.set_deleted(change.deleted);
     out.set_value_bytes(static_cast<int64_t>(change.value_bytes));
     out.set_value(change.value);
+    if (change.previous) {
+      SetPair(*change.previous, *out.mutable_previous());
+      out.set_has_lease_ended(HasLeaseEnded(member, *change.previous));
+    }
     const member::Moment moment = moment_of(change.revision);
     out.set_unix_seconds(seconds_of(moment));
     if (show_users) out.set_user(moment.user);
@@ -160,7 +165,11 @@ void Log(Call call) {
       .prefix = request.prefix(),
       .value_prefix = request.value_prefix(),
       .from = {request.from_revision(), std::max<int64_t>(request.from_position(), 0)},
-      .to = request.to_revision()};
+      .to = request.to_revision(),
+      .detail = request.detail() == kvorumpb::LogRequest::VALUE   ? undo::Detail::kValue
+                : request.detail() == kvorumpb::LogRequest::LEASE ? undo::Detail::kLease
+                                                                  : undo::Detail::kNone,
+      .detail_to = request.detail_to_revision() > 0 ? request.detail_to_revision() : INT64_MAX};
   ReadOffLoop(
       std::move(call), kTypicalLongReadCost,
       [tree = *std::move(tree), query = std::move(query)](const std::atomic<bool>&) {
@@ -212,6 +221,8 @@ void RegisterHistory(Core* core, grpc::Server* server) {
   AddUnary(core, server, "/kvorumpb.History/At", &At);
   AddUnary(core, server, "/kvorumpb.History/Hold", &Hold);
   AddUnary(core, server, "/kvorumpb.History/Log", &Log);
+  AddUnary(core, server, "/kvorumpb.History/Deletions", &FindDeletions);
+  AddUnary(core, server, "/kvorumpb.History/PlanUndo", &PlanUndo);
   AddUnary(core, server, "/kvorumpb.History/Archive", &Archive);
 }
 

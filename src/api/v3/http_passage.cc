@@ -21,7 +21,8 @@ class HttpPassage final : public http::Passage {
   ~HttpPassage() override { Record(Outcome::kFailed, "the client has left"); }
 
   absl::Status Admit(bool is_checked, size_t bytes) override {
-    if (is_checked) user_ = CheckedUser();
+    if (!is_checked) return absl::OkStatus();
+    user_ = CheckedUser();
     UserLimits* const limits = core_.options().user_limits;
     return limits == nullptr ? absl::OkStatus() : limits->Take(user_, bytes);
   }

@@ -14,7 +14,8 @@ enum ExitStatus : int {
   kExitInvalidInput = 3,
   kExitBadFeature = 4,  ///< a value or an output format that a command does not have
   kExitInterrupted = 5,
-  kExitDataLost = 6,  ///< Kvorum's own: `salvage` has made a data directory, but without some data
+  kExitDataLost = 6,      ///< Kvorum's own: `salvage` has made a data directory, but without some data
+  kExitDeletedAgain = 7,  ///< Kvorum's own: Kubernetes has deleted objects that `rollback` restored
   kExitBadArguments = 128,
 };
 

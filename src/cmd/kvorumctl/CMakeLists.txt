@@ -2,6 +2,7 @@ kvorum_library(cmd_kvorumctl UNSANITIZED COLD
   SRCS
     autopilot_commands.cc batch.cc
     certificate_expiry.cc
+    change_reader.cc
     change_summary.cc
     changes_command.cc
     check_commands.cc
@@ -31,8 +32,7 @@ kvorum_library(cmd_kvorumctl UNSANITIZED COLD
     key_requests.cc
     key_selection.cc
     key_tree.cc
-    kubernetes_keys.cc
-    kubernetes_object.cc
+    kubernetes_rules.cc
     lease_commands.cc
     list_command.cc
     load_findings.cc
@@ -69,7 +69,7 @@ kvorum_library(cmd_kvorumctl UNSANITIZED COLD
     usage.cc
     user_commands.cc
     watch_command.cc
-  USES base config http grpc lock settings quotas backend mvcc health archive restore client cmd_cli cmd_chart
+  USES base config http grpc lock settings quotas backend mvcc undo health archive restore client cmd_cli cmd_chart
   LIBS kvorum_proto OpenSSL::SSL OpenSSL::Crypto Boost::json
   TESTS
     change_summary_test.cc
@@ -79,6 +79,7 @@ kvorum_library(cmd_kvorumctl UNSANITIZED COLD
     key_counts_test.cc
     key_selection_test.cc
     key_tree_test.cc
+    kubernetes_rules_test.cc
     loads_test.cc
     member_table_test.cc
     namespace_plan_test.cc
@@ -87,5 +88,3 @@ kvorum_library(cmd_kvorumctl UNSANITIZED COLD
   TEST_LIBS kvorum_base_testing)
 
 kvorum_program(kvorumctl SRCS main.cc LIBS kvorum_cmd_kvorumctl kvorum_crash_report UNSANITIZED)
-
-kvorum_fuzzer(kubernetes_object_fuzzer SRCS kubernetes_object_fuzzer.cc LIBS kvorum_cmd_kvorumctl CORPUS corpus)

@@ -4,6 +4,7 @@
 #include "base/counted.h"
 #include "base/status.h"
 #include "cmd/cli/change_line.h"
+#include "cmd/kvorumctl/change_reader.h"
 #include "cmd/kvorumctl/change_summary.h"
 #include "cmd/kvorumctl/cluster_archive.h"
 #include "cmd/kvorumctl/command.h"
@@ -11,18 +12,17 @@
 #include "fmt/format.h"
 #include "fmt/ostream.h"
 #include "kvorum/history.h"
-#include "proto/history.pb.h"
 
 namespace kvorum::ctl {
 namespace {
 
 constexpr size_t kShownGroups = 20;
-constexpr size_t kShownDeletions = 5;
 
 /// The output of `changes`: a line for each change that passes the filters, and then the summary.
 class ChangePrinter {
  public:
-  ChangePrinter(Session* session, const std::string& prefix) : session_(*session), summary_(prefix) {}
+  ChangePrinter(Session* session, const std::string& prefix)
+      : session_(*session), summary_(prefix), finder_(prefix) {}
 
   bool has_seen_changes() const { return has_seen_changes_; }
 
@@ -32,8 +32,9 @@ class ChangePrinter {
     const bool wants_user = session_.arguments().IsGiven("by");
     if (has_kind && wants_user && change.user.empty()) ++without_user_;
     const bool is_listed = has_kind && (!wants_user || change.user == session_.Text("by"));
-    summary_.Add(change, is_listed);
+    finder_.Add(change, is_listed);
     if (!is_listed) return absl::OkStatus();
+    summary_.Add(change);
     if (session_.json()) {
       session_.PrintJson(JsonOf(change).text());
     } else {
@@ -47,9 +48,13 @@ class ChangePrinter {
 
   void PrintSummary() {
     PrintGroups(summary_.Groups());
-    std::vector<ChangeSummary::Deletion> deletions = summary_.Deletions();
-    deletions.resize(std::min(deletions.size(), kShownDeletions));
-    for (const ChangeSummary::Deletion& deletion : deletions) PrintDeletion(deletion);
+    const undo::DeletionFinder::Found found = finder_.Finish();
+    for (const undo::Deletion& deletion : found.deletions) PrintDeletion(deletion);
+    if (found.left_out > 0) {
+      session_.PrintResult(fmt::format("\nNot shown: {}. A longer prefix or a later --since shows them.",
+                                       Counted(found.left_out, "smaller deletion")),
+                           cli::JsonObject().Add("deletions_left_out", found.left_out));
+    }
     session_.out.flush();
     if (without_user_ == 0) return;
     cli::PrintNotice(
@@ -95,22 +100,19 @@ class ChangePrinter {
       fmt::print(session_.out, "and {}\n", Counted(groups.size() - shown, "more prefix", "more prefixes"));
   }
 
-  void PrintDeletion(const ChangeSummary::Deletion& deletion) {
+  void PrintDeletion(const undo::Deletion& deletion) {
     const std::string keys = Counted(deletion.keys, "key");
     const std::string what =
         deletion.kubernetes_namespace.empty()
             ? keys
             : fmt::format("the namespace {}, with {}", cli::ReadableKey(deletion.kubernetes_namespace), keys);
-    const std::string command = deletion.UndoCommand();
-    std::string undo =
-        fmt::format("To preview the undo{}:\n  {}",
-                    deletion.is_unfinished                  ? ", once the namespace is gone"
-                    : deletion.kubernetes_namespace.empty() ? ", which also reverts later changes there"
-                                                            : "",
-                    command);
+    const std::string command = UndoCommand(deletion);
+    std::string undo = fmt::format("To preview the undo{}:\n  {}",
+                                   deletion.is_unfinished ? ", once the namespace is gone" : "", command);
     if (command.empty()) {
-      undo = fmt::format("No command line can name {}: use the library's Rollback, to revision {}.",
-                         cli::ReadableKey(deletion.prefix), deletion.first_revision - 1);
+      undo = fmt::format(
+          "No command line can name {}: use the console, or a shorter prefix with --deleted {}-{}.",
+          cli::ReadableKey(deletion.prefix), deletion.first_revision, deletion.last_revision);
     }
     if (command.empty() && session_.json()) return;
     session_.PrintResult(fmt::format("\nDeleted{} at {}: {}. {}",
@@ -121,46 +123,10 @@ class ChangePrinter {
 
   Session& session_;
   ChangeSummary summary_;
+  undo::DeletionFinder finder_;
   int64_t without_user_ = 0;
   bool has_seen_changes_ = false;
 };
-
-/// Passes the member's history, from the window's next revision to `reach.current_revision`.
-absl::Status ReadMembersHistory(cli::Connection& connection, const HistoryReach& reach,
-                                archive::ChangeWindow& window) {
-  KVORUM_RETURN_IF_ERROR(window.Begin(reach.compact_revision, reach.compact_unix_seconds));
-  kvorumpb::LogRequest request;
-  request.set_prefix(window.options().prefix);
-  request.set_value_prefix(ChangeSummary::ValuePrefix());
-  request.set_from_revision(window.next_revision());
-  request.set_to_revision(reach.current_revision);
-  while (request.from_revision() != 0) {
-    KVORUM_ASSIGN_OR_RETURN(auto response,
-                            connection.Read<kvorumpb::LogResponse>("/kvorumpb.History/Log", request));
-    for (kvorumpb::LoggedChange& change : *response.mutable_changes()) {
-      if (!window.Enter(change.revision(), change.unix_seconds())) continue;
-      KVORUM_RETURN_IF_ERROR(window.Add({.revision = change.revision(),
-                                         .unix_seconds = change.unix_seconds(),
-                                         .user = std::move(*change.mutable_user()),
-                                         .key = std::move(*change.mutable_key()),
-                                         .is_creation = change.created(),
-                                         .is_deletion = change.deleted(),
-                                         .value_bytes = static_cast<size_t>(change.value_bytes()),
-                                         .value = std::move(*change.mutable_value())}));
-    }
-    request.set_from_revision(response.next_revision());
-    request.set_from_position(response.next_position());
-  }
-  return window.Finish();
-}
-
-absl::StatusOr<HistoryReach> ReachForChanges(cli::Connection& connection) {
-  absl::StatusOr<HistoryReach> reach = ReadHistoryReach(connection);
-  if (reach.ok()) return reach;
-  if (!absl::IsUnimplemented(reach.status())) return connection.Explain(reach.status());
-  return cli::ExitWith(cli::kExitError, "this server cannot list changes",
-                       "Connect directly to a member that runs Kvorum.");
-}
 
 /// The first wanted change: a revision if the member can resolve --since, and otherwise a time.
 archive::Goal FirstChange(cli::Connection& connection, const HistoryReach& reach,
@@ -181,7 +147,7 @@ absl::Status ShowChanges(Session& session) {
     KVORUM_ASSIGN_OR_RETURN(since, ParsePastPoint(session.Text("since")));
   }
   KVORUM_ASSIGN_OR_RETURN(cli::Connection * connection, session.Connect());
-  KVORUM_ASSIGN_OR_RETURN(HistoryReach reach, ReachForChanges(*connection));
+  KVORUM_ASSIGN_OR_RETURN(const HistoryReach reach, ReachForChanges(*connection));
   ChangePrinter printer(&session, prefix);
   absl::Status incomplete;
   const archive::Goal first = FirstChange(*connection, reach, since);
@@ -189,27 +155,23 @@ absl::Status ShowChanges(Session& session) {
       {.first = first,
        .prefix = prefix,
        .now_seconds = std::chrono::system_clock::to_time_t(SystemClock().WallNow()),
-       .value_bytes = [values = ChangeSummary::ValuePrefix()](
+       .value_bytes = [values = undo::DeletionFinder::ValuePrefix()](
                           std::string_view key) { return key.starts_with(values) ? SIZE_MAX : 0; },
+       .detail = undo::Detail::kLease,
        .on_change = std::bind_front(&ChangePrinter::Print, &printer),
        .on_gap =
            [&incomplete](int64_t revision, int64_t unix_seconds) {
              incomplete.Update(cli::ExitWith(
-                 cli::kExitError, fmt::format("the list is complete only after {}. Earlier changes are not "
-                                              "in the archive, or are in an "
-                                              "earlier timeline, which `kvorumutl changes --timeline` reads",
-                                              PointText(revision, unix_seconds))));
+                 cli::kExitError,
+                 fmt::format("the list is complete only after {}. Earlier changes are not in the archive, or "
+                             "are in an earlier timeline, which `kvorumutl changes --timeline` reads",
+                             PointText(revision, unix_seconds))));
              return absl::OkStatus();
            }});
-  if (window.Lacks(reach.compact_revision, reach.compact_unix_seconds)) {
-    const absl::Status read =
-        RebuildFromArchive(*connection, session.Text(kArchiveKeyFlag.name), reach, {.changes = &window},
-                           [](backend::Backend&, const restore::RebuiltPoint&) { return absl::OkStatus(); });
-    if (!read.ok()) incomplete = read;
-    // The replay may have taken longer than the member keeps its history.
-    KVORUM_ASSIGN_OR_RETURN(reach, ReachForChanges(*connection));
-  }
-  KVORUM_RETURN_IF_ERROR(ReadMembersHistory(*connection, reach, window));
+  absl::Status archive_error;
+  KVORUM_RETURN_IF_ERROR(ReadChanges(*connection, session.Text(kArchiveKeyFlag.name), reach,
+                                     undo::DeletionFinder::ValuePrefix(), window, archive_error));
+  if (!archive_error.ok()) incomplete = archive_error;
   printer.PrintSummary();
   if (!since && reach.compact_revision > 0) {
     cli::PrintNotice(

@@ -126,7 +126,7 @@ absl::Status RebuildFromArchive(
     absl::FunctionRef<absl::Status(backend::Backend&, const restore::RebuiltPoint&)> use) {
   const std::string history = fmt::format("the history is compacted, and reaches back to {}",
                                           PointText(reach.compact_revision, reach.compact_unix_seconds));
-  bool is_rebuilt = false;
+  std::optional<absl::Status> used;
   const auto rebuild = [&]() -> absl::Status {
     RelayedTarget target(&connection, key_file);
     KVORUM_RETURN_IF_ERROR(AwaitRevision(target, options.goal.revision.value_or(reach.compact_revision)));
@@ -144,12 +144,12 @@ absl::Status RebuildFromArchive(
     return restore::RebuildPoint(source, options, directory->path() + "/backend",
                                  {.env = PosixEnv(), .logger = logger, .open_archive = open},
                                  [&](backend::Backend& database, const restore::RebuiltPoint& reached) {
-                                   is_rebuilt = true;
-                                   return use(database, reached);
+                                   return used.emplace(use(database, reached));
                                  });
   };
   absl::Status status = rebuild();
-  if (status.ok() || is_rebuilt || cli::HasExitStatus(status)) return status;
+  if (used) return *used;  // a failure to close the temporary database is of no concern
+  if (status.ok() || cli::HasExitStatus(status)) return status;
   return cli::ExitWith(cli::kExitError, history,
                        fmt::format("Earlier changes can only come from the cluster's archive{}: {}",
                                    absl::IsPermissionDenied(status) ? ", which needs the role root" : "",

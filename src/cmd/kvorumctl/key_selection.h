@@ -6,10 +6,12 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "cmd/kvorumctl/kubernetes_keys.h"
 #include "kvorum/client.h"
+#include "store/undo/kubernetes_keys.h"
 
 namespace kvorum::ctl {
+
+using undo::KubernetesKeys;
 
 /// The keys that a rollback covers: the union of prefixes, patterns and a Kubernetes namespace, without the
 /// excluded patterns. Patterns have the syntax of prefix quotas.

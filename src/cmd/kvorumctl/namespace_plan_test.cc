@@ -37,50 +37,32 @@ class NamespacePlanTest : public ::testing::Test {
   std::vector<client::KeyVersions> keys_;
   KeySelection selection_;
   std::vector<std::string> notes_;
-  NamespacePlan plan_{
-      {.layout = KubernetesKeys(),
-       .name = "shop",
-       .selection = &selection_,
-       .on_left_out = [this](const std::string& key,
-                             std::string_view why) { notes_.push_back(fmt::format("~ {}: {}", key, why)); },
-       .on_unchecked = [this](const std::string& key, std::string_view) { notes_.push_back("? " + key); }}};
+  NamespacePlan plan_{{.layout = KubernetesKeys(),
+                       .name = "shop",
+                       .selection = &selection_,
+                       .on_left_out = [this](const std::string& key, std::string_view why) {
+                         notes_.push_back(fmt::format("~ {}: {}", key, why));
+                       }}};
 };
 
-TEST_F(NamespacePlanTest, WritesTheNamespaceAndThenOwnersBeforeTheirDependents) {
-  Deleted("configmaps/shop/adopted", Object("c", R"(,"ownerReferences":[{"uid":"r"},{"uid":"gone"}])"), 3);
-  Deleted("deployments/shop/web", Object("d", R"(,"ownerReferences":[{"uid":"c"}])"), 5);
-  Deleted("namespaces/shop", Object("n"), 9);
-  Deleted("replicasets/shop/web", Object("r", R"(,"ownerReferences":[{"uid":"d"}])"), 5);
-  Deleted("secrets/shop/early", "encrypted", 2);
-  Deleted("secrets/shop/late", "encrypted", 7);
-  EXPECT_THAT(Arranged(),
-              ::testing::ElementsAre("namespaces/shop", "secrets/shop/early", "deployments/shop/web",
-                                     "replicasets/shop/web", "configmaps/shop/adopted", "secrets/shop/late"));
-}
-
-TEST_F(NamespacePlanTest, NamesWhatStaysOutOrCannotBeChecked) {
+TEST_F(NamespacePlanTest, LeavesOutOnlyWhatAControllerCreatesAgain) {
+  const std::string owned = R"(,"ownerReferences":[{"uid":"controller"}])";
   ASSERT_TRUE(selection_.AddPattern("/registry/pods/shop/wanted").ok());
-  plan_.AddCurrentService(
-      "other", Object("o", "", R"("clusterIPs":["10.0.0.1","fd00::1"],"ports":[{"nodePort":30001}])"), true);
-  plan_.AddCurrentService("headless", Object("h", "", R"("clusterIP":"None")"), true);
-  plan_.AddCurrentDefinition("widgets.example.com");
   Deleted("namespaces/shop", Object("n"), 2);
-  for (const char* key :
-       {"pods/shop/a", "pods/shop/wanted", "example.com/widgets/shop/a", "example.com/gadgets/shop/a"})
-    Deleted(key, Object(key), 3);
-  Deleted("services/specs/shop/address", Object("a", "", R"("clusterIPs":["fd00::1"])"), 4);
-  Deleted("services/specs/shop/port", Object("p", "", R"("healthCheckNodePort":30001)"), 5);
-  Deleted("services/specs/shop/headless", Object("l", "", R"("clusterIP":"None")"), 6);
-  Deleted("services/specs/shop/encrypted", "k8s:enc:", 7);
-  EXPECT_THAT(Arranged(),
-              ::testing::ElementsAre("namespaces/shop", "pods/shop/wanted", "example.com/widgets/shop/a",
-                                     "example.com/gadgets/shop/a", "services/specs/shop/headless",
-                                     "services/specs/shop/encrypted"));
-  EXPECT_THAT(notes_, ::testing::ElementsAre(::testing::HasSubstr("no controller"),
-                                             "? /registry/example.com/gadgets/shop/a",
-                                             ::testing::HasSubstr("address fd00::1 now belongs to other"),
-                                             ::testing::HasSubstr("node port 30001 now belongs to other"),
-                                             "? /registry/services/specs/shop/encrypted"));
+  Deleted("pods/shop/bare", Object("b"), 3);
+  Deleted("pods/shop/owned", Object("p", owned), 3);
+  Deleted("pods/shop/wanted", Object("w", owned), 3);
+  Deleted("persistentvolumeclaims/shop/scratch", Object("c", R"(,"ownerReferences":[{"uid":"p"}])"), 3);
+  Deleted("endpointslices/shop/own", Object("s"), 3);
+  Deleted("services/specs/shop/web", Object("v", R"(,"name":"web")", R"("selector":{"app":"web"})"), 4);
+  for (const std::string name : {"db", "web"})
+    Deleted("services/endpoints/shop/" + name, Object(name, fmt::format(R"(,"name":"{}")", name)), 4);
+  EXPECT_THAT(Arranged(), ::testing::ElementsAre("namespaces/shop", "pods/shop/bare", "pods/shop/wanted",
+                                                 "endpointslices/shop/own", "services/specs/shop/web",
+                                                 "services/endpoints/shop/db"));
+  EXPECT_THAT(notes_, ::testing::ElementsAre(::testing::HasSubstr("owned: its controller"),
+                                             ::testing::HasSubstr("web: its controller"),
+                                             ::testing::HasSubstr("scratch: its owner is left out")));
 }
 
 TEST_F(NamespacePlanTest, AcceptsOnlyANamespaceThatIsGoneOrPartlyRestored) {

@@ -8,6 +8,7 @@
 #include "cmd/kvorumctl/history_commands.h"
 #include "fmt/format.h"
 #include "fmt/ostream.h"
+#include "store/undo/kubernetes_keys.h"
 
 namespace kvorum::ctl {
 
@@ -21,8 +22,9 @@ void RollbackReport::Change(const KeyValue* now, const KeyValue* then) {
     if (pair == nullptr) continue;
     if (text.empty()) object.Text("key", pair->key);
     if (session_.json()) object.Text(name, pair->value);
+    const bool shows_value = !undo::KubernetesKeys::Of(pair->key, pair->value);
     text += fmt::format("{} {}{}{}\n", sign, cli::ReadableKey(pair->key),
-                        shows_values_ ? ": " + ShortValue(pair->value) : "",
+                        shows_value ? ": " + ShortValue(pair->value) : "",
                         pair->lease == 0 ? "" : fmt::format("  (lease {:016x})", pair->lease));
   }
   session_.json() ? session_.PrintJson(object.text()) : static_cast<void>(session_.out << Colored(text));
@@ -46,30 +48,39 @@ void RollbackReport::Unchecked(const std::string& key, std::string_view doubt) {
                        cli::JsonObject().Text("key", key).Text("unchecked", doubt));
 }
 
-absl::Status RollbackReport::Finish(const RollbackResult& result, int64_t revision, std::string_view target) {
+void RollbackReport::Refused(const std::string& key, std::string_view reason) {
+  session_.PrintResult(fmt::format("! {}: {}", cli::ReadableKey(key), reason),
+                       cli::JsonObject().Text("key", key).Text("refused", reason));
+}
+
+absl::Status RollbackReport::Finish(const RollbackResult& result, const Goal& goal) {
   for (const auto& [prefix, bulk] : bulks_) {
     fmt::print(session_.out, "~ {}: {} left out, because {}\n", cli::ReadableKey(prefix),
                Counted(bulk.keys, "key"), bulk.reason);
   }
   const bool has_next_step = is_preview_ && result.changed > 0;
   cli::JsonObject object;
-  object.Add("changed", result.changed)
-      .Add("revision", revision)
-      .Add("as_of", result.as_of)
-      .Add("dry_run", is_preview_);
+  object.Add("changed", result.changed);
+  if (goal.revision != 0) object.Add("revision", goal.revision);
+  object.Add("as_of", result.as_of).Add("dry_run", is_preview_).Add("transactions", result.transactions);
   if (is_preview_) object.Add("restored", restored_).Add("modified", modified_).Add("deleted", deleted_);
   if (has_next_step && !session_.json())
     fmt::print(session_.out, "{} restored, {} changed, {} deleted\n", restored_, modified_, deleted_);
-  session_.PrintResult(fmt::format("{} rolled back to revision {}{}",
-                                   is_preview_ ? Counted(result.changed, "key") + " would be"
-                                               : Counted(result.changed, "key was", "keys were"),
-                                   revision, has_next_step ? "; to do it, add --yes" : ""),
-                       object);
+  if (result.transactions > 1 && !session_.json()) {
+    fmt::print(session_.out, "This is not atomic: the keys {} {} transactions.\n",
+               is_preview_ ? "need" : "needed", result.transactions);
+  }
+  session_.PrintResult(
+      fmt::format("{} {}{}",
+                  is_preview_ ? Counted(result.changed, "key") + " would be"
+                              : Counted(result.changed, "key was", "keys were"),
+                  goal.revision == 0 ? "restored" : fmt::format("rolled back to revision {}", goal.revision),
+                  has_next_step ? "; to do it, add --yes" : ""),
+      object);
   if (has_next_step) {
     session_.out.flush();
-    cli::PrintNotice(
-        fmt::format("to skip keys that change after this preview, use: --to {} --as-of {} --yes\n", target,
-                    result.as_of));
+    cli::PrintNotice(fmt::format("to skip keys that change after this preview, use: {} --as-of {} --yes\n",
+                                 goal.flags, result.as_of));
   }
   if (result.conflicts.empty()) return absl::OkStatus();
   for (const std::string& key : result.conflicts)

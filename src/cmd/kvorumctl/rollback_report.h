@@ -14,17 +14,22 @@ namespace kvorum::ctl {
 /// The output of `rollback`, and of its preview.
 class RollbackReport {
  public:
-  /// Borrows `session`. Values are of no use to a reader if they are Kubernetes objects.
-  RollbackReport(Session* session, bool is_preview, bool shows_values)
-      : session_(*session), is_preview_(is_preview), shows_values_(shows_values) {}
+  /// Borrows `session`.
+  RollbackReport(Session* session, bool is_preview) : session_(*session), is_preview_(is_preview) {}
 
   void Change(const KeyValue* now, const KeyValue* then);
   void LeftOut(const std::string& key, std::string_view reason);
   /// For numerous keys of little interest, which the text only counts by `prefix`.
   void LeftOutInBulk(const std::string& prefix, const std::string& key, std::string_view reason);
   void Unchecked(const std::string& key, std::string_view doubt);
-  /// `target` repeats --to in a form that stays valid. Errors: kExitError if keys had changed concurrently.
-  absl::Status Finish(const RollbackResult& result, int64_t revision, std::string_view target);
+  void Refused(const std::string& key, std::string_view reason);
+
+  struct Goal {
+    int64_t revision = 0;  ///< of --to; 0 with --deleted
+    std::string flags;     ///< repeats --to or --deleted in a form that stays valid
+  };
+  /// Errors: kExitError if keys had changed concurrently.
+  absl::Status Finish(const RollbackResult& result, const Goal& goal);
 
   int64_t changes() const { return restored_ + modified_ + deleted_; }
 
@@ -36,7 +41,6 @@ class RollbackReport {
 
   Session& session_;
   const bool is_preview_;
-  const bool shows_values_;
   cli::Progress progress_{"rolled back", cli::Progress::Unit::kKeys};
   int64_t restored_ = 0;
   int64_t modified_ = 0;

@@ -194,6 +194,9 @@ class Backend {
   /// itself. Thread-safe.
   virtual void ReportCorruption(const absl::Status& /*damage*/) {}
 
+  /// Why a commit has failed, after which none succeeds. Thread-safe.
+  virtual absl::Status failure() const { return absl::OkStatus(); }
+
   /// Thread-safe; as of the last commit, plus what waits in the buffer.
   virtual Sizes sizes() const = 0;
   /// NotFound if its file was deleted, DataLoss if it was replaced: no read or write would show that.

@@ -129,6 +129,7 @@ class LmdbBackend final : public Backend {
   RecordCompression& compression() const override { return compression_; }
   CompressedWalMark& compressed_wal_mark() const override { return wal_mark_; }
 
+  absl::Status failure() const override { return backlog_.failure(); }
   absl::Status FindFile() const override { return committer_.FindFile(); }
   absl::Status Close() override {
     rewriter_.Stop();

@@ -11,7 +11,7 @@ kvorum_library(reads
     response_body.cc
     usage.cc
     watch_stream.cc
-  USES base backend mvcc auth apply
+  USES base backend mvcc auth apply undo
   TESTS
     range_body_test.cc
     records_test.cc

@@ -208,6 +208,7 @@ absl::StatusOr<KeyTree::LogPage> KeyTree::Log(const LogQuery& query) const {
   const int64_t to = std::min(query.to > 0 ? query.to : INT64_MAX, store_->current_revision());
   size_t read = 0;
   size_t bytes = 0;
+  std::vector<mvcc::Revision> positions;
   const auto visit = [&](const mvcc::Store::ChangeView& change) {
     if (read >= kChangesPerCall || bytes >= kLogBytesPerPage) {
       page.next = change.revision;
@@ -216,15 +217,36 @@ absl::StatusOr<KeyTree::LogPage> KeyTree::Log(const LogQuery& query) const {
     read += 1 + (change.key.size() + change.value.size()) / kBytesPerChange;
     if (!change.key.starts_with(query.prefix) || !reach_.keys.Contains(change.key, {})) return true;
     Change& copy = page.changes.emplace_back(CopyOf(change));
+    positions.push_back(change.revision);
     if (!query.value_prefix.empty() && change.key.starts_with(query.value_prefix)) copy.value = change.value;
     bytes += sizeof copy + copy.key.size() + copy.value.size();
     return true;
   };
   if (from.main <= to) KVORUM_RETURN_IF_ERROR(store_->VisitChanges(from, to, visit));
+  bytes = 0;
+  for (size_t i = 0; i < page.changes.size() && query.detail != undo::Detail::kNone; ++i) {
+    if (bytes >= kLogBytesPerPage) {
+      page.next = positions[i];
+      page.changes.resize(i);
+    } else if (Change& change = page.changes[i]; change.deleted && change.revision <= query.detail_to) {
+      KVORUM_ASSIGN_OR_RETURN(change.previous,
+                              undo::VersionBefore(*store_, change.key, change.revision, query.detail));
+      if (change.previous) bytes += change.previous->value.size();
+    }
+  }
   KVORUM_RETURN_IF_ERROR(reach_.permit.Check());
   // Checked last, because a compaction may have begun during the visit.
   if (from.main <= store_->compact_revision()) return mvcc::CompactedError();
   return page;
+}
+
+absl::StatusOr<undo::Version> KeyTree::VersionBefore(std::string_view key, int64_t revision,
+                                                     undo::Detail detail) const {
+  KVORUM_ASSIGN_OR_RETURN(std::optional<undo::Version> version,
+                          undo::VersionBefore(*store_, key, revision, detail));
+  KVORUM_RETURN_IF_ERROR(reach_.permit.Check());
+  if (!version) return mvcc::CompactedError();
+  return *std::move(version);
 }
 
 absl::StatusOr<KeyTree::Page> KeyTree::Search(std::string_view text, std::string_view from,

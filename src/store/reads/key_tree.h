@@ -11,6 +11,7 @@
 #include "store/auth/store.h"
 #include "store/mvcc/store.h"
 #include "store/reads/usage.h"
+#include "store/undo/change.h"
 
 namespace kvorum::reads {
 
@@ -43,6 +44,7 @@ class KeyTree {
     bool deleted = false;
     size_t value_bytes = 0;
     std::string value{};  ///< see LogQuery::value_prefix
+    std::optional<undo::Version> previous{};
   };
   struct Changes {
     std::vector<Change> changes;  ///< the newest first
@@ -56,6 +58,9 @@ class KeyTree {
     std::string value_prefix;  ///< unless empty, changes of keys with this prefix include the value
     mvcc::Revision from;       ///< zero: the first revision after the last compaction
     int64_t to = 0;            ///< 0: the current revision
+    /// Of the deletions up to `detail_to`.
+    undo::Detail detail = undo::Detail::kNone;
+    int64_t detail_to = INT64_MAX;
   };
   struct LogPage {
     std::vector<Change> changes{};  ///< the oldest first
@@ -64,6 +69,10 @@ class KeyTree {
   };
   /// Errors: as Recent, and CompactedError.
   absl::StatusOr<LogPage> Log(const LogQuery& query) const;
+
+  /// See undo::VersionBefore. Errors: as Log. REQUIRES: Log has returned that deletion
+  absl::StatusOr<undo::Version> VersionBefore(std::string_view key, int64_t revision,
+                                              undo::Detail detail) const;
 
   /// Sums the record sizes of one page of keys, without reading values. Errors: as Recent.
   absl::StatusOr<Usage> Measure(const UsageQuery& query) const;

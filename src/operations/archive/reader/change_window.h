@@ -10,20 +10,11 @@
 
 #include "absl/status/status.h"
 #include "operations/archive/reader/find_point.h"
+#include "store/undo/change.h"
 
 namespace kvorum::archive {
 
-/// A put or a deletion of one key.
-struct Change {
-  int64_t revision = 0;
-  int64_t unix_seconds = 0;  ///< 0: unknown
-  std::string user{};        ///< empty: unknown
-  std::string key{};
-  bool is_creation = false;
-  bool is_deletion = false;
-  size_t value_bytes = 0;
-  std::string value{};  ///< perhaps only the beginning: see ChangeWindow::Options
-};
+using undo::Change;
 
 /// Picks the changes between two revisions or two times from one or more histories, which may overlap. A
 /// change with an unknown time is picked unless its neighbours show that it lies outside.
@@ -36,6 +27,9 @@ class ChangeWindow {
     int64_t now_seconds = 0;  ///< later times count as unknown
     /// How much of a value to keep, by key.
     std::function<size_t(std::string_view key)> value_bytes;
+    /// Of the deletions up to `detail_to`.
+    undo::Detail detail = undo::Detail::kNone;
+    int64_t detail_to = INT64_MAX;
     std::function<absl::Status(const Change&)> on_change;
     /// Wanted changes up to `revision`, which has the given time or 0, may be missing.
     std::function<absl::Status(int64_t revision, int64_t unix_seconds)> on_gap;

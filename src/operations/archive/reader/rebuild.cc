@@ -36,25 +36,36 @@ absl::StatusOr<MemberId> AnyMember(backend::Backend& database, const ReplayStart
 }
 
 /// Passes the changes of the revisions from `first` to `last` to `window`. `times` covers those revisions.
-absl::Status PassChanges(mvcc::Store& store, int64_t first, int64_t last, std::span<const apply::Stamp> times,
+absl::Status PassChanges(apply::State& state, int64_t first, int64_t last,
+                         std::span<const apply::Stamp> times,
                          absl::FunctionRef<std::string(int64_t revision)> user_of, ChangeWindow& window) {
+  const ChangeWindow::Options& options = window.options();
+  const auto add = [&](const mvcc::Store::ChangeView& view, int64_t unix_seconds) -> absl::Status {
+    const int64_t revision = view.revision.main;
+    Change change{.revision = revision,
+                  .unix_seconds = unix_seconds,
+                  .user = user_of(revision),
+                  .key = std::string(view.key),
+                  .is_creation = view.created,
+                  .is_deletion = view.deleted,
+                  .value_bytes = view.value.size(),
+                  .value = std::string(view.value.substr(0, options.value_bytes(view.key)))};
+    if (view.deleted && options.detail != undo::Detail::kNone && revision <= options.detail_to) {
+      KVORUM_ASSIGN_OR_RETURN(change.previous,
+                              undo::VersionBefore(state.store(), change.key, revision, options.detail));
+    }
+    if (change.previous && change.previous->lease != 0)
+      change.previous->has_lease_ended =
+          !state.lessor().Exists(LeaseId(static_cast<uint64_t>(change.previous->lease)));
+    return window.Add(std::move(change));
+  };
   absl::Status added;
   KVORUM_RETURN_IF_ERROR(
-      store.VisitChanges({.main = first}, last, [&](const mvcc::Store::ChangeView& change) {
-        const int64_t revision = change.revision.main;
-        const int64_t unix_seconds = apply::TimeOf(times, revision).value_or(0);
-        if (!window.Enter(revision, unix_seconds) || change.key.empty() ||
-            !change.key.starts_with(window.options().prefix))
-          return true;
-        added = window.Add(
-            {.revision = revision,
-             .unix_seconds = unix_seconds,
-             .user = user_of(revision),
-             .key = std::string(change.key),
-             .is_creation = change.created,
-             .is_deletion = change.deleted,
-             .value_bytes = change.value.size(),
-             .value = std::string(change.value.substr(0, window.options().value_bytes(change.key)))});
+      state.store().VisitChanges({.main = first}, last, [&](const mvcc::Store::ChangeView& view) {
+        const int64_t unix_seconds = apply::TimeOf(times, view.revision.main).value_or(0);
+        if (window.Enter(view.revision.main, unix_seconds) && !view.key.empty() &&
+            view.key.starts_with(options.prefix))
+          added = add(view, unix_seconds);
         return added.ok();
       }));
   return added;
@@ -70,7 +81,7 @@ absl::Status PassHistory(apply::State& state, const ReplayStart& replay_start, C
   };
   const int64_t last = state.store().current_revision();
   if (window.next_revision() > last) return absl::OkStatus();
-  return PassChanges(state.store(), window.next_revision(), last, times, user_of, window);
+  return PassChanges(state, window.next_revision(), last, times, user_of, window);
 }
 
 /// Applies entries until the goal.
@@ -96,6 +107,8 @@ class Replayer {
         return absl::OutOfRangeError(fmt::format("the Raft log has a gap after entry {}", index_));
       const auto outcome = applier_.Apply(entry, [](apply::RequestId) { return false; });
       KVORUM_RETURN_IF_ERROR(outcome.status());
+      // After a failed commit, as on a full disk, all further changes would stay in memory.
+      KVORUM_RETURN_IF_ERROR(state_.backend().failure());
       ++index_;
       if (uncertain_v2_writes_) uncertain_v2_writes_->Note(entry);
       while (mark->index < index_) ++mark;
@@ -123,7 +136,7 @@ class Replayer {
     const std::optional<apply::EntryView> view =
         state_.auth().enabled() ? apply::ParseEntry(entry.data.view()) : std::nullopt;
     const auto user_of = [&view](int64_t) { return std::string(view ? view->username : ""); };
-    return PassChanges(state_.store(), revision, revision, times_, user_of, *changes_);
+    return PassChanges(state_, revision, revision, times_, user_of, *changes_);
   }
 
   apply::State& state_;

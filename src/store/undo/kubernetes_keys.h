@@ -4,7 +4,7 @@
 #include <string>
 #include <string_view>
 
-namespace kvorum::ctl {
+namespace kvorum::undo {
 
 /// How a Kubernetes API server names its keys: ROOT RESOURCE/[NAMESPACE/]NAME. A resource has two segments if
 /// the first is an API group, which always contains a dot, or is "services".
@@ -14,6 +14,10 @@ class KubernetesKeys {
 
   /// `root` is the API server's --etcd-prefix. REQUIRES: `root` ends with a slash
   explicit KubernetesKeys(std::string_view root = kDefaultRoot) : root_(root) {}
+
+  /// The layout in which `key` has this value, for any --etcd-prefix. Empty unless the value is an object of
+  /// an API server. An encrypted object outside the default root is taken to be in a namespace.
+  static std::optional<KubernetesKeys> Of(std::string_view key, std::string_view value);
 
   const std::string& root() const { return root_; }
   std::string KeyOfNamespace(std::string_view name) const {
@@ -34,4 +38,4 @@ class KubernetesKeys {
   std::string root_;
 };
 
-}  // namespace kvorum::ctl
+}  // namespace kvorum::undo

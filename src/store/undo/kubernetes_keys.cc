@@ -1,11 +1,39 @@
-#include "cmd/kvorumctl/kubernetes_keys.h"
+#include "store/undo/kubernetes_keys.h"
 
 #include <algorithm>
 #include <array>
 
 #include "base/prefix.h"
+#include "store/undo/kubernetes_object.h"
 
-namespace kvorum::ctl {
+namespace kvorum::undo {
+namespace {
+
+/// Removes the last segment of `path`, with the slash before that segment, and returns the segment.
+std::string_view TakeSegment(std::string_view& path) {
+  const size_t slash = path.rfind('/');
+  const std::string_view segment = path.substr(slash + 1);
+  path = path.substr(0, slash == std::string_view::npos ? 0 : slash);
+  return segment;
+}
+
+}  // namespace
+
+std::optional<KubernetesKeys> KubernetesKeys::Of(std::string_view key, std::string_view value) {
+  const std::optional<KubernetesObject> object = ParseKubernetesObject(value);
+  if (!object && EncryptionKeyOf(value).empty()) return std::nullopt;
+  if (!object && key.starts_with(kDefaultRoot)) return KubernetesKeys();
+  const std::string_view name = TakeSegment(key);
+  if (object && (object->name != name || object->api_version.empty())) return std::nullopt;
+  if (!object || !object->name_of_namespace.empty()) TakeSegment(key);
+  const std::string_view resource = TakeSegment(key);
+  std::string_view parent = key;
+  const std::string_view group = TakeSegment(parent);
+  const bool has_group =
+      object ? object->api_version.starts_with(std::string(group) + '/') : group.contains('.');
+  if (has_group || (group == "services" && (resource == "specs" || resource == "endpoints"))) key = parent;
+  return KubernetesKeys(std::string(key) + '/');
+}
 
 std::string_view KubernetesKeys::ResourceOf(std::string_view key) const {
   if (!key.starts_with(root_)) return {};
@@ -44,4 +72,4 @@ std::optional<std::string> KubernetesKeys::Seek(std::string_view name, const std
   return key.starts_with(wanted) && wanted.ends_with('/') ? key + '\0' : PrefixEnd(all);
 }
 
-}  // namespace kvorum::ctl
+}  // namespace kvorum::undo
