@@ -280,7 +280,7 @@ groups:
         labels: { severity: warning, source: problems }
         annotations:
           summary: "The archive of {{ $labels.instance }} is failing"
-          description: "The member cannot read or write the archive, or the archive has no usable base backup. `kvorumctl doctor` says why."
+          description: "The member cannot read, write or delete from the archive, or the archive has no usable base backup. `kvorumctl doctor` says why."
           docs: the-archive-is-behind
           manual: See "The archive is behind" in share/doc/kvorum/manual/guide/troubleshooting.md
 

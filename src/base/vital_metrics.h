@@ -13,8 +13,17 @@ inline constexpr std::string_view kRequests = "etcd_server_request_duration_seco
 inline constexpr std::string_view kWriteStages = "kvorum_write_stage_duration_seconds";
 inline constexpr std::string_view kSlowStages = "kvorum_slow_request_stage_duration_seconds";
 inline constexpr std::string_view kSlowLargeRequests = "kvorum_slow_large_request_duration_seconds";
+inline constexpr std::string_view kSlowLimit = "kvorum_slow_request_limit_seconds";
 /// The values of the label `stage`.
 inline constexpr std::array<std::string_view, 4> kStages = {"admission", "wal", "replication", "apply"};
+inline constexpr std::string_view kThreadDelays = "kvorum_thread_delay_seconds";
+inline constexpr std::string_view kCpuPeriods = "kvorum_cpu_quota_periods_total";
+inline constexpr std::string_view kThrottledPeriods = "kvorum_cpu_throttled_periods_total";
+inline constexpr std::string_view kLeaderChanges = "etcd_server_leader_changes_seen_total";
+inline constexpr std::string_view kFailedProposals = "etcd_server_proposals_failed_total";
+inline constexpr std::string_view kRoundTrips = "etcd_network_peer_round_trip_time_seconds";
+inline constexpr std::string_view kFreeDiskBytes = "kvorum_disk_free_bytes";
+inline constexpr std::string_view kArchiveCannotDelete = "kvorum_archive_cannot_delete";
 inline constexpr std::string_view kRefusedRequests = "kvorum_requests_refused_total";
 inline constexpr std::string_view kRefusedConnections = "kvorum_connections_refused_total";
 inline constexpr std::string_view kOpenFiles = "process_open_fds";

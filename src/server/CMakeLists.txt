@@ -9,7 +9,7 @@ kvorum_library(server COLD
     joining.cc
     listeners.cc
     login.cc
-    member_tls.cc peer_ca_removal.cc
+    cpu_metrics.cc member_tls.cc peer_ca_removal.cc
     restore_time.cc
     root_account.cc
     routes.cc

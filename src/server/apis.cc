@@ -74,6 +74,11 @@ void Apis::AddGrpc() {
   }
   options.warning_unary_request_duration =
       OrDefault(config_.warning_unary_request_duration, options.warning_unary_request_duration);
+  parts_.metrics->NewGaugeCallback(metrics::vital::kSlowLimit,
+                                   "How long a request may take before it counts as slow.",
+                                   [limit = options.warning_unary_request_duration] {
+                                     return std::chrono::duration<double>(limit).count();
+                                   });
   options.extensive_metrics = config_.metrics == "extensive";
   options.credentials = {.simple_tokens = config_.auth_token.starts_with("simple"),
                          .jwt = parts_.login->jwt.get(),

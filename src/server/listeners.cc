@@ -255,7 +255,7 @@ void Listeners::RefuseGrpc(bool refuses) {
 }
 
 void Listeners::ServeDiagnostics(const std::string& reason) {
-  client_->ServeEarly(handlers_.client, {"/metrics", "/livez"});
+  client_->ServeEarly(handlers_.client, {"/metrics", "/livez", "/console", "/console/"});
   Excuse(reason, "");
 }
 

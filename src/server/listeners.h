@@ -59,7 +59,7 @@ class Listeners {
   void Excuse(const std::string& reason, const std::string& report);
   /// Serves other members and metrics. Called once, after StartPeers.
   void StartInner(const Handlers& handlers);
-  /// Like Excuse, but the client ports also serve /metrics. After StartInner.
+  /// Like Excuse, but the client ports also serve /metrics and the console's files. After StartInner.
   void ServeDiagnostics(const std::string& reason);
   /// Serves clients. Called once, after StartInner.
   void StartClients();

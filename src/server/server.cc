@@ -14,6 +14,7 @@
 #include "node/peer/calls.h"
 #include "operations/bootstrap/shadow_directory.h"
 #include "server/certificate_metrics.h"
+#include "server/cpu_metrics.h"
 #include "server/initial_cluster.h"
 #include "server/settings.h"
 
@@ -169,6 +170,9 @@ void Server::Start(absl::AnyInvocable<void()> ready) {
                                                   .is_refused = &RejectedTlsFiles(metrics_).With({"peer-ca"}),
                                                   .logger = host_.logger});
   }
+  std::vector<Executor*> serving = {&peer_loops_.at(0)};
+  for (size_t i = 0; i < loops_.size(); ++i) serving.push_back(&loops_.at(i));
+  PublishCpuMetrics(serving, &metrics_);
   FollowMemoryLimit(member().options().memory, host_.logger, platform_.threads().background);
   vitals_.emplace(&metrics_, &tls_, &member().notices(), platform_.threads().background, host_.logger);
   listeners_.StartInner(apis_->handlers());

@@ -20,6 +20,15 @@ RELEASED_ANCHORS = ("a-certificate-expires", "a-member-does-not-answer", "a-memb
                     "the-archive-is-behind", "the-cluster-is-paused", "the-disk-fills", "the-leader-changes-often",
                     "there-is-no-leader", "too-many-open-files", "writes-are-slow")
 TROUBLESHOOTING = "guide/troubleshooting.md"
+# For the alerts that do not watch a problem code. remedies_test.py provokes each code.
+PROBLEMS_OF_ALERTS = {
+    "KvorumMemberDown": "member-unreachable", "KvorumMemberMissing": "member-unreachable", "KvorumClusterMissing": "quorum-lost",
+    "KvorumMajorityLost": "quorum-lost", "KvorumNoLeader": "no-leader quorum-lost members-apart", "KvorumDiskFills": "disk-full",
+    "KvorumLeaderChangesOften": "unstable", "KvorumNetworkSlow": "unstable", "KvorumProposalsFail": "unstable",
+    "KvorumAlarm": "nospace-alarm corrupt-alarm", "KvorumDataDamaged": "member-repaired member-corrupt hash-mismatch",
+    "KvorumDiskSlow": "disk-slow", "KvorumMemberBehind": "member-lagging", "KvorumDatabaseAlmostFull": "database-full",
+    "KvorumFileDescriptorsAlmostUsed": "open-files",
+}
 
 
 def read(path):
@@ -80,6 +89,15 @@ class InstalledManual(unittest.TestCase):
             for choice in re.findall(r'code=~?"([^"]+)"', alert):
                 for code in choice.split("|"):
                     self.assertIn(f"`{code}`", section, f'"{heading}" does not cover what the alert reports')
+
+    def test_each_alert_is_a_problem_of_doctor(self):
+        codes = set(re.findall(r'X\(k\w+, "(.*?)"', read("src/node/health/problem.h")))
+        for alert in read("monitoring/alerts.yml").split("- alert: ")[1:]:
+            name = alert.split()[0]
+            watched = {code for choice in re.findall(r'code=~?"([^"]+)"', alert) for code in choice.split("|")}
+            problems = watched or set(PROBLEMS_OF_ALERTS.get(name, "").split())
+            self.assertTrue(problems, f"doctor has no problem for {name}")
+            self.assertLessEqual(problems, codes, name)
 
     def test_the_chart_has_the_current_alerts(self):
         self.assertEqual((ROOT / "packaging/helm/kvorum/files/alerts.yml").read_bytes(), (ROOT / "monitoring/alerts.yml").read_bytes())

@@ -74,6 +74,7 @@ METHODS = {
     "kvorumpb.History/PlanUndo": (USERS, "history/planundo", *EMPTY),
     "kvorumpb.History/Archive": (ROOT, "", *EMPTY),
     "kvorumpb.Console/Session": (ANYBODY, "console/session", *EMPTY),
+    "kvorumpb.Console/Logout": (USERS, "console/logout", *EMPTY),
     "kvorumpb.Console/Level": (USERS, "console/level", *EMPTY),
     "kvorumpb.Console/Search": (USERS, "console/search", {"text": SECRET}, fields("secret")),
     "kvorumpb.Console/Usage": (USERS, "console/usage", *EMPTY),

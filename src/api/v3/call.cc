@@ -95,8 +95,13 @@ MonotonicTime Call::Measure(const absl::Status& status, std::string_view body, s
     core_->options().tracing->exporter.Add(trace_->End(stats_->method->name, start_, now, status));
   if (metrics::Histogram* histogram = status.ok() ? stats_->succeeded : stats_->failed)
     histogram->Observe(elapsed);
-  const bool slow = elapsed > core_->options().warning_unary_request_duration;
-  if ((slow || index_ != 0) && status.ok()) {
+  const auto limit = core_->options().warning_unary_request_duration;
+  const bool slow = elapsed > limit;
+  // A client with a much shorter deadline than the limit cannot blame the cluster.
+  const bool is_too_late = slow || (elapsed > limit / 10 &&
+                                    (cancelled() || now >= info().deadline.value_or(MonotonicTime::max())));
+  // The lack of a leader is a problem of its own.
+  if (status.ok() ? is_too_late || index_ != 0 : is_too_late && member().status().leader != MemberId(0)) {
     core_->latency().Observe(*stats_->method, {.start = start_,
                                                .confirmation = confirmation_,
                                                .ready = ready_,
@@ -104,7 +109,9 @@ MonotonicTime Call::Measure(const absl::Status& status, std::string_view body, s
                                                .index = index_,
                                                .bytes = call_->request().size() + size,
                                                .cost = cost_,
-                                               .is_slow = slow});
+                                               .is_slow = is_too_late,
+                                               .has_failed = !status.ok(),
+                                               .awaited = awaited_});
   }
   if (!slow && !core_->logger().Enabled(LogLevel::kDebug)) return now;
   LogRequestStats(core_->logger(), slow ? LogLevel::kWarn : LogLevel::kDebug,

@@ -35,7 +35,10 @@ class Call {
     if (trace_ != nullptr) trace_->AddStage("confirm", ready_, ready);
     confirmation_ += ready - ready_;
     ready_ = ready;
+    awaited_ = Awaited::kNothing;
   }
+  /// The call now waits for the other members.
+  void Await(RequestLatency::Awaited what) { awaited_ = what; }
   /// It has waited for its turn.
   void SetAdmitted() {
     const MonotonicTime now = core_->Now();
@@ -101,6 +104,8 @@ class Call {
   /// Gives the time that it took as the end.
   MonotonicTime Measure(const absl::Status& status, std::string_view response, size_t size, int64_t count);
 
+  using Awaited = RequestLatency::Awaited;
+
   Core* core_;
   MethodStats* stats_;
   std::unique_ptr<grpc::UnaryCall> call_;
@@ -116,6 +121,7 @@ class Call {
   std::chrono::nanoseconds confirmation_{0};
   uint64_t index_ = 0;  // of a write's entry
   bool is_over_quota_ = false;
+  Awaited awaited_ = Awaited::kNothing;
   std::unique_ptr<tracing::Trace> trace_;  // null unless it is sampled
 };
 
@@ -189,6 +195,7 @@ void WhenReadConfirmed(Call call, Read read) {
   if (reads.AreConfirmed()) return read(std::move(call));
   http::Loop& loop = call.loop();
   const MonotonicTime deadline = call.Deadline();
+  call.Await(RequestLatency::Awaited::kConfirmation);
   reads.ConfirmOn(loop, deadline,
                   [call = std::move(call), read = std::move(read)](const absl::Status& status) mutable {
                     if (!status.ok()) return call.Fail(status);

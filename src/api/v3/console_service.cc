@@ -9,6 +9,7 @@
 #include "base/prefix.h"
 #include "base/version.h"
 #include "proto/console.pb.h"
+#include "store/apply/control_entry.h"
 #include "store/quotas/enforcer.h"
 
 namespace kvorum::api_v3 {
@@ -28,6 +29,24 @@ void Add(const auth::RangeSet& keys, Ranges* ranges) {
     range.set_key(interval.from.empty() ? std::string(kOpenEnd) : interval.from);
     range.set_range_end(interval.to.empty() ? std::string(kOpenEnd) : interval.to);
   }
+}
+
+void Logout(Call call) {
+  const absl::StatusOr<auth::Identity> caller = call.Identify();
+  if (!caller.ok()) return call.Fail(caller.status());
+  kvorumpb::LogoutResponse response;
+  response.set_stays_valid(caller->by_token && call.core().options().credentials.jwt != nullptr);
+  member::Member& member = call.member();
+  const auto reply = [body = response.SerializeAsString()](Call done, const absl::Status&) {
+    done.Reply(done.member().current_revision(), done.member().status().term, body);
+  };
+  if (!caller->by_token || response.stays_valid()) return reply(std::move(call), absl::OkStatus());
+  const uint32_t id = auth::SimpleTokens::IdOf(TokenOf(call.info()).value_or(""));
+  member.tokens().Forget(id);  // also without a quorum
+  if (!member.profile().affects_cluster()) return reply(std::move(call), absl::OkStatus());
+  member.writes().ProposeControl(apply::Logout{id}, member::Leader::kAny,
+                                 [answer = AnswerOnLoop<absl::Status>(std::move(call), reply)](
+                                     const apply::Result& result) mutable { answer(result.status); });
 }
 
 void Session(Call call) {
@@ -269,6 +288,7 @@ void Clients(Call call) {
 
 void RegisterConsole(Core* core, grpc::Server* server) {
   AddUnary(core, server, "/kvorumpb.Console/Session", &Session);
+  AddUnary(core, server, "/kvorumpb.Console/Logout", &Logout);
   AddUnary(core, server, "/kvorumpb.Console/Level", &Level);
   AddUnary(core, server, "/kvorumpb.Console/Search", &Search);
   AddUnary(core, server, "/kvorumpb.Console/Usage", &Usage);

@@ -9,9 +9,7 @@
 #include "store/auth/errors.h"
 
 namespace kvorum::api_v3 {
-namespace {
 
-/// gRPC clients send the token as "token", and HTTP clients as "authorization".
 std::optional<std::string_view> TokenOf(const grpc::CallInfo& info) {
   const std::string_view* token = info.Find("token");
   if (token == nullptr) token = info.Find("authorization");
@@ -22,8 +20,6 @@ std::optional<std::string_view> TokenOf(const grpc::CallInfo& info) {
                                  [](char a, char b) { return (a >= 'A' && a <= 'Z' ? a + 32 : a) == b; });
   return bearer ? token->substr(kBearer.size()) : *token;
 }
-
-}  // namespace
 
 absl::StatusOr<auth::Identity> Gate::Identify(const grpc::CallInfo& info) const {
   const auth::Store& store = member_.auth();

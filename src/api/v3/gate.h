@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -29,6 +30,9 @@ struct Credentials {
   /// Borrowed. If set, Audience::kUsersAndOlderClients needs no credentials, and such callers are recorded.
   OlderClients* older_clients = nullptr;
 };
+
+/// gRPC clients send the token as "token", and HTTP clients as "authorization".
+std::optional<std::string_view> TokenOf(const grpc::CallInfo& info);
 
 /// Authenticates callers and enforces access rules. The gate is closed while authentication is enabled.
 /// Thread-safe.

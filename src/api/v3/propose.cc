@@ -64,6 +64,7 @@ void ProposeNow(Call call, const auth::Caller& caller, const apply::Request& req
   const MonotonicTime deadline = call.Deadline();
   http::Loop& home = call.loop();
   std::unique_ptr<member::LateWait> late = LateWaitOf(call);
+  call.Await(RequestLatency::Awaited::kCommit);
   member::Proposal proposal =
       member.writes().NewProposal(request, caller, deadline,
                                   [call = std::move(call), ticket = std::move(ticket),

@@ -39,7 +39,11 @@ void RequestLatency::Observe(const api_methods::Method& method, const Request& r
   // For a read, the WAL takes no time, and applying is the read itself.
   MonotonicTime committed = request.ready;
   std::chrono::nanoseconds wal{0};
-  if (request.index != 0) {
+  MonotonicTime ready = request.ready;
+  if (request.index == 0 && request.has_failed) {
+    committed = request.end;
+    if (request.awaited == Awaited::kNothing) ready = request.end;  // it never had its turn
+  } else if (request.index != 0) {
     if (stage_times_ == nullptr) return;
     const replication::StageTimes::Times times = stage_times_->Of(request.index);
     if (!times.appended || !times.committed) return;
@@ -47,11 +51,11 @@ void RequestLatency::Observe(const api_methods::Method& method, const Request& r
     // The other members can commit an entry before this member's disk has synced.
     wal = std::min(times.durable.value_or(committed), committed) - *times.appended;
   }
-  const std::array<std::chrono::nanoseconds, 4> stages = {
-      request.ready - request.start - request.confirmation, wal,
-      request.confirmation + (committed - request.ready) - wal, request.end - committed};
+  const std::array<std::chrono::nanoseconds, 4> stages = {ready - request.start - request.confirmation, wal,
+                                                          request.confirmation + (committed - ready) - wal,
+                                                          request.end - committed};
   for (size_t i = 0; i < stages.size(); ++i) {
-    if (request.index != 0) writes_.at(i)->Observe(stages.at(i));
+    if (request.index != 0 || request.awaited == Awaited::kCommit) writes_.at(i)->Observe(stages.at(i));
     if (request.is_slow) slow_.at(i)->Observe(stages.at(i));
   }
   if (request.is_slow && (request.bytes >= kLargeRequestBytes || request.cost >= kLargeRequestCost))

@@ -20,7 +20,9 @@ class RequestLatency {
   /// Both must outlive this object. Without `stage_times`, writes are not measured.
   RequestLatency(metrics::Registry& registry, const replication::StageTimes* stage_times);
 
-  /// A request that has succeeded.
+  /// What a request has last waited for, after its admission.
+  enum class Awaited : uint8_t { kNothing, kConfirmation, kCommit };
+  /// A request that has succeeded, or that has failed after a long time.
   struct Request {
     MonotonicTime start;
     std::chrono::nanoseconds confirmation{0};  ///< waiting for a linearizable read
@@ -29,7 +31,9 @@ class RequestLatency {
     uint64_t index = 0;  ///< of a write's entry; 0 for a read
     size_t bytes = 0;    ///< of the request and the response
     admission::Cost cost = 0;
-    bool is_slow = false;
+    bool is_slow = false;  ///< or its client has given up
+    bool has_failed = false;
+    Awaited awaited = Awaited::kNothing;
   };
   /// Ignores methods that name no key, or that wait by design.
   void Observe(const api_methods::Method& method, const Request& request) const;

@@ -182,6 +182,7 @@ absl::Status Doctor(Session& session) {
   KVORUM_ASSIGN_OR_RETURN(const auto connection, session.ConnectTo(view->endpoint));
   KVORUM_ASSIGN_OR_RETURN(std::vector<MemberProbe> probes, ProbeMembers(session, *connection));
   for (MemberProbe& probe : probes) AddCertificates(&probe);
+  if (works) TimeReads(session, probes);
   health::ClusterHealth& health = view->health;
   const health::MemberHealth* const observer = health.Find(health.local.id);
   const bool has_alarms = observer != nullptr && observer->report && observer->report->vitals;

@@ -43,6 +43,12 @@ health::Report ReportOf(const MemberProbe& probe) {
           .etcd_detail = "`kvorumctl status` at the member's own client URL has the details"};
 }
 
+/// An operator whose members are far apart has raised the limit.
+double SlowSecondsOf(const MemberProbe& probe) {
+  return std::max(std::chrono::duration<double>(kSlowRead).count(),
+                  probe.metrics ? probe.metrics->Sum(metrics::vital::kSlowLimit) : 0);
+}
+
 /// Adds the problems that a probe of one member's client URL reveals.
 class ProbeFindings {
  public:
@@ -192,6 +198,15 @@ void AddUnreported(health::ClusterHealth& health, const std::vector<MemberProbe>
       vitals->refused_requests = reported->refused_requests;
       vitals->refused_connections = reported->refused_connections;
       vitals->latency = reported->latency;
+      vitals->trends = reported->trends;
+    }
+    if (health::Latency& latency = vitals->latency;
+        !latency.is_lasting && probe.read_seconds > SlowSecondsOf(probe)) {
+      latency = {.slow_requests = 3,
+                 .mean_slow = {.replication = probe.read_seconds},
+                 .is_lasting = true,
+                 .thread_delay = latency.thread_delay,
+                 .throttled_share = latency.throttled_share};
     }
     vitals->certificates.insert(probe.certificates.begin(), probe.certificates.end());
   }

@@ -19,6 +19,9 @@ using health::Problem;
 using health::Severity;
 
 /// The result of querying a member at a client URL.
+/// The default of --warning-unary-request-duration.
+inline constexpr std::chrono::milliseconds kSlowRead(300);
+
 struct MemberProbe {
   etcdserverpb::Member member;
   std::string endpoint;
@@ -32,6 +35,7 @@ struct MemberProbe {
   std::string archive_error{};  ///< visible only to administrators
   /// Errors: PermissionDenied unless an administrator asks; Unimplemented from etcd and proxies.
   absl::StatusOr<kvorumpb::ClientsResponse> clients = absl::UnavailableError("not asked");
+  double read_seconds = 0;  ///< see TimeReads
 };
 
 /// "m1 (http://10.0.0.1:2379)".

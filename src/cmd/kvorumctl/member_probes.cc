@@ -45,7 +45,41 @@ MemberProbe ProbeMember(Session& session, const etcdserverpb::Member& member, co
   return probe;
 }
 
+double ExtraSecondsOfRead(Session& session, const MemberProbe& probe) {
+  constexpr int kReads = 3;
+  constexpr std::chrono::seconds kPatience(2);
+  if (!probe.error.empty() || probe.member.islearner()) return 0;
+  const auto connection = session.ConnectTo(probe.endpoint);
+  if (!connection.ok()) return 0;
+  // Errors count too: a caller without permission is refused only after the wait.
+  const auto time = [&](bool is_serializable, std::chrono::nanoseconds timeout) {
+    etcdserverpb::RangeRequest request;
+    request.set_key("health");
+    request.set_count_only(true);
+    request.set_serializable(is_serializable);
+    const MonotonicTime start = SystemClock().Now();
+    (*connection)
+        ->cluster()
+        ->Await<etcdserverpb::RangeResponse>("/etcdserverpb.KV/Range", request, {.timeout = timeout})
+        .IgnoreError();
+    return SystemClock().Now() - start;
+  };
+  time(true, kPatience);  // connects, and logs in
+  std::chrono::nanoseconds least = kPatience;
+  for (int read = 0; read < kReads && least > kSlowRead; ++read) {
+    const auto path = time(true, kPatience);
+    least = std::min(least, time(false, path + kPatience) - path);
+  }
+  return std::chrono::duration<double>(least).count();
+}
+
 }  // namespace
+
+void TimeReads(Session& session, std::vector<MemberProbe>& probes) {
+  const std::vector<double> seconds = CallEach<double>(
+      probes, [&session](const MemberProbe& probe) { return ExtraSecondsOfRead(session, probe); });
+  for (size_t i = 0; i < probes.size(); ++i) probes[i].read_seconds = seconds[i];
+}
 
 std::vector<MemberProbe> ProbeMembers(Session& session, const etcdserverpb::MemberListResponse& list,
                                       const std::string& endpoint) {

@@ -14,4 +14,8 @@ std::vector<MemberProbe> ProbeMembers(Session& session, const etcdserverpb::Memb
                                       const std::string& endpoint);
 absl::StatusOr<std::vector<MemberProbe>> ProbeMembers(Session& session, cli::Connection& connection);
 
+/// Sends a few linearizable reads through each voter, and notes how much longer the fastest one takes than a
+/// serializable read. So the path from here to the member does not count.
+void TimeReads(Session& session, std::vector<MemberProbe>& probes);
+
 }  // namespace kvorum::ctl

@@ -105,7 +105,8 @@ std::vector<std::string> LatencyRow(const std::string& name, const health::Laten
         std::tuple("admission_seconds", latency.writes, write.admission),
         std::tuple("wal_seconds", latency.writes, write.wal),
         std::tuple("replication_seconds", latency.writes, write.replication),
-        std::tuple("apply_seconds", latency.writes, write.apply)}) {
+        std::tuple("apply_seconds", latency.writes, write.apply),
+        std::tuple("cpu_delay_seconds", latency.thread_delay, latency.thread_delay)}) {
     row.push_back(count == 0 ? "-" : fmt::format("{:.1f} ms", seconds * 1000));
     if (count > 0) object.Raw(field, fmt::format("{:.6f}", seconds));
   }
@@ -155,8 +156,9 @@ void PrintMembers(Session& session, const std::vector<MemberProbe>& all,
   if (cli::IsTerminal(1)) session.out << "\x1b[H\x1b[J";
   session.out << Table({"member", "role", "puts/s", "deletes/s", "reads/s", "txns/s", "wal sync", "database"},
                        std::move(rows));
-  session.out << Table({"member", "read", "write", "= admission", "+ wal", "+ replication", "+ applying"},
-                       std::move(latencies));
+  session.out << Table(
+      {"member", "read", "write", "= admission", "+ wal", "+ replication", "+ applying", "cpu delay"},
+      std::move(latencies));
 }
 
 /// Members count the counter's own watch under the first key of its range.

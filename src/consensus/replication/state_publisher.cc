@@ -4,6 +4,7 @@
 #include <string>
 
 #include "base/check.h"
+#include "base/vital_metrics.h"
 #include "consensus/raft/raft.h"
 
 namespace kvorum::replication {
@@ -14,7 +15,7 @@ StatePublisher::StatePublisher(const Core* core, SharedState* state, const Clock
       state_(*state),
       clock_(*clock),
       logger_(*logger),
-      leader_changes_(metrics->NewCounter("etcd_server_leader_changes_seen_total",
+      leader_changes_(metrics->NewCounter(kvorum::metrics::vital::kLeaderChanges,
                                           "The number of leader changes seen.")) {}
 
 void StatePublisher::OnLeaderChange(raft::NodeId before) {

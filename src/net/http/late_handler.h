@@ -62,7 +62,7 @@ class LateHandler final : public Handler {
     page_path_ = page_path;
     page_ = std::move(page);
   }
-  /// Until Set, `target` answers these paths.
+  /// Until Set, `target` answers these paths, and those below a path that ends with a slash.
   void ServeEarly(Handler* target, std::vector<std::string> paths) {
     const absl::MutexLock lock(&mutex_);
     early_ = target;
@@ -72,7 +72,10 @@ class LateHandler final : public Handler {
  private:
   Handler* EarlyTarget(std::string_view path) {
     const absl::MutexLock lock(&mutex_);
-    return std::ranges::count(early_paths_, path) > 0 ? early_ : nullptr;
+    const auto covers = [path](const std::string& own) {
+      return own.ends_with('/') ? path.starts_with(own) : path == own;
+    };
+    return std::ranges::any_of(early_paths_, covers) ? early_ : nullptr;
   }
 
   const Refuse refuse_ = nullptr;

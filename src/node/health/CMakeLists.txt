@@ -15,7 +15,7 @@ kvorum_library(health COLD
     setting_advice.cc
     slow_requests.cc
     summary.cc
-    verdicts.cc
+    trends.cc verdicts.cc
     vitals.cc
   USES base identity settings
   LIBS kvorum_proto
@@ -25,4 +25,4 @@ kvorum_library(health COLD
     etcd_quota_test.cc
     health_poller_test.cc
     problems_test.cc
-    slow_requests_test.cc)
+    slow_requests_test.cc trends_test.cc)

@@ -22,6 +22,7 @@ Stages StagesBetween(const LatencyReadings::ByStage& before, const LatencyReadin
 }  // namespace
 
 Latency LatencyBetween(const LatencyReadings& before, const LatencyReadings& now) {
+  const double periods = now.cpu_periods - before.cpu_periods;
   return {.reads = CountBetween(before.reads, now.reads),
           .mean_read = MeanBetween(before.reads, now.reads),
           .writes = CountBetween(before.writes[0], now.writes[0]),
@@ -29,7 +30,9 @@ Latency LatencyBetween(const LatencyReadings& before, const LatencyReadings& now
           .slow_requests = CountBetween(before.slow[0], now.slow[0]),
           .mean_slow = StagesBetween(before.slow, now.slow),
           .large_requests = CountBetween(before.large, now.large),
-          .mean_large = MeanBetween(before.large, now.large)};
+          .mean_large = MeanBetween(before.large, now.large),
+          .thread_delay = MeanBetween(before.thread_delays, now.thread_delays),
+          .throttled_share = periods > 0 ? (now.throttled_periods - before.throttled_periods) / periods : 0};
 }
 
 }  // namespace kvorum::health

@@ -23,12 +23,19 @@ struct Latency {
   double mean_read = 0;
   double writes = 0;
   Stages mean_write{};
-  double slow_requests = 0;  ///< reads and writes that took longer than --warning-unary-request-duration
+  /// Reads and writes that took longer than --warning-unary-request-duration, or than their client has
+  /// waited.
+  double slow_requests = 0;
   Stages mean_slow{};
   double large_requests = 0;  ///< of the slow ones
   double mean_large = 0;
   /// Requests were slow during much of the period, and not only in one moment, such as an election.
   bool is_lasting = false;
+  double thread_delay = 0;  ///< how late the threads ran on average, which none of the other times includes
+  double throttled_share = 0;  ///< of the periods of the CPU quota
+
+  /// Clients wait for a member with this thread delay, however fast it answers what it has read.
+  bool is_starved() const { return thread_delay >= 0.1; }
 };
 
 /// The histograms behind Latency, since the member started.
@@ -39,6 +46,9 @@ struct LatencyReadings {
   ByStage writes{};
   ByStage slow{};
   Histogram large{};
+  Histogram thread_delays{};
+  double cpu_periods = 0;
+  double throttled_periods = 0;
 };
 
 /// `Metrics` is metrics::Registry or Samples.
@@ -46,7 +56,10 @@ template <typename Metrics>
 LatencyReadings TakeLatencyReadings(const Metrics& source) {
   namespace vital = metrics::vital;
   LatencyReadings readings{.reads = source.Distribution(vital::kRequests, "Range"),
-                           .large = source.Distribution(vital::kSlowLargeRequests)};
+                           .large = source.Distribution(vital::kSlowLargeRequests),
+                           .thread_delays = source.Distribution(vital::kThreadDelays),
+                           .cpu_periods = source.Values(vital::kCpuPeriods)[""],
+                           .throttled_periods = source.Values(vital::kThrottledPeriods)[""]};
   for (size_t i = 0; i < vital::kStages.size(); ++i) {
     readings.writes.at(i) = source.Distribution(vital::kWriteStages, vital::kStages.at(i));
     readings.slow.at(i) = source.Distribution(vital::kSlowStages, vital::kStages.at(i));

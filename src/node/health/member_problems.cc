@@ -82,6 +82,7 @@ class MemberProblems {
     if (std::optional<Problem> slow = FindSlowRequests(health_, member_))
       problems_.push_back(*std::move(slow));
     Process(*report.vitals);
+    Stability(report.vitals->trends);
     TlsFiles(*report.vitals);
     // A member that is starting has not checked the archive yet.
     if (!report.is_starting) Archive(*report.vitals);
@@ -263,6 +264,16 @@ class MemberProblems {
           "fails.");
     };
     judge("disk", report.disks.free_bytes, report.needed_disk_bytes());
+    constexpr double kHour = 3600;
+    const int64_t free = report.disks.free_bytes.value_or(0);
+    const double lost_per_hour = report.vitals ? report.vitals->trends.disk_bytes_lost * kHour : 0;
+    if (free >= report.needed_disk_bytes() && free < 10 * report.needed_disk_bytes() &&
+        4 * lost_per_hour > static_cast<double>(free)) {
+      Add(Code::kDiskFull, Severity::kWarning,
+          fmt::format("the disk of {} has {} free, and loses {} an hour", name_, Size(free),
+                      Size(static_cast<int64_t>(lost_per_hour))),
+          "Find out what fills the disk, and enlarge the disk or free space before it is full.");
+    }
     judge("WAL disk", report.disks.wal_free_bytes, report.disks.wal_growth_bytes);
   }
 
@@ -359,7 +370,32 @@ class MemberProblems {
     }
   }
 
+  void Stability(const Trends& trends) {
+    constexpr double kMaxLeaderChanges = 4;
+    constexpr double kMaxRoundTrip = 0.15;
+    const auto add = [this](std::string what) {
+      Add(Code::kUnstable, Severity::kWarning, std::move(what),
+          "Check the network between the members, and their disks and CPU. If the members are far apart on "
+          "purpose, raise heartbeat-interval and election-timeout. The problem ends after 15 quiet minutes.");
+    };
+    if (trends.leader_changes > kMaxLeaderChanges)
+      add(fmt::format("{} has seen {:.0f} leader changes in 15 minutes", name_, trends.leader_changes));
+    if (trends.failed_proposals > 1)
+      add(fmt::format("{:.0f} writes a second have failed at {} for 10 minutes", trends.failed_proposals,
+                      name_));
+    const auto is_starved = [](const MemberHealth& one) {
+      return one.report && one.report->vitals && one.report->vitals->latency.is_starved();
+    };
+    if (trends.round_trip > kMaxRoundTrip && std::ranges::none_of(health_.members, is_starved))
+      add(fmt::format("round trips from {} to another member have taken over 100 ms for 10 minutes", name_));
+  }
+
   void Archive(const Vitals& vitals) {
+    if (vitals.archive_cannot_delete && !vitals.is_archive_failing) {
+      Add(Code::kArchiveFailing, Severity::kWarning,
+          fmt::format("{} cannot delete from the archive, which therefore grows beyond its limits", name_),
+          "The server log has the error. Allow the member to delete objects at the archive's location.");
+    }
     if (vitals.is_archive_failing && !vitals.awaits_base_backup) {
       Add(Code::kArchiveFailing, &member_ == health_.leader() ? Severity::kCritical : Severity::kWarning,
           fmt::format("the archive of {} is failing", name_),

@@ -49,6 +49,7 @@ enum class Finder : uint8_t { kMembers, kDoctor };
   X(kOpenFiles, "open-files", kMembers)                   \
   X(kOverloaded, "overloaded", kMembers)                  \
   X(kSlowRequests, "slow-requests", kMembers)             \
+  X(kUnstable, "unstable", kMembers)                      \
   X(kCertificateExpires, "certificate-expires", kMembers) \
   X(kArchiveFailing, "archive-failing", kMembers)         \
   X(kArchiveBehind, "archive-behind", kMembers)           \

@@ -89,6 +89,8 @@ void Encode(const Latency& latency, kvorumpb::Latency& encoded) {
   encoded.set_large_requests(latency.large_requests);
   encoded.set_mean_large(latency.mean_large);
   encoded.set_is_lasting(latency.is_lasting);
+  encoded.set_thread_delay(latency.thread_delay);
+  encoded.set_throttled_share(latency.throttled_share);
 }
 
 Latency Decode(const kvorumpb::Latency& encoded) {
@@ -100,7 +102,9 @@ Latency Decode(const kvorumpb::Latency& encoded) {
           .mean_slow = Decode(encoded.mean_slow()),
           .large_requests = encoded.large_requests(),
           .mean_large = encoded.mean_large(),
-          .is_lasting = encoded.is_lasting()};
+          .is_lasting = encoded.is_lasting(),
+          .thread_delay = encoded.thread_delay(),
+          .throttled_share = encoded.throttled_share()};
 }
 
 void Encode(const Vitals& vitals, kvorumpb::Vitals& encoded) {
@@ -129,6 +133,11 @@ void Encode(const Vitals& vitals, kvorumpb::Vitals& encoded) {
   encoded.set_prefix_quota_rules(vitals.prefix_quota_rules);
   encoded.set_fullest_prefix_percent(vitals.fullest_prefix_percent);
   encoded.set_archive_lag(vitals.archive_lag);
+  encoded.set_archive_cannot_delete(vitals.archive_cannot_delete);
+  encoded.set_leader_changes(vitals.trends.leader_changes);
+  encoded.set_failed_proposals(vitals.trends.failed_proposals);
+  encoded.set_round_trip(vitals.trends.round_trip);
+  encoded.set_disk_bytes_lost(vitals.trends.disk_bytes_lost);
   Encode(vitals.latency, *encoded.mutable_latency());
   for (const auto& [kind, certificate] : vitals.certificates) {
     kvorumpb::Vitals::Certificate& added = *encoded.add_certificates();
@@ -163,7 +172,12 @@ Vitals Decode(const kvorumpb::Vitals& encoded) {
                 .is_peer_issuer_valid = encoded.is_peer_issuer_valid(),
                 .prefix_quota_rules = encoded.prefix_quota_rules(),
                 .fullest_prefix_percent = encoded.fullest_prefix_percent(),
-                .latency = Decode(encoded.latency())};
+                .archive_cannot_delete = encoded.archive_cannot_delete(),
+                .latency = Decode(encoded.latency()),
+                .trends = {.leader_changes = encoded.leader_changes(),
+                           .failed_proposals = encoded.failed_proposals(),
+                           .round_trip = encoded.round_trip(),
+                           .disk_bytes_lost = encoded.disk_bytes_lost()}};
   for (const auto& certificate : encoded.certificates())
     vitals.certificates[certificate.kind()] = {certificate.seconds_left(), certificate.lifetime_seconds()};
   vitals.rejected_tls_files = {encoded.rejected_tls_files().begin(), encoded.rejected_tls_files().end()};

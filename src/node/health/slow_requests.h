@@ -8,7 +8,7 @@
 
 namespace kvorum::health {
 
-enum class SlowCause : uint8_t { kDisk, kNetwork, kOverload, kLargeRequests };
+enum class SlowCause : uint8_t { kCpu, kDisk, kNetwork, kOverload, kLargeRequests };
 
 /// Why the requests to `member` are slow. Null unless slow requests have lasted for a while.
 std::optional<SlowCause> FindSlowCause(const ClusterHealth& health, const MemberHealth& member);

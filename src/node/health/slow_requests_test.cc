@@ -43,6 +43,18 @@ TEST_F(SlowRequestsTest, AnotherMembersDiskCountsOnlyIfWritesWaitForIt) {
   EXPECT_THAT(Reported().what, ::testing::HasSubstr("the disk of m1"));
 }
 
+TEST_F(SlowRequestsTest, TooLittleCpuIsNotBlamedOnTheNetwork) {
+  VitalsOfMember(3).latency.thread_delay = 0.5;
+  EXPECT_EQ(CauseOf({.replication = 0.4}), SlowCause::kNetwork);
+  VitalsOfMember(1).latency.throttled_share = 0.9;
+  EXPECT_EQ(CauseOf({.replication = 0.4}), SlowCause::kCpu);
+  VitalsOfMember(1).latency = {.thread_delay = 0.2};
+  EXPECT_THAT(Reported().what, ::testing::HasSubstr("too little CPU for m1, whose threads run 200 ms late"));
+  latency() = {.reads = 1000, .is_lasting = true, .thread_delay = 0.6};
+  EXPECT_EQ(Reported().severity, Severity::kWarning);
+  EXPECT_THAT(Reported().what, ::testing::EndsWith("for m2, whose threads run 600 ms late"));
+}
+
 TEST_F(SlowRequestsTest, LargeRequestsAreBlamedForThemselvesAndForTheQueueBehindThem) {
   latency().large_requests = 5;
   latency().mean_large = 0.5;

@@ -44,7 +44,8 @@ Readings ReadingsOf(const Metrics& source, WallTime time) {
                 .lacks_archive = !has(vital::kArchiveLag),
                 .archive_lag = value(vital::kArchiveLag),
                 .prefix_quota_rules = value(vital::kPrefixQuotaRules),
-                .fullest_prefix_percent = value(vital::kFullestPrefix)};
+                .fullest_prefix_percent = value(vital::kFullestPrefix),
+                .archive_cannot_delete = value(vital::kArchiveCannotDelete) > 0};
   const int64_t seconds = std::chrono::floor<std::chrono::seconds>(time.time_since_epoch()).count();
   std::map<std::string, double> lifetimes = source.Values(vital::kCertificateLifetime);
   for (const auto& [kind, expiry] : source.Values(vital::kCertificateExpiry)) {
@@ -60,6 +61,10 @@ Readings ReadingsOf(const Metrics& source, WallTime time) {
           .refused_requests = value(vital::kRefusedRequests),
           .refused_connections = value(vital::kRefusedConnections),
           .latency = TakeLatencyReadings(source),
+          .trends = {.leader_changes = value(vital::kLeaderChanges),
+                     .failed_proposals = value(vital::kFailedProposals),
+                     .round_trips = source.Distribution(vital::kRoundTrips),
+                     .free_disk_bytes = value(vital::kFreeDiskBytes)},
           .current = std::move(vitals)};
 }
 
@@ -105,10 +110,11 @@ Vitals VitalsHistory::Add(const Readings& now, MonotonicTime time) {
   if (vitals.mean_commit == 0) vitals.mean_commit = TypicalLatency(commits(with_writes_.front()));
   int slow_intervals = 0;
   for (size_t i = 1; i < recent_.size(); ++i) {
-    if (LatencyBetween(recent_[i - 1].second.latency, recent_[i].second.latency).slow_requests > 0)
-      ++slow_intervals;
+    const Latency interval = LatencyBetween(recent_[i - 1].second.latency, recent_[i].second.latency);
+    if (interval.slow_requests > 0 || interval.is_starved()) ++slow_intervals;
   }
   vitals.latency.is_lasting = slow_intervals >= kLastingIntervals;
+  vitals.trends = trends_.Add(now.trends, time);
   return vitals;
 }
 

@@ -12,6 +12,7 @@
 #include "base/metrics.h"
 #include "node/health/latency.h"
 #include "node/health/samples.h"
+#include "node/health/trends.h"
 
 namespace kvorum::health {
 
@@ -58,7 +59,9 @@ struct Vitals {
   std::map<std::string, Certificate> certificates{};
   /// The ports, "server" or "peer", whose TLS files have changed and cannot be used.
   std::vector<std::string> rejected_tls_files{};
+  bool archive_cannot_delete = false;
   Latency latency{};  ///< in the recent past
+  Trends trends{};
 };
 
 /// A member's measurements at one moment.
@@ -69,6 +72,7 @@ struct Readings {
   double refused_requests = 0;
   double refused_connections = 0;
   LatencyReadings latency{};
+  TrendReadings trends{};
 
   Vitals current{};  ///< only the fields that do not depend on the past
 };
@@ -93,6 +97,7 @@ class VitalsHistory {
 
   Past recent_;
   Past with_writes_;
+  TrendHistory trends_;
 };
 
 }  // namespace kvorum::health

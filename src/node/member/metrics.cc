@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/vital_metrics.h"
 #include "fmt/format.h"
 #include "store/apply/entry_view.h"
 
@@ -18,7 +19,7 @@ Metrics::Metrics(metrics::Registry* registry, MemberId id, std::shared_ptr<const
                  int64_t first_quota_bytes)
     : own_(registry == nullptr ? std::make_unique<metrics::Registry>() : nullptr),
       registry_(registry == nullptr ? *own_ : *registry),
-      proposals_failed(registry_.NewCounter("etcd_server_proposals_failed_total",
+      proposals_failed(registry_.NewCounter(metrics::vital::kFailedProposals,
                                             "The total number of failed proposals seen.")),
       quota_bytes(registry_.NewGauge("etcd_server_quota_backend_bytes",
                                      "Current backend storage quota size in bytes.")),

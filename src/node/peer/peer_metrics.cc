@@ -1,5 +1,6 @@
 #include "node/peer/peer_metrics.h"
 
+#include "base/vital_metrics.h"
 #include "store/cluster/cluster.h"
 
 namespace kvorum::peer {
@@ -30,7 +31,7 @@ PeerMetrics::PeerMetrics(metrics::Registry& registry, raft::NodeId id)
       received_failures(registry.NewCounterFamily("etcd_network_peer_received_failures_total",
                                                   "The total number of receive failures from peers.",
                                                   {"From"})),
-      round_trip_time(registry.NewHistogramFamily("etcd_network_peer_round_trip_time_seconds",
+      round_trip_time(registry.NewHistogramFamily(metrics::vital::kRoundTrips,
                                                   "Round-Trip-Time histogram between peers", {"To"},
                                                   kRoundTripStart, 2, kRoundTripBuckets)),
       snapshot_send_success(registry.NewCounterFamily("etcd_network_snapshot_send_success",

@@ -4,6 +4,7 @@
 #include <map>
 
 #include "base/metrics.h"
+#include "base/vital_metrics.h"
 #include "node/health/problems.h"
 
 namespace kvorum::maintenance {
@@ -19,8 +20,8 @@ class HealthMetrics {
         paused_(registry.NewGauge("kvorum_cluster_paused", "Whether autopilot is paused.")),
         conflicts_(registry.NewGauge("kvorum_history_conflicts",
                                      "Number of machines whose history conflicts with this member's.")),
-        free_disk_(
-            registry.NewGauge("kvorum_disk_free_bytes", "Free space on the disk of the data directory.")),
+        free_disk_(registry.NewGauge(metrics::vital::kFreeDiskBytes,
+                                     "Free space on the disk of the data directory.")),
         needed_disk_(registry.NewGauge("kvorum_disk_needed_bytes",
                                        "Free space that the disk of the data directory should have.")) {
     tolerance_.Set(-1);

@@ -16,6 +16,7 @@ constexpr uint32_t kRollbackField = 106;
 constexpr uint32_t kDigestField = 107;
 constexpr uint32_t kHistoryField = 108;
 constexpr uint32_t kSettingsField = 109;
+constexpr uint32_t kLogoutField = 110;
 /// Identifies the hash method. A release that hashes differently must use another number.
 constexpr uint64_t kDigestMethod = 1;
 
@@ -52,6 +53,9 @@ struct Encoder {
   void operator()(const Hold& hold) const {
     wire::AppendUint(request, kHoldField, static_cast<uint64_t>(hold.revision));
     wire::AppendUint(request, kRollbackField, static_cast<uint64_t>(hold.rollback));
+  }
+  void operator()(const Logout& logout) const {
+    wire::AppendUint(request, kLogoutField, uint64_t{1} << 32U | logout.token_id);  // never 0
   }
 
   std::string& request;
@@ -97,6 +101,7 @@ Control ParseControl(std::string_view request) {
   if (const auto revision = ParseNumber<int64_t>(kHoldField, request))
     return Hold{*revision,
                 ParseNumber<Hold::Rollback>(kRollbackField, request).value_or(Hold::Rollback::kNone)};
+  if (const auto token_id = ParseNumber<uint32_t>(kLogoutField, request)) return Logout{*token_id};
   if (const auto found_at = ParseNumber<uint64_t>(kFoundAtField, request))
     return AbilitySwitch{.abilities = ParseAbilities(request), .found_at = *found_at};
   return {};

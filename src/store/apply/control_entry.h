@@ -37,10 +37,15 @@ struct Hold {
   Rollback rollback = Rollback::kNone;
   bool operator==(const Hold&) const = default;
 };
+/// Ends a simple token. No stored state depends on tokens, so other members may ignore this.
+struct Logout {
+  uint32_t token_id = 0;  ///< see auth::SimpleTokens::IdOf
+  bool operator==(const Logout&) const = default;
+};
 
 /// A command for all members. std::monostate does nothing; settings::Settings is a change (settings::Apply).
-using Control =
-    std::variant<std::monostate, AbilitySwitch, settings::Settings, identity::HistoryId, DigestRequest, Hold>;
+using Control = std::variant<std::monostate, AbilitySwitch, settings::Settings, identity::HistoryId,
+                             DigestRequest, Hold, Logout>;
 
 /// Returns the body of a kLeaseCheckpoint without leases, the only no-op request that every release knows.
 std::string EncodeControl(const Control& control);

@@ -215,6 +215,7 @@ absl::Status RequestApplier::ApplyControl(const Control& control) {
     state_.observer().OnCluster();
   }
   if (std::holds_alternative<DigestRequest>(control)) state_.observer().OnDigestRequest(Index());
+  if (const auto* logout = std::get_if<Logout>(&control)) state_.tokens().Forget(logout->token_id);
   if (const auto* hold = std::get_if<Hold>(&control)) {
     state_.holds().Add(hold->revision);
     if (hold->rollback != Hold::Rollback::kNone)

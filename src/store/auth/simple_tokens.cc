@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <utility>
 
+#include "base/crc32c.h"
 #include "fmt/format.h"
 
 namespace kvorum::auth {
@@ -43,6 +44,13 @@ std::optional<std::string> SimpleTokens::Find(std::string_view token) {
   if (found == tokens_.end() || found->second.end.load(std::memory_order_relaxed) <= now) return std::nullopt;
   found->second.end.store(now + ttl_, std::memory_order_relaxed);
   return found->second.user;
+}
+
+uint32_t SimpleTokens::IdOf(std::string_view token) { return Crc32c(0, token.substr(0, token.rfind('.'))); }
+
+void SimpleTokens::Forget(uint32_t id) {
+  absl::MutexLock lock(&mutex_);
+  absl::erase_if(tokens_, [id](const auto& token) { return IdOf(token.first) == id; });
 }
 
 void SimpleTokens::ForgetUser(std::string_view user) {

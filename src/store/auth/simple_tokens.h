@@ -28,6 +28,9 @@ class SimpleTokens {
   /// Returns the token's user and restarts the TTL. Returns nullopt for an unknown or expired token. A token
   /// that was assigned as PREFIX.INDEX is also found with the next index, as etcd up to 3.5.2 issues it.
   std::optional<std::string> Find(std::string_view token);
+  /// Names a token in the Raft log without giving the token away.
+  static uint32_t IdOf(std::string_view token);
+  void Forget(uint32_t id);
   void ForgetUser(std::string_view user);
   void ForgetIf(absl::FunctionRef<bool(std::string_view user)> ended);
   void Clear();

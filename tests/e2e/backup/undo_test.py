@@ -54,7 +54,7 @@ def test_a_deletion_is_found_and_undone_before_and_after_a_compaction(new_cluste
     assert [line[21:].split() for line in listed(before)[2:4]] == [["root", "5", "B", "revision", "4", "put", "ann/shop/c/1"],
                                                                    ["ann", "-", "revision", "6", "del", "ann/shop/a"]]
     assert re.search(r"3 +3 +0  ann/shop/\n", before)
-    assert undo_commands(before) == [["rollback", "ann/shop/", "--to", "5"]]
+    assert undo_commands(before) == [["rollback", "ann/shop/", "--deleted", "6"]]
     assert listed(tool.run(ROOT, "changes", "--by=ann")) == listed(tool.run(ROOT, "changes", "--deleted")) == listed(before)[3:]
     as_ann = tool.run(ANN, "changes")
     assert len(listed(as_ann)) == 6
@@ -72,10 +72,14 @@ def test_a_deletion_is_found_and_undone_before_and_after_a_compaction(new_cluste
     (undo,) = undo_commands(after)
     for command in (["changes", "ann/", "--since=1h"], undo):
         assert "needs the role root" in tool.run(ANN, *command, status=1)
-    assert "2 restored, 1 changed, 1 deleted\n4 keys would be" in tool.run(ROOT, *undo)
-    assert "4 keys were rolled back to revision 5" in tool.run(ROOT, *undo, "--yes")
-    assert tool.run(ROOT, "get", "--prefix", "ann/").split() == ["ann/shop/a", "apple", "ann/shop/b", "apple", "ann/shop/c/1", "apple"]
+    assert "2 restored, 0 changed, 0 deleted\n2 keys would be" in tool.run(ROOT, *undo)
+    said = tool.run(ROOT, *undo, "--yes")
+    assert "~ ann/shop/b: left out, because it was written since\n" in said
+    assert "2 keys were restored" in said
+    assert tool.run(ROOT, "get", "--prefix", "ann/").split() == ["ann/shop/a", "apple", "ann/shop/b", "pear", "ann/shop/c/1", "apple", "ann/shop/new", "plum"]
     assert "0 keys were" in tool.run(ROOT, *undo, "--yes")
+    assert "2 keys were rolled back to revision 5" in tool.run(ROOT, "rollback", "ann/shop/", "--to=5", "--yes")
+    assert tool.run(ROOT, "get", "--prefix", "ann/").split() == ["ann/shop/a", "apple", "ann/shop/b", "apple", "ann/shop/c/1", "apple"]
 
 
 @pytest.mark.parametrize("is_compacted", [False, True], ids=["patterns_in_the_history", "patterns_in_the_archive"])
@@ -135,7 +139,7 @@ def test_a_revision_of_several_pages_is_listed_once(new_cluster):
     *changes, group, undo = map(json.loads, tool.run("changes", "jobs/", "--deleted", "-w", "json").splitlines())
     assert [change["key"] for change in changes] == keys
     assert group == {"prefix": "jobs/", "deleted": len(keys), "created": 0, "changed": 0}
-    assert undo["undo"] == f"kvorumctl rollback jobs/ --to {changes[0]['revision'] - 1}"
+    assert undo["undo"] == f"kvorumctl rollback jobs/ --deleted {changes[0]['revision']}"
 
 
 def test_without_a_login_the_archive_is_not_for_other_machines(new_cluster):

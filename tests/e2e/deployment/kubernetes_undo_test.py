@@ -4,10 +4,12 @@ import contextlib
 import json
 import re
 import shlex
+import time
 from pathlib import Path
 
 import pytest
 from api_server import TIMEOUT_SECONDS, WIDGET_DEFINITION, api_server
+from console_clients import repeating
 from kubernetes import program
 from tool import Process, Tool
 
@@ -63,14 +65,14 @@ def fill(api, namespace):
 
 
 @contextlib.contextmanager
-def controller_manager(api, folder):
+def controller_manager(api, folder, elects=False):
     config = Path(folder, "kubeconfig")
     config.write_text(json.dumps({
         "apiVersion": "v1", "kind": "Config", "current-context": "test",
         "clusters": [{"name": "test", "cluster": {"server": f"https://127.0.0.1:{api.port}", "insecure-skip-tls-verify": True}}],
         "users": [{"name": "test", "user": {"token": "token"}}],
         "contexts": [{"name": "test", "context": {"cluster": "test", "user": "test"}}]}), encoding="ascii")
-    with Process([program("kube-controller-manager"), f"--kubeconfig={config}", "--leader-elect=false", "--secure-port=0", "--kube-api-qps=500",
+    with Process([program("kube-controller-manager"), f"--kubeconfig={config}", f"--leader-elect={elects}", "--secure-port=0", "--kube-api-qps=500",
                   f"--root-ca-file={folder}/certificates/apiserver.crt", f"--flex-volume-plugin-dir={folder}/plugins"], folder) as process:
         yield process
 
@@ -130,3 +132,66 @@ def test_a_deleted_namespace_returns_after_a_compaction(new_cluster):
             assert "11 keys were rolled back" in tool.run(*undo, "--yes")
             assert metadata(api, DELETED, "uid", [*RESOURCES, "pods"]) == uids | pods
             assert controllers.process.poll() is None
+
+
+def create_chain(api, namespace):
+    """Three Widgets, each the owner of the next."""
+    owners = []
+    for name in ("top", "middle", "leaf"):
+        widget = api.call("POST", path(namespace, "widgets"),
+                          {"apiVersion": "example.com/v1", "kind": "Widget", "metadata": {"name": name, "ownerReferences": owners}})
+        owners = [{"apiVersion": "example.com/v1", "kind": "Widget", "name": name, "uid": widget["metadata"]["uid"]}]
+
+
+def test_chains_a_definition_and_a_claim_return_and_stay(new_cluster):
+    members = new_cluster(["kvorum"], ["--unsafe-no-fsync"])
+    tool = Tool(members.start(extra=[f"--archive={members.folder}/archive"]).members, members.folder)
+    definitions = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions"
+    gadgets = json.loads(json.dumps(WIDGET_DEFINITION).replace("widget", "gadget").replace("Widget", "Gadget"))
+    gadget, claim = "/apis/example.com/v1/namespaces/default/gadgets/g", path("default", "persistentvolumeclaims") + "/data"
+
+    def offers(prefix):
+        found = tool.run("changes", prefix, "--since=1h", "--deleted")
+        return [shlex.split(command) for command in re.findall(r"(?m)^  kvorumctl (rollback .*)", found)]
+
+    def churn(number):
+        api.call("POST", path("default", "configmaps"), {"metadata": {"name": f"c{number}"}})
+        api.call("DELETE", path("default", "configmaps") + f"/c{number}")
+
+    def leader():
+        lease = "/apis/coordination.k8s.io/v1/namespaces/kube-system/leases/kube-controller-manager"
+        return api.serves(lease) and api.call("GET", lease)["spec"].get("holderIdentity")
+
+    with api_server(members, "10s") as api, repeating(churn, per_second=2):
+        for definition in (WIDGET_DEFINITION, gadgets):
+            api.call("POST", definitions, definition)
+        wait_until(lambda: api.serves(path("default", "widgets")) and api.serves(gadget[:-2]), "the resources are served", TIMEOUT_SECONDS)
+        with controller_manager(api, members.folder, elects=True):
+            fill(api, DELETED)
+            create_chain(api, DELETED)
+            api.call("POST", gadget[:-2], {"apiVersion": "example.com/v1", "kind": "Gadget", "metadata": {"name": "g"}})
+            api.call("POST", claim[:-5], {"metadata": {"name": "data"},
+                                          "spec": {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}})
+            objects = [f"{path(DELETED, 'widgets')}/{name}" for name in ("top", "middle", "leaf")] + [gadget, claim]
+            uids = {one: api.call("GET", one)["metadata"]["uid"] for one in objects}
+            for one in (f"/api/v1/namespaces/{DELETED}", f"{definitions}/gadgets.example.com", claim):
+                api.call("DELETE", one)
+                wait_until(lambda one=one: not api.serves(one), f"{one} is gone", TIMEOUT_SECONDS)
+
+            namespace = offers("/registry/")[0]
+            assert "restart the controller manager first" in tool.run(*namespace, "--yes", status=1)
+            assert not api.serves(f"/api/v1/namespaces/{DELETED}")
+            earlier = leader()
+        with controller_manager(api, members.folder, elects=True):
+            wait_until(lambda: leader() not in {earlier, "", None}, "another controller manager leads", TIMEOUT_SECONDS)
+            tool.run(*namespace, "--yes")
+            (undo_gadget,) = offers("/registry/example.com/gadgets/")
+            assert "its definition gadgets.example.com is gone" in tool.run(*undo_gadget, "--yes", status=1)
+            for prefix in ("/registry/apiextensions.k8s.io/", "/registry/example.com/gadgets/", "/registry/persistentvolumeclaims/"):
+                tool.run(*offers(prefix)[0], "--yes")
+            wait_until(lambda: api.serves(gadget), "the definition is served again", TIMEOUT_SECONDS)
+            end = time.monotonic() + 60
+            while time.monotonic() < end:
+                await_garbage_collection(api)
+                found = {one: api.call("GET", one)["metadata"] for one in objects}
+                assert {one: fields["uid"] for one, fields in found.items() if "deletionTimestamp" not in fields} == uids

@@ -477,6 +477,14 @@ def writes_that_wait_for_a_disk(site):
     site.restart(member)
 
 
+@row("unstable", stays=True)
+def a_restless_leader(site):
+    members = site.start("kkk")
+    for _ in range(6):
+        site.do("move-leader", next(member.name for member in members if member is not site.cluster.leader()))
+    yield
+
+
 @row("not-checked")
 def an_idle_cluster(site):
     site.restart(site.start("k")[0])

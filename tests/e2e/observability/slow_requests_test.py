@@ -2,6 +2,7 @@
 
 import contextlib
 import json
+import signal
 import threading
 
 import pytest
@@ -14,17 +15,18 @@ from cluster import text64, wait_until
 pytestmark = [pytest.mark.part("features"), pytest.mark.alone]
 
 STAGES = ("admission", "wal", "replication", "apply")
+SMALLEST_VALUE = {"key": text64("jobs/"), "range_end": text64("jobs0"), "sort_target": "VALUE", "sort_order": "ASCEND", "limit": 1}
 
 
 @contextlib.contextmanager
-def repeating(member, path, body, clients=1):
+def repeating(member, path, body, clients=1, timeout=cluster.PATIENCE):
     stop = threading.Event()
 
     def repeat():
         client = member.client()
         while not stop.is_set():
             with contextlib.suppress(cluster.Refused, *cluster.LOST):
-                client.call(path, body)
+                client.call(path, body, timeout)
 
     threads = [threading.Thread(target=repeat) for _ in range(clients)]
     for thread in threads:
@@ -37,8 +39,28 @@ def repeating(member, path, body, clients=1):
             thread.join()
 
 
-def writing(member, value="v", clients=1):
-    return repeating(member, "kv/put", {"key": text64("jobs/1"), "value": text64(value)}, clients)
+def writing(member, value="v", clients=1, timeout=cluster.PATIENCE):
+    return repeating(member, "kv/put", {"key": text64("jobs/1"), "value": text64(value)}, clients, timeout)
+
+
+@contextlib.contextmanager
+def starving(member):
+    """Lets the member run for a twentieth of the time, as a CPU limit does."""
+    stop = threading.Event()
+
+    def throttle():
+        while not stop.wait(0.03):
+            member.signal(signal.SIGSTOP)
+            stop.wait(0.57)
+            member.signal(signal.SIGCONT)
+
+    thread = threading.Thread(target=throttle)
+    thread.start()
+    try:
+        yield
+    finally:
+        stop.set()
+        thread.join()
 
 
 def slow_requests(tool):
@@ -62,6 +84,31 @@ def latency_of(tool, member, interval=3):
 def longest_stage(tool, member):
     row = latency_of(tool, member)
     return max(STAGES, key=lambda stage: row[f"{stage}_seconds"])
+
+
+@pytest.mark.parametrize("deadline", [0.2, cluster.PATIENCE], ids=["short_deadline", "long_deadline"])
+@pytest.mark.parametrize("is_leader", [True, False], ids=["leader", "follower"])
+@pytest.mark.parametrize("cause", ["disk", "network", "cpu", "overload"])
+def test_each_cause_is_named(new_cluster, cause, is_leader, deadline):
+    flags = {"disk": [], "overload": ["--unsafe-no-fsync", "--warning-unary-request-duration=50ms"]}.get(cause, ["--unsafe-no-fsync"])
+    members = new_cluster(["kvorum"] * 3, [*flags, *cluster.STABLE_LEADER], proxied=cause == "network")
+    victim, other, _ = members.members
+    victim.sync_milliseconds = 400 if cause == "disk" else 0
+    tool = Tool(members.start().members, members.folder)
+    wait_until(lambda: tool.run("move-leader", (victim if is_leader else other).name, status=None) and (members.leader() is victim) == is_leader, "the role")
+    with contextlib.ExitStack() as stack:
+        if cause == "network":
+            members.proxies.delay_seconds = 0.2
+        if cause == "cpu":
+            stack.enter_context(starving(victim))
+        if cause == "overload":
+            tool.run("import", "-", text="".join(json.dumps({"key": f"jobs/{number}", "value": str(number)}) + "\n" for number in range(20_000)))
+            stack.enter_context(repeating(victim, "kv/range", SMALLEST_VALUE, clients=64, timeout=deadline))
+        else:
+            stack.enter_context(writing(victim, clients=4, timeout=deadline))
+        what = wait_until(lambda: [one["what"] for one in slow_requests(tool) if f"requests to {victim.name} " in one["what"]], "doctor names the member")[0]
+    expected = {"disk": f"the disk of {victim.name}", "network": "the network", "cpu": f"too little CPU for {victim.name}", "overload": "overload"}
+    assert f"because of {expected[cause]}" in what
 
 
 def test_slow_disks_are_named(new_cluster):
@@ -90,8 +137,7 @@ def test_overload_is_named_with_its_client(new_cluster):
     members = new_cluster(["kvorum"], ["--unsafe-no-fsync", "--warning-unary-request-duration=20ms"]).start()
     (member,), tool = members.members, Tool(members.members, members.folder)
     tool.run("import", "-", text="".join(json.dumps({"key": f"jobs/{number}", "value": str(number)}) + "\n" for number in range(10_000)))
-    smallest_value = {"key": text64("jobs/"), "range_end": text64("jobs0"), "sort_target": "VALUE", "sort_order": "ASCEND", "limit": 1}
-    with repeating(member, "kv/range", smallest_value, clients=64):
+    with repeating(member, "kv/range", SMALLEST_VALUE, clients=64):
         what = diagnosis(tool)
     assert "because of overload" in what
     assert "Heaviest: address 127.0.0.1" in what

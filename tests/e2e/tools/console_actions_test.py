@@ -46,18 +46,20 @@ def test_an_undo_lists_deletions_first_and_does_only_what_it_lists(member) -> No
 
         client.put("shop/theirs", "v")
         page.click(".message .button", "Undo")
+        page.wait("50 restored. No other key changes.", "dialog")
+        page.select("choice", "all")
         page.wait("1 deleted, 50 restored, 0 changed", "dialog")
         assert page.text(".effects").split() == ["1", "key", "will", "be", "deleted:", "shop/theirs", "50", "keys", "will", "be", "restored:", *keys]
         page.check_widths()
         client.put("shop/later", "v")
-        page.press(Keys.ENTER)
+        page.submit()
         page.wait("51 keys were rolled back", ".messages")
         assert sorted(client.prefix("shop/")) == [*keys, "shop/later"]
 
 
 def test_a_failure_is_reported_after_the_dialog_was_closed(member) -> None:
     client = member.client()
-    put_many(client, [(f"big/{i:04}", "v") for i in range(5000)])
+    put_many(client, [(f"big/{i:04}", "v" * 4000) for i in range(5000)])
     delete(client, "big/", prefix=True)
     client.call("console/quotas", {"pattern": "big/", "max_keys": "512"})
     with browser(member) as page:
@@ -105,7 +107,8 @@ def test_an_undo_takes_times_and_always_answers(member) -> None:
         assert client.get("app/mode") == "bad"
         client.put("app/mode", "theirs")
         page.press(Keys.ENTER)
-        page.wait("1 key was changed in the meantime and left alone.", ".message.bad")
+        page.wait("1 key was changed in the meantime and left alone.", "dialog")
+        page.press(Keys.ESCAPE)
 
         page.go("#/keys/app/mode")
         page.click(".version .button", "Restore")

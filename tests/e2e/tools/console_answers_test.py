@@ -111,12 +111,12 @@ def test_a_deleted_prefix_is_found_and_undone(member) -> None:
         _, *arguments = page.text(".change-list .command code").split()
         assert arguments == ["changes", "--since", "1h", "--deleted", "--by", "root", "teams/shop/"]
         listed = Tool([member], os.path.dirname(member.directory)).run("--user=root:root", *arguments)
-        assert "teams/shop/29" in listed and f"--to {revisions[0] - 1}" in listed, listed
+        assert "teams/shop/29" in listed and f"--deleted {revisions[0]}-{revisions[-1]}" in listed, listed
         page.check_widths()
         page.click(".deletions .button", "Undo")
-        page.wait("1 deleted, 30 restored", "dialog")
+        page.wait("30 restored. No other key changes.", "dialog")
         page.submit()
-        page.wait("31 keys were rolled back", ".messages")
+        page.wait("30 keys were rolled back", ".messages")
         page.check_quiet()
 
 
@@ -130,12 +130,13 @@ def test_older_changes_are_loaded_on_request(member) -> None:
         page.open("#/keys/?")
         page.click(".filters .choice", "Only deletions")
         page.wait("No changes were found.", ".change-list")
-        page.click(".change-list .button", "Look further back")
         page.wait("3 keys", ".deletions")
+        page.click(".change-list .button", "Look further back")
+        page.wait("and 2 more keys", ".versions")
         revision = client.put("last", "v")
         client.call("kv/compaction", {"revision": revision})
         page.wait(f"The changes up to revision {revision} have been compacted.", ".change-list")
-        assert page.count(".deletions") == 0
+        page.wait_gone(".deletions")
 
 
 def test_large_transactions_are_loaded_in_bounded_steps(member) -> None:

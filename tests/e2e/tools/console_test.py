@@ -304,12 +304,13 @@ def test_a_prefix_is_measured_exported_and_undone() -> None:
             page.point_at(submit)
             assert submit.value_of_css_property("background-color") == color, "its label can be read under the pointer"
             submit.click()
-            assert [json.loads(line) for line in downloaded("keys.jsonl").splitlines()] == exported
+            assert [json.loads(line) for line in downloaded("zoo.jsonl").splitlines()] == exported
 
             tool.run("del", "--prefix", "zoo/")
             client.put("zoo/new", "1")
             page.wait("new", ".prefix .versions")
-            page.click(".prefix .versions .version:nth-child(2) .button", "Undo from here")
+            page.click(".prefix .versions .version:nth-child(2) .button", "Undo")
+            page.select("choice", "all")
             page.wait("1 deleted, 102 restored, 0 changed", "dialog")
             client.put("zoo/0/0", "theirs")
             page.driver.execute_script("performance.clearResourceTimings()")
@@ -317,7 +318,8 @@ def test_a_prefix_is_measured_exported_and_undone() -> None:
             page.wait("102 keys were rolled back", ".messages")
             holds = "return performance.getEntriesByType('resource').filter((one) => one.name.endsWith('/history/hold'))"
             assert set(page.driver.execute_script(holds + ".map((one) => one.responseStatus)")) == {200}
-            page.wait("1 key was changed in the meantime", ".messages")
+            page.wait("1 key was changed in the meantime", "dialog")
+            page.press(Keys.ESCAPE)
             exported[0]["value"] = "theirs"
             assert [json.loads(line) for line in tool.run("export", "zoo/").splitlines()] == exported
             page.check_widths()

@@ -1,6 +1,7 @@
 // The addresses of keys, prefixes and leases within the page.
 
 import { hexId } from './format.js';
+import { moveTo } from './place.js';
 
 // In the URL, a key's plain characters appear as text, and other bytes are percent-encoded.
 const isPlain = (character) => character > ' ' && character < '\x7f' && !'%?#"<>`'.includes(character);
@@ -11,10 +12,5 @@ export const address = (key, isPrefix = false) => `#/keys/${isPrefix ? '?' : ''}
 export const keyOf = (path) => path.replace(/%([0-9a-f]{2})/gi, (all, hex) => String.fromCharCode(parseInt(hex, 16)));
 export const leaseAddress = (id) => `#/leases/${hexId(id)}`;
 
-export function goTo(key, isPrefix = false) {
-  location.hash = address(key, isPrefix);
-}
-
-export function goToOverview() {
-  location.hash = '#/keys/';
-}
+export const goTo = (key, isPrefix = false) => moveTo(address(key, isPrefix));
+export const goToOverview = () => moveTo('#/keys/');

@@ -13,6 +13,7 @@ export const LONG = { timeoutMs: 600000 };
 
 let token = sessionStorage.getItem(TOKEN) ?? '';
 let isLoggedOut = true;
+let isRenewing = false;
 const running = new Set(); // functions that abort the requests of this login
 let aheadMs = 0; // how far the member's clock is ahead of the browser's
 
@@ -53,7 +54,7 @@ export const isLoginGone = ({ code, message }) =>
   code === UNAUTHENTICATED || /invalid auth token|user name is empty|revision of auth store is old/.test(message);
 
 function reportEndedLogin(error, sentToken) {
-  if (isLoginGone(error) && sentToken === token && !isLoggedOut) login.dispatchEvent(new Event('ended'));
+  if (isLoginGone(error) && sentToken === token && !isLoggedOut && !isRenewing) login.dispatchEvent(new Event('ended'));
 }
 
 function errorOf(answer, sentToken) {
@@ -64,7 +65,7 @@ function errorOf(answer, sentToken) {
 }
 
 /** POSTs to /v3/…, and yields the response's text in pieces. Gives up when the member sends nothing for `timeoutMs`. */
-async function* post(path, body, { signal, timeoutMs = TIMEOUT_MS, beforeLogin = false }) {
+async function* post(path, body, { signal, timeoutMs = TIMEOUT_MS, beforeLogin = false, keepalive = false }) {
   // An action that is still running must not continue as the user of the client certificate.
   if (isLoggedOut && !beforeLogin) throw new ApiError(UNAUTHENTICATED, 'invalid auth token');
   const stop = new AbortController();
@@ -75,7 +76,7 @@ async function* post(path, body, { signal, timeoutMs = TIMEOUT_MS, beforeLogin =
   try {
     signal?.throwIfAborted();
     const headers = { 'Content-Type': 'application/json', ...(token && { Authorization: token }) };
-    const response = await fetch(`../v3/${path}`, { method: 'POST', headers, body: JSON.stringify(body), signal: stop.signal });
+    const response = await fetch(`../v3/${path}`, { method: 'POST', headers, body: JSON.stringify(body), signal: stop.signal, keepalive });
     const date = Date.parse(response.headers.get('date'));
     // The date has a resolution of one second, so small differences are ignored.
     if (date) aheadMs = Math.abs(date - Date.now()) > 2000 ? date - Date.now() : 0;
@@ -104,7 +105,7 @@ function parse(text) {
   }
 }
 
-/** Calls a method, and returns the response. Throws an ApiError. Options: `signal`, `timeoutMs` and `beforeLogin`. */
+/** Calls a method, and returns the response. Throws an ApiError. Options: `signal`, `timeoutMs`, `beforeLogin` and `keepalive`. */
 export async function call(path, body = {}, options = {}) {
   const sentToken = token;
   let all = '';
@@ -145,6 +146,20 @@ export async function logIn(name, password) {
   sessionStorage.setItem(TOKEN, token);
 }
 
+/** A new password ends the user's logins, so this function logs in again. */
+export async function changeOwnPassword(name, password) {
+  isRenewing = true;
+  try {
+    await call('auth/user/changepw', { name, password });
+    await logIn(name, password);
+  } finally {
+    isRenewing = false;
+  }
+}
+
+/** Ends the token at the server, also if the page closes meanwhile. Resolves to the response. */
+export const revokeToken = () => call('console/logout', {}, { beforeLogin: true, keepalive: true });
+
 /** Forgets the token, removes all data from the page, aborts all requests, and refuses new ones until `allowRequests`. */
 export function forgetLogin() {
   token = '';
@@ -159,6 +174,12 @@ export function allowRequests() {
 }
 
 export const hasLogin = () => token !== '';
+
+// A login survives only a reload. Otherwise the Back button would lead to it, after a logout at another member.
+if (hasLogin() && performance.getEntriesByType('navigation')[0].type !== 'reload') {
+  revokeToken().catch(() => {}); // the token has usually expired
+  forgetLogin();
+}
 
 // Bytes.
 
@@ -223,6 +244,17 @@ export const putOperation = (key, value, options = {}) => ({
   request_put: { key: toBase64(key), value: toBase64(value), ...options },
 });
 export const deleteOperation = (key) => ({ request_delete_range: { key: toBase64(key) } });
+
+/** Writes a value whatever the key's state. A key that exists keeps its lease. Returns { revision, replaced }. */
+export async function overwrite(key, value, lease) {
+  const { header, responses } = await call('kv/txn', {
+    compare: [{ key: toBase64(key), target: 'VERSION', result: 'GREATER', version: '0' }],
+    success: [putOperation(key, value, { ignore_lease: true, prev_kv: true })],
+    failure: [putOperation(key, value, { lease })],
+  });
+  const previous = responses[0].response_put.prev_kv;
+  return { revision: header.revision, replaced: previous && { value: fromBase64(previous.value) } };
+}
 
 /** Returns a function that closes the connection, after which no callback runs. */
 function watchBySocket(request, onAnswer, onClose) {

@@ -5,7 +5,7 @@ import { openDialog } from './dialog.js';
 import { h } from './dom.js';
 import { state } from './live.js';
 import { withCommands } from './problems.js';
-import { t } from './text.js';
+import { t, translateActivity } from './text.js';
 import { button, icon } from './widgets.js';
 
 const pause = (isPaused) => openDialog(isPaused ? t('Pause autopilot?') : t('Resume autopilot?'), () => ({
@@ -18,12 +18,17 @@ const pause = (isPaused) => openDialog(isPaused ? t('Pause autopilot?') : t('Res
 }));
 
 /** The leader's messages are in English. */
+function activityLine(activity) {
+  const gist = translateActivity(activity);
+  return h('p', {}, gist && `${gist}：`, h('span', { lang: 'en' }, withCommands(activity)));
+}
+
 export function activityNotice(leads) {
   const activities = leads?.report?.activities ?? [];
   if (!leads || (!state.runsItself && !state.isPaused && activities.length === 0)) return null;
   const title = state.isPaused ? t('Autopilot is paused') : state.runsItself ? t('Autopilot is on') : t('Automatic maintenance');
   return h('div', { class: 'notice autopilot', role: 'status' }, icon('cluster'), h('div', {},
     h('p', {}, h('strong', {}, title)),
-    activities.map((activity) => h('p', { lang: 'en' }, withCommands(activity)))),
+    activities.map(activityLine)),
     state.session.administrator && h('div', { class: 'actions' }, button(state.isPaused ? t('Resume') : t('Pause'), () => pause(!state.isPaused))));
 }

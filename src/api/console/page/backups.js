@@ -1,9 +1,9 @@
 // Backups: the archive, and snapshot downloads.
 
-import { fromBase64, stream, toBytes, Unreachable } from './api.js';
-import { h, redraw } from './dom.js';
+import { call, hasLogin, stream, toBase64, Unreachable } from './api.js';
+import { h } from './dom.js';
 import { clock, shellWord, size } from './format.js';
-import { isCurrent, isShadow, sources, state } from './live.js';
+import { isCurrent, isShadow, mayBeStale, sources, state } from './live.js';
 import { Task, toast } from './messages.js';
 import { commandLine, download } from './output.js';
 import { byCause, causeCard } from './problems.js';
@@ -17,20 +17,24 @@ let isSaving = false;
 
 /** Takes the snapshot's pieces as they come, and gives them to the browser as one file. */
 async function fetchSnapshot(task) {
+  // Like kvorumctl, refuses the data of a member that may have been cut off.
+  if (mayBeStale()) throw new Error(t('This member has no leader, so its snapshot could lack the latest changes.'));
+  if (!isShadow()) await call('kv/range', { key: toBase64('\0'), count_only: true }, { signal: task.stop.signal });
   const pieces = [];
+  let warning = '';
   let loaded = 0;
   let left = null;
   for await (const piece of stream('maintenance/snapshot', {}, { signal: task.stop.signal, timeoutMs: SILENCE_MS })) {
-    const bytes = toBytes(fromBase64(piece.blob));
+    const bytes = Uint8Array.fromBase64(piece.blob ?? '');
     pieces.push(new Blob([bytes]));
     loaded += bytes.length;
     left = Number(piece.remaining_bytes ?? 0);
     task.progress = t('{loaded} of {all}', { loaded: size(loaded), all: size(loaded + left) });
-    redraw();
+    warning = piece.warning;
   }
   if (left !== 0) throw new Unreachable();
   download(pieces, `kvorum-${new Date().toISOString().slice(0, 16).replace(':', '')}.db`);
-  toast(t('The snapshot was saved.'));
+  toast(warning ? t('The snapshot was saved, with a warning: {warning}', { warning }) : t('The snapshot was saved.'), { bad: Boolean(warning) });
 }
 
 /** The download continues in other views. */
@@ -79,7 +83,7 @@ export class Backups extends View {
       h('section', {}, h('h2', {}, t('Snapshot')),
         h('p', {}, t('A file with all current keys. You can create a new cluster from it, with Kvorum or with etcd.')),
         state.session.administrator && h('div', { class: 'editor-actions' }, button(t('Download a snapshot'), saveSnapshot, { 'aria-disabled': isSaving && 'true' })),
-        commandLine(`kvorumutl snapshot save backup.db --endpoints ${shellWord(location.origin)}`),
+        commandLine(`kvorumutl snapshot save backup.db --endpoints ${shellWord(location.origin)}${hasLogin() ? ` --user ${shellWord(state.session.user)}` : ''}`),
         commandLine('kvorumutl snapshot restore backup.db --data-dir DIR', t('Create a new cluster from it'))));
   }
 }

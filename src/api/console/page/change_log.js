@@ -10,29 +10,18 @@ const STEP_REQUESTS = 30;
 const READ_REQUESTS = 3; // for one window; a response has up to 1 MB
 const FIRST_WINDOW = 256;
 const MAX_WINDOW = 65536;
-const MAX_DELETED_KEYS = 10000; // kept of one revision
-
-/** The longest prefix of both names that ends with "/". */
-export function commonFolder(a, b) {
-  let length = 0;
-  while (length < a.length && a[length] === b[length]) length += 1;
-  return a.slice(0, length).replace(/[^/]*$/, '');
-}
 
 /** Adds a change to the line of its revision. */
 function addChange(lines, change) {
   const { revision, key, user, unix_seconds: seconds } = change;
   if (lines.at(-1)?.revision !== revision) {
-    lines.push({ revision, key, user, seconds: Number(seconds ?? 0), count: 0, created: 0, deleted: 0, bytes: 0, deletedKeys: [] });
+    lines.push({ revision, key, user, seconds: Number(seconds ?? 0), count: 0, bytes: 0, createdKeys: [], deletedKeys: [] });
   }
   const line = lines.at(-1);
   line.count += 1;
   line.bytes += Number(change.value_bytes ?? 0);
-  if (change.created) line.created += 1;
-  if (!change.deleted) return;
-  line.deleted += 1;
-  line.deletedBelow = commonFolder(line.deletedBelow ?? key, key);
-  if (line.deletedKeys.length < MAX_DELETED_KEYS) line.deletedKeys.push(key);
+  if (change.created) line.createdKeys.push(key);
+  if (change.deleted) line.deletedKeys.push(key);
 }
 
 export class ChangeLog {
@@ -96,7 +85,7 @@ export class ChangeLog {
 
   /**
    * Returns { lines, requests }, or { reached, requests } if the window has too many changes. A single revision is always read
-   * to its end, so that the count and the common prefix of a large deletion are exact.
+   * to its end, so that the count of a large deletion is exact.
    */
   async #read(from, to, signal) {
     const lines = [];

@@ -70,7 +70,7 @@ const actions = (member, leads) => [
   member.isLearner && !state.runsItself && !member.report?.profile?.is_replica && ['check', t('Continue adding this member'), () => addMember({ learner: member })],
   !member.isLearner && member !== leads && member.answers && ['cluster', t('Transfer leadership here'), () => giveLeadership(member)],
   ['undo', t('Compact the history'), compact],
-  ['leases', t('Defragment the database'), () => defragment(member)],
+  member.answers && ['leases', t('Defragment the database'), () => defragment(member)],
   !member.isLearner && !state.runsItself && ['undo', t('Replace this member'), () => addMember({ replaced: member })],
   ['trash', t('Remove this member'), () => removeMember(member), true],
 ];

@@ -1,13 +1,13 @@
 // Edits the value of a key, while other clients may change the key too.
 
-import { changeIf, fromText, putOperation } from './api.js';
+import { changeIf, fromText, overwrite, putOperation } from './api.js';
 import { focusOn, h, memo } from './dom.js';
 import { hexId } from './format.js';
 import { Task, toast } from './messages.js';
 import { t } from './text.js';
 import { differenceView } from './value_views.js';
 import { describe, fromHex, isJson, layOutJson, toHex } from './values.js';
-import { bound, button, icon, VERBATIM } from './widgets.js';
+import { bound, button, icon, VERBATIM, visibleUser } from './widgets.js';
 
 // A text area turns every line end into "\n". So this symbol stands for a carriage return, unless all lines end with "\r\n".
 const CR = '\u240d';
@@ -61,9 +61,10 @@ export class Editor {
   }
 
   /** A key that exists keeps its lease, and a deleted one gets its last lease back. */
-  async #put(value) {
+  async #put(value, isForced) {
     const { modRevision, lease } = this.draft;
     try {
+      if (isForced) return (await overwrite(this.key, value, lease)).revision;
       return await changeIf(this.key, modRevision, putOperation(this.key, value, modRevision === '0' ? { lease } : { ignore_lease: true }));
     } catch (error) {
       if (!lease || !/lease not found/.test(error.message)) throw error;
@@ -72,14 +73,14 @@ export class Editor {
     }
   }
 
-  async #save() {
+  async #save(isForced = false) {
     if (this.task) return;
     const [value, text] = [this.#edited(), this.draft.text];
     this.failure = this.#check(value);
     if (this.failure) return;
     this.task = new Task(t('Save'), { isWatched: () => this.data.value !== undefined && !this.isClosed });
     const isSaved = await this.task.run(async () => {
-      const revision = await this.#put(value);
+      const revision = await this.#put(value, isForced);
       await this.data.refresh();
       if (revision === false) throw new Error(t('Not saved, because the key was changed in the meantime.'));
       Object.assign(this.draft, { modRevision: revision, begun: text });
@@ -111,10 +112,11 @@ export class Editor {
     };
     return h('div', { class: 'notice conflict' },
       h('p', { role: 'alert' }, icon('warning'), h('span', {}, !theirs ? t('This key was deleted while you were editing.')
-        : who ? t('{who} changed this key while you were editing.', { who }) : t('This key was changed while you were editing.'))),
+        : who ? t('{who} changed this key while you were editing.', { who: visibleUser(who) }) : t('This key was changed while you were editing.'))),
       theirs && h('details', { open: true }, h('summary', {}, t('From their value to yours')), this.#difference(theirs.value, this.draft.text)),
       h('div', { class: 'editor-actions' },
-        button(theirs ? t('Use theirs') : t('Leave it deleted'), this.close), button(t('Keep editing mine'), keepMine)));
+        button(theirs ? t('Use theirs') : t('Leave it deleted'), this.close), button(t('Keep editing mine'), keepMine),
+        theirs && button(t('Save mine anyway'), () => this.#save(true), { kind: 'danger-text' })));
   }
 
   render() {

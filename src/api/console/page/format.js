@@ -42,7 +42,8 @@ export function milliseconds(value) {
   return value >= 1000 ? `${Number((value / 1000).toPrecision(2))} s` : `${value >= 100 ? Math.round(value) : Number(value.toPrecision(2))} ms`;
 }
 
-export const percent = (share) => (share > 0 && share < 0.01 ? '<1%' : `${Math.round(100 * share)}%`);
+/** Rounds down, like the server. */
+export const percent = (share) => (share > 0 && share < 0.01 ? '<1%' : `${Math.floor(100 * share + 1e-9)}%`);
 
 /** How long ago a time in seconds since 1970 was. */
 export function ago(unixSeconds) {

@@ -6,20 +6,18 @@ import { focusOn, h, memo } from './dom.js';
 import { draftOf, Editor } from './editor.js';
 import { hexId, number, size } from './format.js';
 import { copyKey, deleteKey, restoreVersion } from './key_actions.js';
-import { isSerializable, mayWrite, query, state } from './live.js';
+import { isSerializable, mayBeStale, mayWrite, query, state } from './live.js';
 import { menuButton } from './menu.js';
-import { copy, download } from './output.js';
+import { copy, download, fileName } from './output.js';
 import { counted, t } from './text.js';
 import { differenceView, valueView } from './value_views.js';
 import { describe, preview, toHex } from './values.js';
 import { loaded, View } from './view.js';
-import { button, definitions, flash, icon, iconButton, keyName, nothing, tag, timeAgo, verb, visibleName, visibleText } from './widgets.js';
+import { button, definitions, flash, icon, iconButton, keyName, nothing, tag, timeAgo, verb, visibleName, visibleText, visibleUser } from './widgets.js';
 
 // One page of the history. All values of a page are loaded.
 const VERSIONS = 20;
 const VERSIONS_BYTES = 4 << 20;
-
-const fileName = (key) => key.split('/').at(-1).replace(/[^\w.-]+/g, '_').replace(/^\.+/, '') || 'value';
 
 const decodeVersion = ({ event: { type, kv }, unix_seconds: seconds, user }) => ({
   revision: kv.mod_revision, deleted: type === 'DELETE', created: kv.version === '1', value: fromBase64(kv.value), lease: kv.lease, seconds, user,
@@ -53,6 +51,9 @@ export class KeyView extends View {
   pages = 1;
   changes = 0; // of the value, while the view is open
   opened = new Map(); // by revision: a function that renders the details
+  held = null; // the data that stays on the screen while the pointer is in the history
+  listed = []; // the history on the screen, as [version, previous version]
+  focused = null; // the revision whose row has the focus
   expanded = new Set(); // the revisions whose long values are shown in full
   described = memo(describe);
   shownValue = memo((value, revision, isAll) => valueView(value, isAll, () => this.expanded.add(revision)));
@@ -119,7 +120,7 @@ export class KeyView extends View {
       [t('Version'), number(record.version)],
       [t('Revision'), number(record.mod_revision)],
       isKnown && newest.seconds > 0 && [t('Changed'), timeAgo(newest.seconds)],
-      isKnown && newest.user && [t('By'), visibleText(newest.user)],
+      isKnown && newest.user && [t('By'), visibleUser(newest.user)],
       record.lease && [t('Lease'), h('a', { href: leaseAddress(record.lease) }, hexId(record.lease))],
     ]);
   }
@@ -129,7 +130,7 @@ export class KeyView extends View {
       const value = this.described(record.value);
       return h('div', { class: ['key-body', flash(this.changes)] },
         h('div', { class: 'value-head' }, tag(t(value.kind)),
-          button(t('Download'), () => download([toBytes(record.value)], fileName(this.key)), { name: 'download', kind: 'quiet' })),
+          button(t('Download'), () => download([toBytes(record.value)], fileName(this.key.split('/').at(-1)) || 'value'), { name: 'download', kind: 'quiet' })),
         this.shownValue(value, 'now', this.expanded.has('now')));
     }
     if (versions.length > 0) {
@@ -154,34 +155,44 @@ export class KeyView extends View {
     const before = previous && !previous.deleted ? previous.value : null;
     const canRestore = !deleted && mayWrite(this.key) && value !== record?.value;
     version.preview ??= visibleText(preview(value));
-    return h('li', { key: revision },
+    const showResult = () => this.data.refresh().then(() => (this.held = null));
+    return h('li', { key: revision, on: { focusin: () => (this.focused = revision), focusout: () => (this.focused = null) } },
       h('div', { class: 'version' },
         h('button', { type: 'button', class: 'version-line', 'aria-expanded': String(Boolean(details)), on: { click: () => this.toggle(version) } },
           icon('chevron'),
-          isCurrent ? h('span', { class: 'verb' }, t('now')) : verb(version),
+          isCurrent ? h('span', { class: 'verb' }, mayBeStale() ? t('latest') : t('now')) : verb(version),
           version.seconds > 0 ? timeAgo(version.seconds) : h('time'),
           h('span', { class: 'preview' }, version.preview),
-          version.user && h('span', { class: 'soft' }, visibleText(version.user)),
+          version.user && h('span', { class: 'soft' }, visibleUser(version.user)),
           h('span', { class: 'revision', title: t('Revision') }, number(revision))),
-        canRestore ? button(t('Restore'), () => restoreVersion(this.key, version, record), { name: 'undo', kind: 'quiet' }) : h('span', { class: 'no-button' })),
+        canRestore ? button(t('Restore'), () => restoreVersion(this.key, version, record, showResult), { name: 'undo', kind: 'quiet' }) : h('span', { class: 'no-button' })),
       details && h('div', { class: 'version-details' },
         details(deleted ? before ?? '' : value, deleted ? null : before, this.expanded.has(revision))));
   }
 
-  history({ record, versions, hasMore }) {
+  history(data) {
+    const { record, versions, hasMore } = data;
     const showOlder = () => {
       this.pages += 1;
+      this.held = null;
       return this.data.refresh();
     };
-    return versions.length > 0 && h('section', { class: 'history' }, h('h2', {}, t('History')),
-      h('ol', { class: 'versions' }, (hasMore ? versions.slice(0, -1) : versions).map((version, i) => this.version(version, versions[i + 1], record))),
+    const rows = (hasMore ? versions.slice(0, -1) : versions).map((version, i) => [version, versions[i + 1]]);
+    // A row that is in use stays, when newer versions push it off the page.
+    const isInUse = ([{ revision }]) => (this.opened.has(revision) || revision === this.focused) && Number(revision) < Number(rows.at(-1)?.[0].revision);
+    this.listed = [...rows, ...this.listed.filter(isInUse)];
+    const isPaused = record?.mod_revision !== this.data.value.record?.mod_revision;
+    return versions.length > 0 && h('section', { class: 'history' },
+      h('div', { class: 'section-head' }, h('h2', {}, t('History')), isPaused && h('span', { class: 'count' }, t('paused under the pointer'))),
+      h('ol', { class: 'versions', on: { pointermove: ({ pointerType }) => pointerType !== 'touch' && (this.held ??= data), pointerleave: () => (this.held = null) } },
+        this.listed.map(([version, previous]) => this.version(version, previous, record))),
       hasMore ? button(t('Show older versions'), showOlder, { kind: 'quiet' })
         : !versions.at(-1).created && h('p', { class: 'soft' }, t('Older versions have been compacted.')));
   }
 
   render() {
     const { key, editor } = this;
-    const data = this.data.value;
+    const data = this.data.value && (this.held ?? this.data.value);
     return h('article', { class: ['key', editor && 'editing'] },
       h('header', { class: 'key-header' },
         iconButton('back', t('Back'), goToOverview, { class: 'icon-button only-narrow' }),

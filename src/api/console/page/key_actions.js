@@ -1,14 +1,14 @@
 // Dialogs for actions on keys, each with the equivalent command.
 
 import { goTo } from './address.js';
-import { call, changeIf, deleteOperation, fromBase64, fromText, putOperation, rangeOf, read, toBase64 } from './api.js';
+import { call, changeIf, deleteOperation, fromBase64, fromText, overwrite, putOperation, rangeOf, read, toBase64 } from './api.js';
 import { openDialog, openPreviewDialog } from './dialog.js';
 import { h } from './dom.js';
 import { hexId, keyCommand, number } from './format.js';
 import { mayRead } from './live.js';
 import { Task, toast } from './messages.js';
 import { counted, t } from './text.js';
-import { undoPrefix } from './undo.js';
+import { undoRevision } from './undo.js';
 import { differenceView } from './value_views.js';
 import { bound, field, nameBlock, parseName, textInput, VERBATIM, visibleName } from './widgets.js';
 
@@ -24,11 +24,16 @@ const keyField = (label, values) => field(label, textInput(values, 'key'), t('Wr
 const putCommand = (key, value, flags = '') => (value.length > MAX_INLINE_BYTES || value.includes('\0')
   ? `${keyCommand(`put${flags}`, key)} < FILE` : keyCommand(`put${flags}`, key, value));
 
-/** Like `changeIf`, but throws if the key has changed. */
-async function change(key, modRevision, operation) {
-  const revision = await changeIf(key, modRevision, operation);
-  if (revision === false) throw changedError();
-  return revision;
+/** A key that changes all the time would never pass the check, so the second attempt `isForced`. */
+class Attempts {
+  isForced = false;
+
+  async change(key, modRevision, operation) {
+    const revision = await changeIf(key, modRevision, operation);
+    if (revision !== false) return revision;
+    this.isForced = true;
+    throw new Error(t('The key was changed in the meantime. To go ahead anyway, confirm again.'));
+  }
 }
 
 export function createKey(prefix) {
@@ -48,6 +53,7 @@ export function createKey(prefix) {
 }
 
 async function copyOrMove(key, to, moves) {
+  if (to === key) throw existsError();
   const record = await read(key);
   if (!record) throw changedError();
   const answer = await call('kv/txn', {
@@ -82,23 +88,27 @@ export function copyKey(key, { moves = false } = {}) {
 }
 
 export function deleteKey(key, record) {
+  const attempts = new Attempts();
   openDialog(t('Delete this key?'), () => ({
     content: [nameBlock(key), h('p', { class: 'soft' }, t('Until the next compaction, you can restore it from its history.'))],
     command: keyCommand('del', key),
-    label: t('Delete'),
+    label: attempts.isForced ? t('Delete anyway') : t('Delete'),
     danger: true,
-    submit: () => change(key, record.mod_revision, deleteOperation(key)),
+    submit: () => (attempts.isForced ? call('kv/deleterange', { key: toBase64(key) }) : attempts.change(key, record.mod_revision, deleteOperation(key))),
   }));
 }
 
 /** Writes an earlier version back. A key that exists (`record`) keeps its lease, and a deleted one gets the version's lease. */
-export function restoreVersion(key, version, record) {
+export function restoreVersion(key, version, record, onRestored) {
+  const attempts = new Attempts();
   const difference = differenceView(record?.value ?? '', version.value);
   const lease = record ? record.lease : version.lease;
   const isAlive = async (signal) => Boolean(lease) && Number((await call('lease/timetolive', { ID: lease }, { signal })).TTL ?? 0) >= 0;
-  const undo = (revision) => new Task(t('Undo')).run(async () => {
-    await change(key, revision, record ? putOperation(key, record.value, { ignore_lease: true }) : deleteOperation(key));
+  const undo = ({ revision, replaced }) => new Task(t('Undo')).run(async () => {
+    const operation = replaced ? putOperation(key, replaced.value, { ignore_lease: true }) : deleteOperation(key);
+    if ((await changeIf(key, revision, operation)) === false) throw changedError();
     toast(t('The restore was undone.'));
+    await onRestored();
   });
   const describe = (hasLease) => ({
     content: [nameBlock(key), difference],
@@ -107,11 +117,14 @@ export function restoreVersion(key, version, record) {
         : t('The lease {id} has ended, so the key becomes permanent.', { id: hexId(lease) }),
     }],
     command: putCommand(key, version.value, record ? ' --ignore-lease' : hasLease ? ` --lease ${hexId(lease)}` : ''),
-    label: t('Restore'),
+    label: attempts.isForced ? t('Restore anyway') : t('Restore'),
     submit: async () => {
-      const options = record ? { ignore_lease: true } : { lease: hasLease ? lease : '0' };
-      const revision = await change(key, record?.mod_revision ?? 0, putOperation(key, version.value, options));
-      toast(t('The value of revision {n} was restored.', { n: number(version.revision) }), { label: t('Undo'), action: () => undo(revision) });
+      const newLease = hasLease ? lease : '0';
+      const operation = putOperation(key, version.value, record ? { ignore_lease: true } : { lease: newLease });
+      const done = attempts.isForced ? await overwrite(key, version.value, newLease)
+        : { revision: await attempts.change(key, record?.mod_revision ?? 0, operation), replaced: record };
+      toast(t('The value of revision {n} was restored.', { n: number(version.revision) }), { label: t('Undo'), action: () => undo(done) });
+      await onRestored();
     },
   });
   openPreviewDialog(t('Restore the value of revision {n}?', { n: number(version.revision) }), isAlive,
@@ -149,7 +162,7 @@ export function deletePrefix(prefix) {
       }
       toast(counted(answer.responses[0].response_delete_range.deleted ?? 0, '{n} key was deleted.', '{n} keys were deleted.'), {
         label: t('Undo…'),
-        action: () => undoPrefix(prefix, Number(answer.header.revision) - 1),
+        action: () => undoRevision(prefix, Number(answer.header.revision)),
       });
     },
   }));

@@ -1,7 +1,7 @@
 // Leases: a list with a search, and a page for each lease.
 
 import { address, leaseAddress } from './address.js';
-import { call, fromBase64, fromText, isDenied, mapLimited, now, toBase64 } from './api.js';
+import { call, fromBase64, isDenied, mapLimited, now, toBase64 } from './api.js';
 import { openPreviewDialog } from './dialog.js';
 import { h } from './dom.js';
 import { clock, exactDuration, hexId, number } from './format.js';
@@ -11,7 +11,7 @@ import { commandLine, copy } from './output.js';
 import { searchField } from './search.js';
 import { counted, t } from './text.js';
 import { loaded, page, View } from './view.js';
-import { button, definitions, iconButton, keyName, meter, nothing, paged, table } from './widgets.js';
+import { button, definitions, iconButton, keyName, meter, nothing, paged, parseName, table } from './widgets.js';
 
 const PAGE = 50;
 const EVERY_MS = 5000;
@@ -19,7 +19,6 @@ const TYPING_MS = 200;
 const SHOWN_KEYS = 3;
 const FOUND_KEYS = 50;
 const SEARCH_EVERY_SECONDS = 30;
-const MIN_COUNTDOWN_SECONDS = 60;
 
 /** Returns null for a lease that has ended. `keys` is null if the user may not read them all. */
 async function loadLease(id, signal) {
@@ -33,7 +32,7 @@ async function loadLease(id, signal) {
 }
 
 /** A countdown must not reach zero between two loads, because the lease may have been renewed. */
-const secondsLeft = (lease, source) => (source.isOld || lease.left < MIN_COUNTDOWN_SECONDS ? lease.left : lease.endsAt - now());
+const secondsLeft = (lease, source) => (source.isOld ? lease.left : Math.max(1, lease.endsAt - now()));
 
 const keyLink = (key) => h('a', { key, href: address(key) }, keyName(key));
 
@@ -66,7 +65,7 @@ async function leasesOfKeys(text, signal) {
   const names = [];
   let answer = {};
   do {
-    answer = await query('console/search', { text: toBase64(fromText(text)), from: answer.next, limit: String(FOUND_KEYS - names.length) }, signal);
+    answer = await query('console/search', { text: toBase64(parseName(text)), from: answer.next, limit: String(FOUND_KEYS - names.length) }, signal);
     names.push(...(answer.found ?? []).map(({ name }) => name));
   } while (answer.next && names.length < FOUND_KEYS);
   const records = await mapLimited(names, (key) => query('kv/range', { key }, signal).then(({ kvs }) => kvs?.[0]?.lease));

@@ -43,6 +43,9 @@ export const isCurrent = () => state.members !== null && state.reachable && !sou
 /** Whether to use serializable reads, which work without a leader. */
 export const isSerializable = () => state.members === null || !leader();
 
+/** Whether the page shows the data of a member without a leader, which may lack the latest changes. */
+export const mayBeStale = () => state.members !== null && !leader();
+
 /** Calls a method that reads, and that also works without a leader. */
 export const query = (path, body, signal) => call(path, { serializable: isSerializable(), ...body }, { signal });
 

@@ -12,14 +12,16 @@ import { Leases } from './leases.js';
 import { start, state } from './live.js';
 import { openMenu } from './menu.js';
 import { explain, taskTitles } from './messages.js';
+import { outageNotice, watchOutage } from './outage.js';
 import { openPalette } from './palette.js';
+import { currentPlace, moveTo, places, replacePlace } from './place.js';
 import { logOut, openSession, sessions, switchUser } from './session.js';
 import { banners, summary } from './status.js';
 import { hasSuspendedWork, resumeSuspendedWork, suspend } from './suspended.js';
 import { language, languages, setLanguage, t } from './text.js';
 import { Users } from './users.js';
 import { isWatching, Watches } from './watches.js';
-import { button, icon, visibleText } from './widgets.js';
+import { button, icon, visibleUser } from './widgets.js';
 
 const VIEWS = {
   keys: [t('Keys'), Keys],
@@ -33,17 +35,19 @@ const VIEWS = {
 
 let view = null; // null without a session
 let viewName = '';
-let shownHash = '';
+let shownPlace = '';
 let startError = null;
+let outage = null; // a Source, while there is a startError
 
 function route() {
-  const [, name = 'keys', path = ''] = /^#\/(\w+)(?:\/(.*))?$/s.exec(location.hash) ?? [];
+  const [, name = 'keys', path = ''] = /^#\/(\w+)(?:\/(.*))?$/s.exec(currentPlace()) ?? [];
   return { name: Object.hasOwn(VIEWS, name) ? name : 'keys', path };
 }
 
 function show() {
   const { name, path } = route();
-  shownHash = location.hash;
+  shownPlace = currentPlace();
+  if (location.hash === shownPlace) replacePlace(shownPlace); // hides an address that came from outside the page
   if (!view || name !== viewName) {
     view?.end();
     viewName = name;
@@ -54,10 +58,10 @@ function show() {
   redrawNow();
 }
 
-addEventListener('hashchange', () => {
-  if (!view || location.hash === shownHash) return;
-  if (view.hasEdits() && !confirm(t('Leave without saving your changes?'))) {
-    history.replaceState(null, '', shownHash);
+places.addEventListener('moved', () => {
+  if (!view) return;
+  if (currentPlace() === shownPlace || (view.hasEdits() && !confirm(t('Leave without saving your changes?')))) {
+    replacePlace(shownPlace);
     return;
   }
   show();
@@ -89,7 +93,7 @@ const commands = () => [
 const showPalette = () => openPalette(VIEWS, commands());
 
 function navigation() {
-  const account = visibleText(state.session.user ?? '') || t('Settings');
+  const account = visibleUser(state.session.user ?? '') || t('Settings');
   return [
     summary(),
     h('nav', { 'aria-label': t('Views') }, Object.entries(VIEWS).map(([name, [label]]) => h('a', {
@@ -118,7 +122,8 @@ const frame = () => [
   h('div', { class: 'content' },
     view && banners(viewName === 'cluster'),
     h('main', { key: view?.id, id: 'main', tabindex: -1, class: oldSources().length > 0 && 'old' },
-      view ? view.render() : startError && h('p', { class: 'fatal', role: 'alert' }, explain(startError), ' ', t('Trying again…')))),
+      view ? view.render() : startError && h('div', { class: 'fatal', role: 'alert' },
+        outageNotice(outage) ?? explain(startError), ' ', t('Trying again…')))),
 ];
 
 // The keyboard.
@@ -153,9 +158,9 @@ addEventListener('keydown', (event) => {
     '?': showKeyboard,
     n: () => document.getElementById('new-key')?.click(),
     e: () => document.getElementById('edit-key')?.click(),
-    Escape: () => route().path !== '' && (location.hash = `#/${viewName}/`),
+    Escape: () => route().path !== '' && moveTo(`#/${viewName}/`),
   };
-  const action = actions[event.key] ?? (names[event.key - 1] && (() => (location.hash = `#/${names[event.key - 1]}/`)));
+  const action = actions[event.key] ?? (names[event.key - 1] && (() => moveTo(`#/${names[event.key - 1]}/`)));
   if (!action) return;
   event.preventDefault();
   action();
@@ -163,15 +168,19 @@ addEventListener('keydown', (event) => {
 
 // Startup, and the same after each logout.
 
+function setStartError(error) {
+  startError = error;
+  if (!error) outage?.end();
+  outage = error && (outage ?? watchOutage());
+  redraw();
+}
+
 async function begin(options) {
   view?.end();
   view = null;
-  startError = null;
   redrawNow();
-  start(await openSession(options, (error) => {
-    startError = error;
-    redraw();
-  }));
+  start(await openSession(options, setStartError));
+  setStartError(null);
   show();
   resumeSuspendedWork();
   redrawNow();
@@ -179,9 +188,9 @@ async function begin(options) {
 
 login.addEventListener('cleared', () => {
   if (!view?.hasEdits()) return;
-  const [hash, draft] = [shownHash, view.draft()];
+  const [place, draft] = [shownPlace, view.draft()];
   suspend(() => {
-    history.replaceState(null, '', hash);
+    replacePlace(place);
     show();
     view.resume(draft);
   });

@@ -1,6 +1,6 @@
 // Messages, and tasks that outlive the dialog or view that started them.
 
-import { login, Unreachable } from './api.js';
+import { ApiError, login, Unreachable } from './api.js';
 import { refreshAll } from './data.js';
 import { h, mount, redraw } from './dom.js';
 import { t } from './text.js';
@@ -36,11 +36,20 @@ const EXPLAINED = [
   [/no leader|leader changed|timed out/, t('The cluster has no leader at the moment. Try again in a second.')],
   [/required revision has been compacted/, t('This part of the history has been compacted.')],
   [/required revision is a future revision/, t('This revision does not exist yet.')],
+  [/user name already exists/, t('A user with this name already exists.')],
+  [/role name already exists/, t('A role with this name already exists.')],
+  [/user name not found/, t('This user does not exist.')],
+  [/role name not found/, t('This role does not exist.')],
+  [/invalid auth management/, t('The user root and its role root have to stay while authentication is on.')],
+  [/request is too large|larger than max/, t('This is larger than the member accepts (max-request-bytes).')],
+  [/requested lease not found/, t('This lease has ended')],
+  [/too many requests/, t('The member is overloaded. Try again in a moment.')],
 ];
 
 /** Explains an error to a user who does not know the API. */
 export function explain(error) {
-  return EXPLAINED.find(([pattern]) => pattern.test(error.message))?.[1] ?? error.message.replace(/^(etcdserver|kvorum): /, '');
+  return EXPLAINED.find(([pattern]) => pattern.test(error.message))?.[1]
+    ?? (error instanceof ApiError ? t('{reason}', { reason: error.message.replace(/^(etcdserver|kvorum): /, '') }) : error.message);
 }
 
 /** An action in progress. The work may set `progress`, a text that the user sees meanwhile and after a failure. */

@@ -5,6 +5,9 @@ import { toast } from './messages.js';
 import { t } from './text.js';
 import { iconButton } from './widgets.js';
 
+/** A harmless name for a file with the content of a key or prefix. May be empty. */
+export const fileName = (key) => key.replace(/[^\w.-]+/g, '_').replace(/^[._-]+|_$/g, '').slice(0, 200);
+
 /** Gives the browser a file of these texts, bytes or blobs. */
 export function download(pieces, name) {
   const href = URL.createObjectURL(new Blob(pieces, { type: 'application/octet-stream' }));

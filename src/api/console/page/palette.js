@@ -1,27 +1,28 @@
 // The command palette, which searches views, keys and actions.
 
 import { goTo } from './address.js';
-import { fromBase64, fromText, toBase64 } from './api.js';
+import { fromBase64, toBase64 } from './api.js';
 import { Source } from './data.js';
 import { openModal } from './dialog.js';
 import { h, redrawNow } from './dom.js';
 import { query } from './live.js';
 import { explain } from './messages.js';
+import { moveTo } from './place.js';
 import { t } from './text.js';
-import { bound, icon, keyName, VERBATIM } from './widgets.js';
+import { bound, icon, keyName, parseName, VERBATIM } from './widgets.js';
 
 const FOUND = 8;
 const TYPING_MS = 120;
 
 async function findKeys(text, signal) {
   if (text === '') return [];
-  const { found = [] } = await query('console/search', { text: toBase64(fromText(text)), limit: String(FOUND) }, signal);
+  const { found = [] } = await query('console/search', { text: toBase64(parseName(text)), limit: String(FOUND) }, signal);
   return found.map(({ name }) => fromBase64(name)).map((key) => ({ name: 'dot', label: keyName(key), run: () => goTo(key) }));
 }
 
 export function openPalette(views, commands) {
   const fixed = [
-    ...Object.entries(views).map(([name, [label]]) => ({ name, label, run: () => (location.hash = `#/${name}/`) })),
+    ...Object.entries(views).map(([name, [label]]) => ({ name, label, run: () => moveTo(`#/${name}/`) })),
     ...commands.map(([name, label, run]) => ({ name, label, run })),
   ];
   const values = { text: '' };

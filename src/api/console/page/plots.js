@@ -5,6 +5,7 @@ import { duration } from './format.js';
 import { t } from './text.js';
 
 const HEIGHT = 72;
+const CURRENT_STEPS = 1.5;
 const MIN_SAMPLES = 60; // the minimum width, in measurements
 
 /** The least round number that is not below `value`. */
@@ -38,7 +39,9 @@ export class Plot {
     const width = Math.max(MIN_SAMPLES, ...lines.map((line) => line.values.length)); // a step for each measurement
     const place = (line, i) => width - (end - line.last) / line.step - (line.values.length - 1 - i);
     const x = this.#pointed === null ? width : Math.round(this.#pointed * width);
-    const found = lines.map((line) => [line.name, line.values[Math.min(Math.round(x - place(line, 0)), x === width ? line.values.length - 1 : Infinity)]])
+    // Members measure at different moments, so a value stays current for a little longer than a step.
+    const indexAt = (line) => (x === width && end - line.last <= CURRENT_STEPS * line.step ? line.values.length - 1 : Math.round(x - place(line, 0)));
+    const found = lines.map((line) => [line.name, line.values[indexAt(line)]])
       .filter(([, value]) => value !== undefined);
     const named = found.map(([name, value]) => `${name} ${format(value)}`);
     const legend = found.length === 0 ? '–'

@@ -9,7 +9,6 @@ import { deletePrefix } from './key_actions.js';
 import { mayWrite } from './live.js';
 import { Quotas } from './quotas.js';
 import { t } from './text.js';
-import { undoPrefix } from './undo.js';
 import { measure, measuredHeading, usageList } from './usage.js';
 import { loaded, View } from './view.js';
 import { button, definitions, iconButton, keyName } from './widgets.js';
@@ -35,15 +34,14 @@ export class PrefixView extends View {
 
   render() {
     const { prefix } = this;
-    const lastRevision = this.changes.data.value?.lines[0]?.revision;
     return h('article', { class: 'overview prefix' },
       h('header', { class: 'key-header' },
         iconButton('back', t('Back'), goToOverview, { class: 'icon-button only-narrow' }),
         h('h1', {}, prefix === '' ? t('All keys') : keyName(prefix)),
         h('div', { class: 'actions' },
           button(t('Export…'), () => exportPrefix(prefix), { name: 'download' }),
-          mayWrite(prefix) && button(t('Undo…'), () => undoPrefix(prefix, lastRevision && lastRevision - 1), { name: 'undo' }),
+          mayWrite(prefix) && button(t('Undo…'), () => this.changes.undo(), { name: 'undo' }),
           mayWrite(prefix) && prefix !== '' && iconButton('trash', t('Delete…'), () => deletePrefix(prefix)))),
-      loaded(this.usage, (usage) => this.sizes(usage)), this.quotas.render(prefix), this.changes.render());
+      loaded(this.usage, (usage) => this.sizes(usage)), this.quotas.render(prefix, this.usage.value), this.changes.render());
   }
 }

@@ -10,6 +10,10 @@ const HOLD_MS = 5000;
 
 export const bytesOf = (pair) => BYTES_PER_KEY + pair.key.length + (pair.value?.length ?? 0);
 
+export function checkSize(bytes) {
+  if (bytes > MAX_BYTES) throw new Error(t('These keys are too large for a browser. Use the command.'));
+}
+
 /**
  * Returns a function that protects a revision from automatic compaction while called every few seconds. That function
  * returns the hold's terms, if any.
@@ -32,12 +36,12 @@ export async function readAll(prefix, revision, signal) {
   const pairs = new Map();
   const request = { ...rangeOf(prefix), revision: String(revision), limit: '4' };
   const hold = holder(prefix);
-  for (let bytes = 0; bytes < MAX_BYTES;) {
+  for (let bytes = 0; ;) {
     const { kvs = [], more, header } = await call('kv/range', request, { signal });
     for (const pair of kvs) pairs.set(pair.key, pair);
     if (!more) return pairs;
     const pageBytes = kvs.reduce((sum, pair) => sum + bytesOf(pair), 0);
-    bytes += pageBytes;
+    checkSize(bytes += pageBytes);
     Object.assign(request, {
       key: toBase64(`${fromBase64(kvs.at(-1).key)}\0`),
       revision: request.revision === '0' ? header.revision : request.revision,
@@ -45,7 +49,6 @@ export async function readAll(prefix, revision, signal) {
     });
     await hold(request.revision);
   }
-  throw new Error(t('These keys are too large for a browser. Use the command.'));
 }
 
 /** The seconds that the leases of these pairs were granted for; 0 for those that have ended. */

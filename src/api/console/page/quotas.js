@@ -3,7 +3,7 @@
 import { address } from './address.js';
 import { call, fromBase64, fromText } from './api.js';
 import { h } from './dom.js';
-import { percent, size } from './format.js';
+import { number, percent, size } from './format.js';
 import { query, state } from './live.js';
 import { explain } from './messages.js';
 import { counted, t } from './text.js';
@@ -33,6 +33,18 @@ function concerns(pattern, prefix) {
   return overlaps(wanted.map((part, i) => (part === '*' ? parts[i] ?? '' : part)).join('/'), prefix);
 }
 
+/** The prefix's usage under the most specific rule for exactly that prefix, as [rule, line]. */
+function ownUsage(rules, name, { keys, bytes }) {
+  const parts = name.split('/');
+  const order = ({ pattern }) => fromText(pattern).replaceAll('*', '\u0100');
+  const [rule] = rules.filter(({ pattern }) => pattern !== '' && fromText(pattern).split('/').map((part, i) => (part === '*' ? parts[i] : part)).join('/') === name)
+    .sort((a, b) => (order(a) < order(b) ? -1 : 1));
+  const shareOf = (used, limit) => (limit > 0 ? used / limit : 0);
+  return rule ? [rule, { name, keys, bytes, share: Math.max(shareOf(keys, rule.max_keys), shareOf(bytes, rule.max_bytes)) }] : [];
+}
+
+const moreLine = (count) => count > 0 && h('li', { class: 'soft' }, t('and {n} more', { n: number(count) }));
+
 const prefixLine = ({ name, keys, bytes, share }) => h('li', { key: name },
   h('a', { href: address(name, true) }, keyName(name)),
   h('span', { class: 'remaining' },
@@ -47,15 +59,22 @@ export class Quotas extends View {
 
   /** The nearly full prefixes, for the problem that cannot name them. */
   renderFull() {
-    const full = (this.data.value?.rules ?? []).flatMap(({ fullest }) => fullest).filter(({ share }) => share >= NEARLY_FULL);
-    return full.length > 0 && h('ul', { class: 'quota-prefixes' }, full.map(prefixLine));
+    const rules = this.data.value?.rules ?? [];
+    const full = rules.flatMap(({ fullest }) => fullest).filter(({ share }) => share >= NEARLY_FULL);
+    const count = rules.reduce((sum, rule) => sum + Number(rule.nearly_full ?? 0), 0);
+    return full.length > 0 && h('ul', { class: 'quota-prefixes' }, full.map(prefixLine), moreLine(count - full.length));
   }
 
-  /** The section for the keys below `prefix`, if there is a quota. */
-  render(prefix) {
+  /** The section for the keys below `prefix`, if there is a quota. The server lists only the fullest prefixes, so `usage` is this prefix's. */
+  render(prefix, usage = null) {
     const { value, error } = this.data;
-    const rules = (value?.rules ?? []).map((rule) => ({ ...rule, fullest: rule.fullest.filter(({ name }) => overlaps(name, prefix)) }))
-      .filter(({ pattern, fullest }) => fullest.length > 0 || (pattern !== '' && concerns(pattern, prefix)));
+    const [ownRule, own] = value && usage ? ownUsage(value.rules, prefix, usage) : [];
+    const narrowed = (rule) => {
+      const fullest = rule.fullest.filter(({ name }) => overlaps(name, prefix));
+      if (rule === ownRule) return { ...rule, fullest: fullest.length > 0 ? fullest : [own] };
+      return { ...rule, fullest, more: rule.pattern.split('/').length > prefix.split('/').length ? rule.prefixes - rule.fullest.length : 0 };
+    };
+    const rules = (value?.rules ?? []).map(narrowed).filter(({ pattern, fullest }) => fullest.length > 0 || (pattern !== '' && concerns(pattern, prefix)));
     if (rules.length === 0 && (value || !error)) return null;
     return h('section', { class: 'quotas' }, measuredHeading(t('Prefix quotas'), this.data),
       !value && h('p', { class: 'soft' }, explain(error)),
@@ -63,6 +82,6 @@ export class Quotas extends View {
       rules.map((rule) => h('div', { key: rule.pattern },
         rule.pattern && h('p', { class: 'soft' }, h('code', {}, visibleText(rule.pattern)), ' ',
           limitsOf(rule) ? t('is limited to {limits}', { limits: limitsOf(rule) }) : t('has no limit')),
-        h('ul', { class: 'quota-prefixes' }, rule.fullest.map(prefixLine)))));
+        h('ul', { class: 'quota-prefixes' }, rule.fullest.map(prefixLine), moreLine(rule.more)))));
   }
 }

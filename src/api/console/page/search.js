@@ -1,14 +1,14 @@
 // Finds keys by a part of their names, among the current keys and among the deleted ones.
 
 import { address } from './address.js';
-import { fromBase64, fromText, toBase64 } from './api.js';
+import { fromBase64, toBase64 } from './api.js';
 import { ChangeLog } from './change_log.js';
-import { focusOn, h, memo, redraw } from './dom.js';
+import { focusOn, h, memo, redraw, redrawNow } from './dom.js';
 import { number } from './format.js';
 import { query } from './live.js';
 import { counted, t } from './text.js';
 import { loaded, View } from './view.js';
-import { bound, button, foundName, icon, VERBATIM } from './widgets.js';
+import { bound, button, foundName, icon, parseName, VERBATIM } from './widgets.js';
 
 const FOUND = 200;
 const FOUND_DELETED = 20;
@@ -45,14 +45,19 @@ function moveInList(event) {
   else if (step < 0) focusOn('#search');
 }
 
-/** The deleted keys that contain `text`, the latest first. Keys with the text in a folder's name are listed as that folder. */
+/** The keys that contain `text` and are still deleted, the latest first. Keys with the text in a folder's name are listed as that folder. */
 function findDeleted(lines, text) {
   const found = new Map();
-  for (const key of lines.flatMap(({ deletedKeys }) => deletedKeys)) {
-    const at = folded(key).indexOf(text);
-    if (at < 0) continue;
-    const name = key.slice(0, key.indexOf('/', at + text.length - 1) + 1) || key;
-    if (found.has(name) || found.size < FOUND_DELETED) found.set(name, (found.get(name) ?? 0) + 1);
+  const seen = new Set();
+  for (const { createdKeys, deletedKeys } of lines) {
+    createdKeys.forEach((key) => seen.add(key));
+    for (const key of deletedKeys) {
+      const at = folded(key).indexOf(text);
+      if (at < 0 || seen.has(key)) continue;
+      seen.add(key);
+      const name = key.slice(0, key.indexOf('/', at + text.length - 1) + 1) || key;
+      found.set(name, (found.get(name) ?? 0) + 1);
+    }
   }
   return [...found];
 }
@@ -69,7 +74,7 @@ export class Search extends View {
   });
   history = this.source((signal, previous) => (this.isActive ? this.log.load(signal, previous) : undefined), {
     isCostly: true,
-    follows: (change) => this.isActive && change.deleted,
+    follows: (change) => this.isActive && (change.created || change.deleted) && folded(change.key).includes(this.needle),
   });
 
   get isActive() {
@@ -77,14 +82,18 @@ export class Search extends View {
   }
 
   get needle() {
-    return folded(fromText(this.text));
+    return folded(parseName(this.text));
   }
 
   field(onDown) {
     return searchField(this, t('Find in names'), () => {
       Object.assign(this, { wanted: FOUND, searched: 0 });
       this.keys.reset(TYPING_MS);
-      if (!this.isActive || !this.history.value) this.history.reset(TYPING_MS);
+      if (this.isActive && this.history.value) this.history.soon();
+      else this.history.reset(TYPING_MS);
+      if (this.isActive) return;
+      redrawNow();
+      document.querySelector('.row[aria-selected=true]')?.scrollIntoView({ block: 'nearest' });
     }, onDown);
   }
 
@@ -126,8 +135,9 @@ export class Search extends View {
     };
     return [
       found.length > 0 && h('p', { class: 'soft search-status' }, t('Deleted')),
-      h('ul', { class: 'found deleted' }, found.map(([name, count]) => h('li', { key: name }, h('a', { href: address(name, name.endsWith('/')) },
+      h('ul', { class: 'found deleted' }, found.slice(0, FOUND_DELETED).map(([name, count]) => h('li', { key: name }, h('a', { href: address(name, name.endsWith('/')) },
         foundName(name, this.text), name.endsWith('/') && h('span', { class: 'count' }, ` ${counted(count, '{n} key', '{n} keys')}`))))),
+      found.length > FOUND_DELETED && h('p', { class: 'soft search-status' }, t('and {n} more', { n: number(found.length - FOUND_DELETED) })),
       log.hasOlder && button(t('Search deletions before revision {n}', { n: number(log.from) }), lookBack, { kind: 'quiet' }),
     ];
   }

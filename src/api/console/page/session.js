@@ -1,13 +1,15 @@
 // Logging in and out.
 
-import { allowRequests, forgetLogin, hasLogin, isLoginGone, logIn, login } from './api.js';
+import { allowRequests, forgetLogin, hasLogin, isLoginGone, logIn, login, revokeToken } from './api.js';
 import { openDialog } from './dialog.js';
 import { h } from './dom.js';
 import { fetchSession, state } from './live.js';
-import { taskTitles } from './messages.js';
+import { taskTitles, toast } from './messages.js';
+import { outageNotice, watchOutage } from './outage.js';
+import { forgetPlaces } from './place.js';
 import { discardSuspendedWork } from './suspended.js';
 import { t } from './text.js';
-import { button, field, textInput, visibleText } from './widgets.js';
+import { button, field, textInput, visibleUser } from './widgets.js';
 
 const IDLE_MS = 30 * 60 * 1000; // log out after this long without a key press or click
 const IDLE_CHECK_MS = 1000;
@@ -19,23 +21,26 @@ const RETRY_MS = 2000;
  */
 function askForPassword({ reason = '', user = '', certificate }) {
   const values = { username: user, password: '' };
+  const outage = watchOutage();
   return new Promise((resolve) => {
     const close = openDialog(t('Log in to Kvorum'), () => ({
       content: [
+        outageNotice(outage),
         reason && h('p', { class: 'soft' }, reason),
         field(t('User'), textInput(values, 'username', { autocomplete: 'username' })),
         field(t('Password'), textInput(values, 'password', { type: 'password', autocomplete: 'current-password' })),
       ],
-      buttons: certificate.user && button(t('Continue as {name}', { name: visibleText(certificate.user) }), () => close()),
+      buttons: certificate.user && button(t('Continue as {name}', { name: visibleUser(certificate.user) }), () => close()),
       label: t('Log in'),
       submit: async () => {
-        await logIn(values.username, values.password).catch((error) => {
+        await logIn(values.username, values.password).catch(async (error) => {
+          await outage.refresh();
           throw /authentication failed/.test(error.message) ? new Error(t('User or password is wrong.')) : error;
         });
         resolve(true);
       },
     }), { locked: !certificate.isChosen, onlyReads: true, onClose: () => resolve(false) });
-  });
+  }).finally(() => outage.end());
 }
 
 /** The session without a login, or with the stored one. Waits for an unreachable member, and calls `onError` meanwhile. */
@@ -54,10 +59,10 @@ async function awaitSession(onError) {
   }
 }
 
-/** Removes what a login has left behind: suspended work, and the key's name in the address bar. */
+/** Removes what a login has left behind: suspended work, and the names of the visited keys. */
 function forgetWork() {
   discardSuspendedWork();
-  history.replaceState(null, '', location.pathname);
+  forgetPlaces();
 }
 
 /**
@@ -79,7 +84,14 @@ export async function openSession({ reason = '', user = '' }, onError) {
 /** Emits 'restart' (detail: the options of `openSession`) after the page was cleared. */
 export const sessions = new EventTarget();
 
+function reportLogout(revocation) {
+  revocation.then(
+    ({ stays_valid: staysValid }) => staysValid && toast(t('This browser has forgotten the login. The cluster uses JWTs, which stay valid until they expire.')),
+    (error) => isLoginGone(error) || toast(t('This browser has forgotten the login, but the member could not confirm its end.'), { bad: true }));
+}
+
 function endSession(reason) {
+  if (hasLogin()) reportLogout(revokeToken());
   const detail = { reason, user: reason ? state.session.user : '' };
   forgetLogin();
   if (!reason) forgetWork();
@@ -98,6 +110,13 @@ export async function switchUser() {
 }
 
 login.addEventListener('ended', () => endSession(hasLogin() ? t('Your session has expired.') : t('Authentication is on now.')));
+
+// Leaving the page ends the login. The browser may keep the page as it is for the Back button.
+let isLeaving = false;
+globalThis.navigation?.addEventListener('navigate', ({ destination, navigationType, downloadRequest }) => {
+  isLeaving = !destination.sameDocument && navigationType !== 'reload' && downloadRequest === null;
+});
+addEventListener('pagehide', ({ persisted }) => hasLogin() && (persisted || isLeaving) && endSession(''));
 
 let lastInput = Date.now();
 

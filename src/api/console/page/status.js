@@ -3,7 +3,8 @@
 import { oldSources } from './data.js';
 import { h } from './dom.js';
 import { duration } from './format.js';
-import { isCurrent, isShadow, leader, otherConsoles, state } from './live.js';
+import { isCurrent, isShadow, leader, mayBeStale, otherConsoles, state } from './live.js';
+import { nameOf } from './membership.js';
 import { explain } from './messages.js';
 import { finding, kindOf } from './problems.js';
 import { t } from './text.js';
@@ -40,7 +41,10 @@ const banner = (key, kind, ...content) => h('div', { key, class: ['banner', kind
 
 function oldDataBanner() {
   const old = oldSources();
-  if (state.reachable && old.length === 0) return null;
+  if (state.reachable && old.length === 0) {
+    return mayBeStale() && banner('stale', '', icon('warning'),
+      h('span', {}, t('{name} has no leader, so the data on this page may be out of date.', { name: visibleText(state.session.member_name) })), consoleLinks(t('Switch to')));
+  }
   const error = old.find((source) => source.error)?.error;
   const reason = !state.reachable ? t('{name} is unreachable. Trying again…', { name: visibleText(state.session.member_name || location.host) })
     : error ? explain(error) : t('Reloading…');
@@ -53,9 +57,11 @@ function oldDataBanner() {
 /** `showsProblems`: whether the view lists the problems itself. */
 export function banners(showsProblems) {
   const problem = isCurrent() && !showsProblems && state.problems.find(({ severity }) => severity === 'critical');
+  const down = problem ? state.members.filter((member) => member.state === 'silent') : [];
   return [
     oldDataBanner(),
-    problem ? banner('problem', 'bad', finding(problem), h('a', { href: '#/cluster' }, t('What to do')))
+    problem ? banner('problem', 'bad', finding(problem),
+      down.length > 0 && h('span', {}, t('Unreachable: {names}.', { names: down.map(nameOf).join(', ') })), h('a', { href: '#/cluster' }, t('What to do')))
       : isCurrent() && isShadow() && banner('shadow', '',
         h('span', {}, t('This member is a read-only shadow. For the result of the trial, run')), h('code', {}, 'kvorumctl shadow report')),
   ];

@@ -4,11 +4,14 @@ export const languages = { en: 'English', zh: '中文' };
 
 const chosen = localStorage.getItem('kvorum.language') || (navigator.language.startsWith('zh') ? 'zh' : 'en');
 export const language = chosen in languages ? chosen : 'en';
-const translation = language === 'zh' ? await import('./zh.js') : { default: {}, problems: {} };
+const translation = language === 'zh' ? await import('./zh.js') : { default: {}, problems: {}, activities: {} };
 const dictionary = translation.default;
 
 /** By problem code: [title, remedy]. Empty in English, which the server writes. */
 export const translatedProblems = translation.problems;
+
+/** The gist of one of autopilot's English messages. Undefined in English. */
+export const translateActivity = (text) => Object.entries(translation.activities).find(([start]) => text.startsWith(start))?.[1];
 
 document.documentElement.lang = language === 'zh' ? 'zh-CN' : 'en';
 

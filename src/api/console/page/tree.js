@@ -3,7 +3,7 @@
 import { focusOn, h, redrawNow } from './dom.js';
 import { number } from './format.js';
 import { Level } from './level.js';
-import { live } from './live.js';
+import { live, state } from './live.js';
 import { counted, t } from './text.js';
 import { loaded, View } from './view.js';
 import { flash, icon, keyName } from './widgets.js';
@@ -12,8 +12,12 @@ const EVERY_MS = 5000; // costs a request only if a key was created or deleted
 
 const idOf = ({ isGap, isPrefix, name }) => `${isGap ? 'g' : isPrefix ? 'p' : 'k'}${name}`;
 
+// The folders that were open when the user left the tree.
+let left = { user: null, prefixes: [] };
+
 export class KeyTree extends View {
-  #levels = new Map([['', new Level('')]]); // by prefix; a prefix is open if it has a level
+  // By prefix. A prefix is open if it has a level.
+  #levels = new Map(['', ...(left.user === state.session.user ? left.prefixes : [])].map((prefix) => [prefix, new Level(prefix)]));
   #wanted = []; // what the user has asked for: functions that load more
   #shown = []; // { id, entry, level, depth, row }, in display order; `row` is the last description
   #flashes = new Map(); // by id
@@ -30,6 +34,11 @@ export class KeyTree extends View {
     const onChanges = ({ detail }) => this.#onChanges(detail);
     live.addEventListener('changes', onChanges);
     this.own({ end: () => live.removeEventListener('changes', onChanges) });
+  }
+
+  end() {
+    super.end();
+    left = { user: state.session.user, prefixes: [...this.#levels.keys()] };
   }
 
   /** Expands the path to a key or prefix, and selects that item. */

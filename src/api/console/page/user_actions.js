@@ -1,6 +1,6 @@
 // Dialogs for users, roles and permissions. `directory()` returns the current { users, roles }.
 
-import { call, endOf, fromBase64, fromText, hasLogin, rangeOf, toBase64 } from './api.js';
+import { call, changeOwnPassword, endOf, fromBase64, fromText, hasLogin, rangeOf, toBase64 } from './api.js';
 import { openDialog } from './dialog.js';
 import { h } from './dom.js';
 import { keyCommand, nameCommand } from './format.js';
@@ -8,7 +8,7 @@ import { state } from './live.js';
 import { toast } from './messages.js';
 import { t } from './text.js';
 import { rangeText } from './watches.js';
-import { checkbox, field, select, textInput, visibleText, warning } from './widgets.js';
+import { checkbox, field, parseName, select, textInput, visibleUser, warning } from './widgets.js';
 
 export const ROOT = 'root';
 export const ACCESS = { READ: t('read'), WRITE: t('write'), READWRITE: t('read and write') };
@@ -16,7 +16,7 @@ export const ACCESS = { READ: t('read'), WRITE: t('write'), READWRITE: t('read a
 const MAX_PASSWORD_BYTES = 72; // bcrypt's limit
 
 const passwordField = (label, values) => field(label, textInput(values, 'password', { type: 'password', autocomplete: 'new-password' }));
-const names = (values) => Object.fromEntries(Object.entries(values).map(([name, text]) => [name, visibleText(text)]));
+const names = (values) => Object.fromEntries(Object.entries(values).map(([name, text]) => [name, visibleUser(text)]));
 
 function checkPassword(password) {
   const bytes = fromText(password).length;
@@ -50,7 +50,7 @@ const revokeRole = (user, role) => ({
 function rolePicker(directory, chosen) {
   const all = [...new Set([...directory().roles.map(({ name }) => name), ...chosen])].sort();
   return h('fieldset', {}, h('legend', { class: 'label' }, t('Roles')),
-    all.map((role) => checkbox(visibleText(role), chosen.has(role), (isOn) => chosen[isOn ? 'add' : 'delete'](role), { key: role })),
+    all.map((role) => checkbox(visibleUser(role), chosen.has(role), (isOn) => chosen[isOn ? 'add' : 'delete'](role), { key: role })),
     all.length === 0 && h('p', { class: 'soft' }, t('There are no roles')));
 }
 
@@ -98,8 +98,7 @@ export function chooseRoles(directory, user) {
  * Whether a new password works, or null if that is unknown. The API accepts and ignores the password of a user who was created
  * without one. Only a login reveals that, and only while authentication is on.
  */
-async function isPasswordUsable(name, password) {
-  if (hasLogin() && name === state.session.user) return true;
+function isPasswordUsable(name, password) {
   return call('auth/authenticate', { name, password }).then(() => true, (error) => (/no password user/.test(error.message) ? false : null));
 }
 
@@ -113,8 +112,9 @@ export function changePassword({ name }) {
     check: () => checkPassword(values.password),
     submit: async () => {
       const { password } = values;
-      await setPassword(name, password).run();
-      const isUsable = await isPasswordUsable(name, password);
+      const isOwn = hasLogin() && name === state.session.user;
+      await (isOwn ? changeOwnPassword(name, password) : setPassword(name, password).run());
+      const isUsable = isOwn || await isPasswordUsable(name, password);
       if (isUsable === false) throw new Error(t('{name} was created without a password, and can log in only with a certificate. To set a password, create the user again.', names({ name })));
       toast(isUsable ? t('The password was changed.') : t('The password could not be tested. It has no effect if {name} was created without a password.', names({ name })));
     },
@@ -158,7 +158,7 @@ export function grant(directory, role) {
   const kinds = { prefix: t('all keys that begin with this'), key: t('only this key'), all: t('all keys in the cluster') };
   openDialog(t('Give {name} access to keys', names({ name: role.name })), () => {
     const { kind, access: wanted } = values;
-    const key = kind === 'all' ? '' : fromText(values.key);
+    const key = kind === 'all' ? '' : parseName(values.key);
     const range = kind === 'key' ? { key: toBase64(key) } : rangeOf(key);
     const isComplete = kind === 'all' || key !== '';
     const access = combinedAccess((directory().roles.find(({ name }) => name === role.name) ?? role).permissions, range, wanted);

@@ -8,7 +8,7 @@ import { t } from './text.js';
 import * as actions from './user_actions.js';
 import { loaded, page, View } from './view.js';
 import { rangeText } from './watches.js';
-import { button, icon, iconButton, nothing, table, tag, visibleText } from './widgets.js';
+import { button, icon, iconButton, nothing, table, tag, visibleUser } from './widgets.js';
 
 const EVERY_MS = 5000;
 
@@ -40,7 +40,7 @@ const none = (element) => h(element, { class: 'soft' }, t('none'));
 function ownRights({ user, readable = [], writable = [] }) {
   const list = (ranges) => h('ul', { class: 'ranges' }, ranges.map((range) => h('li', {}, rangeText(range))), ranges.length === 0 && none('li'));
   return h('section', {},
-    h('p', {}, t('You are {name}. You may read:', { name: visibleText(user) })), list(readable),
+    h('p', {}, t('You are {name}. You may read:', { name: visibleUser(user) })), list(readable),
     h('p', {}, t('and write:')), list(writable),
     h('p', { class: 'soft' }, t('Only administrators can see all users.')));
 }
@@ -53,23 +53,28 @@ export class Users extends View {
   directory = () => this.data.value ?? { users: [], roles: [] };
 
   userRow(user) {
-    const name = visibleText(user.name);
+    const name = visibleUser(user.name);
     return h('tr', { key: user.name },
       h('td', { class: 'wraps' }, h('strong', {}, name)),
-      h('td', { 'data-label': t('Roles') },
-        h('span', { class: 'tags' }, user.roles.map((role) => tag(visibleText(role), role === ROOT && 'accent')), user.roles.length === 0 && none('span'))),
+      h('td', { 'data-label': t('Roles'), class: 'wraps' },
+        h('span', { class: 'tags' }, user.roles.map((role) => tag(visibleUser(role), role === ROOT && 'accent')), user.roles.length === 0 && none('span'))),
       h('td', { class: 'end' }, menuButton(t('Actions for {name}', { name }), () => [
         ['users', t('Roles'), () => actions.chooseRoles(this.directory, user)],
         ['edit', t('New password'), () => actions.changePassword(user)],
-        ['trash', t('Delete'), () => actions.deleteUser(user), true],
+        !(user.name === ROOT && state.session.authentication) && ['trash', t('Delete'), () => actions.deleteUser(user), true],
       ])));
   }
 
   roleRow(role) {
-    const name = visibleText(role.name);
+    const name = visibleUser(role.name);
+    const revoke = ({ currentTarget }, permission) => {
+      // The dialog gives the focus back to this button, which outlives the permission.
+      currentTarget.closest('tr').querySelector('[aria-haspopup]').focus();
+      actions.revoke(role, permission);
+    };
     const permissionItem = (permission) => h('li', { key: `${permission.key} ${permission.range_end}` },
       rangeText(permission), ' ', h('span', { class: 'soft' }, ACCESS[permission.permType ?? 'READ']),
-      iconButton('close', t('Revoke this permission'), () => actions.revoke(role, permission)));
+      iconButton('close', t('Revoke this permission'), (event) => revoke(event, permission)));
     return h('tr', { key: role.name },
       h('td', { class: 'wraps' }, h('strong', {}, name)),
       h('td', { 'data-label': t('Keys'), class: 'wraps' }, h('ul', { class: 'ranges' },

@@ -1,7 +1,7 @@
 // Watches: live changes below a prefix, and this member's watchers.
 
 import { address } from './address.js';
-import { call, endOf, fromBase64, fromText, login, rangeOf, Watch } from './api.js';
+import { call, endOf, fromBase64, login, rangeOf, Watch } from './api.js';
 import { h, memo, redraw } from './dom.js';
 import { number } from './format.js';
 import { live, mayRead, state } from './live.js';
@@ -10,7 +10,7 @@ import { suspend } from './suspended.js';
 import { counted, t } from './text.js';
 import { preview } from './values.js';
 import { loaded, page, View } from './view.js';
-import { keyName, nothing, table, textInput, verb, visibleText, warning } from './widgets.js';
+import { keyName, nothing, parseName, table, textInput, verb, visibleText, warning } from './widgets.js';
 
 const KEPT = 200;
 const EVERY_MS = 5000;
@@ -56,7 +56,7 @@ class LiveWatch {
     Object.assign(this, { lines: [], seen: 0, gapUntil: 0 });
     // A user who may not read all keys watches the readable ranges.
     const readable = state.session.readable ?? [];
-    const ranges = this.prefix === '' && readable.length > 0 ? readable : [rangeOf(fromText(this.prefix))];
+    const ranges = this.prefix === '' && readable.length > 0 ? readable : [rangeOf(parseName(this.prefix))];
     this.watches = ranges.map((range) => new Watch(range, this));
   }
 

@@ -77,7 +77,10 @@ export const timeAgo = (unixSeconds) => h('time', {
 
 export const visibleText = (text) => visible(fromText(text));
 
-/** The same, with the search text highlighted regardless of case. */
+/** For the name of a user or role. */
+export const visibleUser = (text) => visibleName(fromText(text));
+
+/** A key's name, with the search text highlighted regardless of case. */
 export function foundName(binary, text) {
   const name = visibleName(binary);
   const at = name.toLowerCase().indexOf(text.toLowerCase());

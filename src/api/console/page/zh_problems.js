@@ -32,7 +32,8 @@ export const problems = {
   'live-data-large': ['现有数据仅靠压缩存储才未超出配额', '用 `kvorumctl du` 找出相应前缀，删除其中的键并为它设置配额。如果数据量符合预期，请调大 `quota-backend-bytes`。'],
   'disk-full': ['磁盘剩余空间不足', '扩容磁盘，或删除其他文件。不要随意删除数据目录中的文件。'],
   'disk-slow': ['磁盘同步缓慢', '每次写入都要等待 WAL 同步。请为该成员提供独占的本地 SSD。'],
-  'slow-requests': ['请求缓慢', '英文说明指出了原因：磁盘、网络、过载或某个客户端的大请求。`kvorumctl top` 会显示时间花在哪里。'],
+  'slow-requests': ['请求缓慢', '英文说明指出了原因：磁盘、网络、CPU 不足、过载或某个客户端的大请求。`kvorumctl top` 会显示时间花在哪里。'],
+  'unstable': ['领导者频繁更换、写入持续失败，或成员之间往返时间过长', '检查成员之间的网络，以及各成员的磁盘和 CPU。如果成员本就相距较远，请调大 `heartbeat-interval` 和 `election-timeout`。'],
   'open-files': ['文件描述符即将用尽', '调大 systemd 单元中的 `LimitNOFILE=` 或 `ulimit -n`，并检查是否有客户端泄漏连接。'],
   'overloaded': ['成员过载', '用 `kvorumctl top` 找出负载最高的客户端，让客户端在重试前退避，并检查该成员的内存。'],
   'certificate-expires': ['证书即将过期', '续签证书。如果是 CA 证书，请轮换 CA，而不要只替换文件。'],
@@ -54,4 +55,20 @@ export const problems = {
   'not-checked': ['有些检查未能执行', '在能访问所有成员的机器上，以 root 用户运行 `kvorumctl doctor`。'],
   'no-backup': ['集群没有存档或基础备份', '按手册 guide/backup.md 启用存档。如果你定期保存快照，可忽略此提示。'],
   'archive-range': ['存档可恢复的时间范围', '无需任何操作。'],
+};
+
+// What autopilot does, by the first words of the leader's message.
+export const activities = {
+  admitting: '正在接纳新成员',
+  updating: '正在更新成员的地址',
+  promoting: '正在将成员提升为投票成员',
+  demoting: '正在取消成员的投票权',
+  removing: '正在移除成员',
+  transferring: '正在转移领导权',
+  'waiting for': '正在等待',
+  compacting: '正在压缩历史',
+  defragmenting: '正在整理数据库碎片',
+  'writes are refused': '写入被拒绝',
+  'live data': '现有数据接近配额',
+  '': '需要注意',
 };

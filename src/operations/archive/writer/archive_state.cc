@@ -30,6 +30,9 @@ ArchiveState::ArchiveState(const Clock* clock, metrics::Registry* metrics)
   metrics->NewGaugeCallback(metrics::vital::kArchiveAhead,
                             "The revision up to which the archive has writes that the cluster lacks, or 0.",
                             [this] { return static_cast<double>(undecided_revision_.load()); });
+  metrics->NewGaugeCallback(metrics::vital::kArchiveCannotDelete,
+                            "Whether the last attempts to remove old objects from the archive have failed.",
+                            [this] { return cannot_delete_.load() ? 1.0 : 0.0; });
   const auto time = [this](int64_t Range::* field) {
     return [this, field] { return static_cast<double>(status().restorable.value_or(Range()).*field); };
   };

@@ -36,6 +36,7 @@ class ArchiveState {
   void ClearRange();
   /// Sets whether the size limit leaves less history than wanted. Returns the previous value.
   bool ExchangeCutShort(bool is_cut_short) { return is_cut_short_.exchange(is_cut_short); }
+  void SetCannotDelete(bool cannot_delete) { cannot_delete_.store(cannot_delete); }
   /// Sets kvorumpb::TimelineHead::Undecided::revision, or 0. Returns the previous value.
   int64_t ExchangeUndecided(int64_t revision) { return undecided_revision_.exchange(revision); }
   void SetError(const absl::Status& status);
@@ -48,6 +49,7 @@ class ArchiveState {
   std::atomic<uint64_t> position_{0};
   std::atomic<bool> is_cut_short_{false};
   std::atomic<int64_t> undecided_revision_{0};
+  std::atomic<bool> cannot_delete_{false};
   std::atomic<int64_t> behind_since_{0};  ///< in ticks of the monotonic clock; 0 if not behind
 
   mutable absl::Mutex mutex_;

@@ -105,6 +105,7 @@ absl::StatusOr<OwnTimeline::Head> OwnTimeline::FollowHead() {
   if (head.SerializeAsString() == timeline_.stored_head && !is_new) return Head::kSame;
   timeline_.stored_head = head.SerializeAsString();
   timeline_.head = std::move(head);
+  state_.SetCannotDelete(false);  // another member writes
   if (is_new) MoveEnd(end);
   Publish();
   return Head::kMoved;
@@ -316,6 +317,8 @@ absl::Status OwnTimeline::RunUpkeep(absl::FunctionRef<absl::Status()> check_not_
   absl::Status cleaned = PruneAndMerge(target);
   // The pruning may not have counted the log that was written meanwhile.
   upkeep_.was_too_large = IsTooLarge(LogBytesAfter(timeline_.catalog, end_before));
+  state_.SetCannotDelete(!cleaned.ok() && !absl::IsAborted(cleaned) &&
+                         upkeep_.cleanup_backoff > nanoseconds(0));
   // Back off after a failure, so that storage that forbids deletion still receives the log.
   upkeep_.cleanup_backoff = cleaned.ok() ? nanoseconds(0)
                                          : std::clamp<nanoseconds>(2 * upkeep_.cleanup_backoff,
