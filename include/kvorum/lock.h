@@ -30,6 +30,11 @@ class Lock {
   /// meanwhile. On `stop`, the call leaves the queue and then fails with Cancelled.
   static Call<Lock> Acquire(Client& client, const std::string& name, std::chrono::seconds ttl,
                             std::string value = "", std::stop_token stop = {});
+  /// The same, but fails with AlreadyExists if another client still holds the lock after `timeout`, which may
+  /// be 0. A cluster that does not answer causes other errors.
+  static Call<Lock> TryAcquire(Client& client, const std::string& name, std::chrono::seconds ttl,
+                               std::chrono::nanoseconds timeout, std::string value = "",
+                               std::stop_token stop = {});
 
   ~Lock();
   Lock(Lock&&) noexcept;

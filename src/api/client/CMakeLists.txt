@@ -1,6 +1,6 @@
 set(sources
-  client.cc cluster.cc encoder.cc etcd_history.cc history.cc lease.cc lease_list.cc lock.cc observer.cc pages.cc
-  queue.cc renewer.cc reopened_stream.cc rollback.cc watch.cc watcher.cc)
+  client.cc cluster.cc encoder.cc etcd_history.cc history.cc lease.cc lease_list.cc lock.cc mirror.cc observer.cc
+  pages.cc queue.cc registration.cc renewer.cc reopened_stream.cc rollback.cc watch.cc watcher.cc)
 
 # For our own programs, which share the library's messages.
 if(NOT KVORUM_CLIENT_ONLY)

@@ -28,12 +28,14 @@ class Client::Impl : public std::enable_shared_from_this<Impl> {
         new Client(std::make_shared<Impl>(std::move(cluster), options, Cluster::kShared)));
   }
 
-  /// Retries until the timeout, and ignores errors.
-  void Revoke(int64_t lease, absl::AnyInvocable<void()> done) const {
+  /// Retries until the timeout. A lease that has already ended is no error.
+  void Revoke(int64_t lease, absl::AnyInvocable<void(const absl::Status&)> done) const {
     etcdserverpb::LeaseRevokeRequest request;
     request.set_id(lease);
     cluster->Call("/etcdserverpb.Lease/LeaseRevoke", request.SerializeAsString(), {.timeout = timeout},
-                  [done = std::move(done)](const absl::StatusOr<std::string>&) mutable { done(); });
+                  [done = std::move(done)](const absl::StatusOr<std::string>& response) mutable {
+                    done(absl::IsNotFound(response.status()) ? absl::OkStatus() : response.status());
+                  });
   }
 
   /// Builds a call of `method`. `decode(Response&)` produces the result.

@@ -4,7 +4,6 @@
 #include "api/client/client_impl.h"
 #include "api/client/loss.h"
 #include "api/client/renewer.h"
-#include "base/random.h"
 
 namespace kvorum {
 
@@ -23,7 +22,7 @@ class Lease::Impl {
   void End(bool revoke) {
     loss->Dismiss();
     renewer_->End();
-    if (revoke) client_->Revoke(id, [] {});
+    if (revoke) client_->Revoke(id, [](const absl::Status&) {});
   }
 
   const int64_t id;
@@ -50,8 +49,7 @@ void Lease::OnLost(absl::AnyInvocable<void()> lost) { impl_->loss->OnLost(std::m
 void Lease::Release() { std::exchange(impl_, nullptr)->End(false); }
 
 Call<Lease> Client::GrantLease(std::chrono::seconds ttl) {
-  // Choosing the ID here makes the grant idempotent.
-  const auto id = static_cast<int64_t>(Random(SystemEntropy()).Next() >> 1 | 1);
+  const int64_t id = client::NewLeaseId();
   return Call<Lease>([impl = impl_, ttl, id](Call<Lease>::Done done) {
     etcdserverpb::LeaseGrantRequest request;
     request.set_ttl(std::max<int64_t>(ttl.count(), 1));
@@ -60,7 +58,7 @@ Call<Lease> Client::GrantLease(std::chrono::seconds ttl) {
         "/etcdserverpb.Lease/LeaseGrant", request, {.timeout = impl->timeout},
         [impl, request, begun = SystemClock().Now(),
          done = std::move(done)](const absl::StatusOr<etcdserverpb::LeaseGrantResponse>& response) mutable {
-          const bool exists = response.status().message() == "etcdserver: lease already exists";
+          const bool exists = client::IsExistingLease(response.status());
           if (!response.ok() && !exists) return done(response.status());
           const MonotonicTime until = begun + client::LeaseTime(exists ? request.ttl() : response->ttl());
           done(Lease(std::make_shared<Lease::Impl>(impl, request.id(), until)));

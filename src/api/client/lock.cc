@@ -83,17 +83,22 @@ class Waiter : public std::enable_shared_from_this<Waiter> {
   Waiter(std::shared_ptr<Client::Impl> client, Lease lease, Done done)
       : client_(std::move(client)), lease_(std::move(lease)), done_(std::move(done)) {}
 
-  void Enter(std::string name, std::string value, const std::stop_token& stop) {
-    place_ = std::make_shared<lock::QueuePlace>(
-        std::make_unique<ClientKeyCalls>(client_),
-        lock::QueuePlace::Options{
-            .name = std::move(name), .lease = lease_.id(), .value = std::move(value), .lost_error = kLost});
+  void Enter(std::string name, std::string value, MonotonicTime deadline, const std::stop_token& stop) {
+    const auto on_wait = [weak = weak_from_this(), deadline] {
+      if (const auto self = weak.lock()) self->GiveUpAt(deadline);
+    };
+    place_ = std::make_shared<lock::QueuePlace>(std::make_unique<ClientKeyCalls>(client_),
+                                                lock::QueuePlace::Options{.name = std::move(name),
+                                                                          .lease = lease_.id(),
+                                                                          .value = std::move(value),
+                                                                          .lost_error = kLost,
+                                                                          .on_wait = on_wait});
     lease_.OnLost([weak = weak_from_this()] {
       if (const auto self = weak.lock()) self->Finish(absl::UnknownError(kLost));
     });
     on_stop_.emplace(stop, [cluster = client_->cluster, weak = weak_from_this()] {
       cluster->loop().Post([weak] {
-        if (const auto self = weak.lock()) self->Stop();
+        if (const auto self = weak.lock()) self->Stop(absl::CancelledError("context canceled"));
       });
     });
     place_->Enter([self = shared_from_this()](const absl::Status& status) { self->Finish(status); });
@@ -110,13 +115,23 @@ class Waiter : public std::enable_shared_from_this<Waiter> {
     done(status);
   }
 
-  /// Completes the call only after revoking the lease, which deletes the key.
-  void Stop() {
+  void GiveUpAt(MonotonicTime deadline) {
+    if (deadline == MonotonicTime::max()) return;
+    client_->cluster->loop().PostAt(deadline, [weak = weak_from_this()] {
+      if (const auto self = weak.lock())
+        self->Stop(absl::AlreadyExistsError("another client holds the lock"));
+    });
+  }
+
+  /// Completes the call only after revoking the lease, which deletes the key. Without a response, nobody
+  /// knows whether the lock is still held.
+  void Stop(const absl::Status& why) {
     if (!done_) return;
     place_->Leave();
-    client_->Revoke(lease_.id(), [done = std::exchange(done_, nullptr)]() mutable {
-      done(absl::CancelledError("context canceled"));
-    });
+    client_->Revoke(lease_.id(),
+                    [why, done = std::exchange(done_, nullptr)](const absl::Status& revoked) mutable {
+                      done(revoked.ok() || absl::IsCancelled(why) ? why : revoked);
+                    });
     lease_.Release();
   }
 
@@ -198,9 +213,19 @@ Condition Lock::IsHeld() const {
 
 Call<Lock> Lock::Acquire(Client& client, const std::string& name, std::chrono::seconds ttl, std::string value,
                          std::stop_token stop) {
+  return TryAcquire(client, name, ttl, std::chrono::nanoseconds::max(), std::move(value), std::move(stop));
+}
+
+Call<Lock> Lock::TryAcquire(Client& client, const std::string& name, std::chrono::seconds ttl,
+                            std::chrono::nanoseconds timeout, std::string value, std::stop_token stop) {
   return Call<Lock>([impl = client.impl(), name = client.impl()->encoder.Key(name), value = std::move(value),
-                     stop = std::move(stop), grant = client.GrantLease(ttl)](Call<Lock>::Done done) mutable {
-    std::move(grant).Then([impl, name = std::move(name), value = std::move(value), stop = std::move(stop),
+                     timeout, stop = std::move(stop),
+                     grant = client.GrantLease(ttl)](Call<Lock>::Done done) mutable {
+    const MonotonicTime now = SystemClock().Now();
+    const MonotonicTime deadline =
+        timeout < MonotonicTime::max() - now ? now + timeout : MonotonicTime::max();
+    std::move(grant).Then([impl, name = std::move(name), value = std::move(value), deadline,
+                           stop = std::move(stop),
                            done = std::move(done)](absl::StatusOr<Lease> lease) mutable {
       if (!lease.ok()) return done(lease.status());
       auto on_turn = [impl, done = std::move(done)](absl::StatusOr<Waiter::Turn> turn) mutable {
@@ -208,7 +233,7 @@ Call<Lock> Lock::Acquire(Client& client, const std::string& name, std::chrono::s
         done(Lock(std::make_unique<Impl>(impl, std::move(turn->lease), std::move(turn->place))));
       };
       std::make_shared<Waiter>(impl, *std::move(lease), std::move(on_turn))
-          ->Enter(std::move(name), std::move(value), stop);
+          ->Enter(std::move(name), std::move(value), deadline, stop);
     });
   });
 }

@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "api/client/reopened_stream.h"
+#include "base/random.h"
 #include "proto/rpc.pb.h"
 
 namespace kvorum::client {
@@ -14,6 +15,12 @@ namespace kvorum::client {
 /// Caps the TTL at a year, because the maximum of 285 years would overflow the clock.
 inline std::chrono::nanoseconds LeaseTime(int64_t seconds) {
   return std::min<std::chrono::seconds>(std::chrono::seconds(seconds), std::chrono::years(1));
+}
+
+/// A grant with a chosen ID can be repeated: IsExistingLease then means success.
+inline int64_t NewLeaseId() { return static_cast<int64_t>(Random(SystemEntropy()).Next() >> 1 | 1); }
+inline bool IsExistingLease(const absl::Status& error) {
+  return error.message() == "etcdserver: lease already exists";
 }
 
 /// Renews a lease after each third of the TTL, and fails over from an unresponsive member before the lease

@@ -145,6 +145,7 @@ void QueuePlace::FindPredecessor() {
 void QueuePlace::OnPredecessor(const RangeResponse& response) {
   if (response.kvs().empty()) return CheckPlace();
   WaitForDeletion(response.kvs(0).key(), response.header().revision());
+  if (options_.on_wait) options_.on_wait();
 }
 
 void QueuePlace::WaitForDeletion(const std::string& key, int64_t revision) {

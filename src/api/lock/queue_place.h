@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 
@@ -23,7 +24,8 @@ class QueuePlace : public std::enable_shared_from_this<QueuePlace> {
     std::string name;
     int64_t lease = 0;  ///< 0: grants a new lease, which is never renewed
     std::string value;
-    const char* lost_error = "";  ///< the error text if the lease expires during the wait
+    const char* lost_error = "";              ///< the error text if the lease expires during the wait
+    std::function<void()> on_wait = nullptr;  ///< called whenever an older key is found
   };
   QueuePlace(std::unique_ptr<KeyCalls> calls, Options options)
       : calls_(std::move(calls)), options_(std::move(options)) {}

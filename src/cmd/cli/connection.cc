@@ -38,7 +38,7 @@ Connection::Connection(Settings settings)
     : settings_(std::move(settings)), cluster_(client::Cluster::Create(WithNotices(settings_.cluster))) {}
 
 absl::StatusOr<std::unique_ptr<Connection>> Connection::Open(const Settings& settings) {
-  std::unique_ptr<Connection> connection(new Connection(settings));
+  auto connection = std::make_unique<Connection>(settings);
   if (settings.cluster.user.empty()) return connection;
   Ending ended;
   connection->cluster_->LogIn([&](const absl::Status& status) { ended.Set(status); });

@@ -26,6 +26,8 @@ enum class TimeLimit : uint8_t {
 /// the endpoints after a timeout. Lasting retries are reported on standard error.
 class Connection {
  public:
+  /// Logs in with the first call.
+  explicit Connection(Settings settings);
   /// Logs in if there is a user. Errors: kExitBadConnection.
   static absl::StatusOr<std::unique_ptr<Connection>> Open(const Settings& settings);
   /// The same to one member.
@@ -68,8 +70,6 @@ class Connection {
   const Settings& settings() const { return settings_; }
 
  private:
-  explicit Connection(Settings settings);
-
   template <typename Response>
   absl::StatusOr<Response> Call(std::string method, const google::protobuf::MessageLite& request,
                                 client::CallOptions options) {

@@ -16,6 +16,7 @@ enum ExitStatus : int {
   kExitInterrupted = 5,
   kExitDataLost = 6,      ///< Kvorum's own: `salvage` has made a data directory, but without some data
   kExitDeletedAgain = 7,  ///< Kvorum's own: Kubernetes has deleted objects that `rollback` restored
+  kExitLockHeld = 75,     ///< Kvorum's own: `lock --timeout` has given up
   kExitBadArguments = 128,
 };
 

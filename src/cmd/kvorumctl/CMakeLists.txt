@@ -20,7 +20,10 @@ kvorum_library(cmd_kvorumctl UNSANITIZED COLD
     endpoints.cc
     export_command.cc
     findings.cc
+    folder.cc
+    folder_commands.cc
     go_json.cc
+    guarded_program.cc
     help.cc
     history_commands.cc
     import_command.cc
@@ -54,6 +57,8 @@ kvorum_library(cmd_kvorumctl UNSANITIZED COLD
     pod_commands.cc
     process.cc
     quota_commands.cc
+    register_command.cc
+    reloader.cc
     role_commands.cc
     rollback_command.cc
     rollback_report.cc

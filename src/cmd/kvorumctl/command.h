@@ -43,6 +43,7 @@ std::vector<Command> EndpointCommands();
 std::vector<Command> MaintenanceCommands();
 std::vector<Command> SnapshotCommands();
 std::vector<Command> LockCommands();
+std::vector<Command> RegisterCommands();
 std::vector<Command> UserCommands();
 std::vector<Command> RoleCommands();
 std::vector<Command> MirrorCommands();

@@ -167,9 +167,9 @@ const std::vector<Command>& Commands() {
           &DuCommands,      &EditCommands,     &ExportCommands,      &ImportCommands,    &DiffCommands,
           &HistoryCommands, &ChangesCommands,  &RollbackCommands,    &AutopilotCommands, &SettingsCommands,
           &MemberCommands,  &EndpointCommands, &MaintenanceCommands, &SnapshotCommands,  &DoctorCommands,
-          &TopCommands,     &LockCommands,     &UserCommands,        &RoleCommands,      &CheckCommands,
-          &MirrorCommands,  &ContextCommands,  &PodCommands,         &QuotaCommands,     &ShadowCommands,
-          &BuiltinCommands}) {
+          &TopCommands,     &LockCommands,     &RegisterCommands,    &UserCommands,      &RoleCommands,
+          &CheckCommands,   &MirrorCommands,   &ContextCommands,     &PodCommands,       &QuotaCommands,
+          &ShadowCommands,  &BuiltinCommands}) {
       std::ranges::move(list(), std::back_inserter(all));
     }
     return all;

@@ -4,6 +4,7 @@
 #include "cmd/cli/pair_text.h"
 #include "cmd/kvorumctl/batch.h"
 #include "cmd/kvorumctl/command.h"
+#include "cmd/kvorumctl/folder_commands.h"
 #include "fmt/format.h"
 
 namespace kvorum::ctl {
@@ -20,6 +21,7 @@ absl::StatusOr<int64_t> GrantedSeconds(cli::Connection& connection, int64_t leas
 
 absl::Status Export(Session& session) {
   if (session.words().size() > 1) return BadArguments("export takes one prefix, or none for all keys");
+  if (session.arguments().IsGiven("to")) return ExportFolder(session);
   const std::string& format = session.Text("output");
   if (format != "json" && format != "yaml")
     return cli::ExitWith(cli::kExitBadFeature,
@@ -54,10 +56,11 @@ absl::Status Export(Session& session) {
 std::vector<Command> ExportCommands() {
   return {{.name = "export",
            .usage = "[PREFIX]",
-           .summary = "Writes a consistent copy of the keys to standard output, for `import`",
+           .summary = "Writes a consistent copy of the keys to standard output or a folder, for `import`",
            .example = "export config/ > config.jsonl",
            .group = Group::kKeys,
            .flags = {{"output", "json", "json (one line per key) or yaml", false, 'o'},
+                     {"to", "", "Write a file for each key into this folder; no file is deleted"},
                      {"rev", "0", "Export the keys as they were at this revision"}},
            .output = Output::kText,
            .run = &Export}};

@@ -1,3 +1,5 @@
+#include <filesystem>
+
 #include "absl/container/flat_hash_map.h"
 #include "absl/container/flat_hash_set.h"
 #include "base/counted.h"
@@ -6,6 +8,7 @@
 #include "cmd/cli/pair_reader.h"
 #include "cmd/cli/progress.h"
 #include "cmd/kvorumctl/command.h"
+#include "cmd/kvorumctl/folder_commands.h"
 #include "cmd/kvorumctl/importer.h"
 #include "cmd/kvorumctl/process.h"
 #include "fmt/format.h"
@@ -82,7 +85,14 @@ void PrintLeaseNotices(const Importer& importer, bool dry_run) {
 }
 
 absl::Status Import(Session& session) {
-  if (session.words().size() != 1) return BadArguments("import takes one file, or - for standard input");
+  if (session.words().size() != 1)
+    return BadArguments("import takes one file or folder, or - for standard input");
+  if (std::error_code error;
+      session.words()[0] != "-" && std::filesystem::is_directory(session.words()[0], error))
+    return ImportFolder(session);
+  if (session.arguments().IsGiven("prefix") || session.arguments().IsGiven("delete"))
+    return BadArguments(
+        fmt::format("--prefix and --delete need a folder, and {} is none", Quoted(session.words()[0])));
   KVORUM_ASSIGN_OR_RETURN(const size_t max_ops, CountOf(session.arguments(), "max-txn-ops"));
   KVORUM_ASSIGN_OR_RETURN(cli::InputFile file, cli::InputFile::Open(session.words()[0]));
   KVORUM_ASSIGN_OR_RETURN(cli::PairOptions options, PairOptionsOf(session));
@@ -118,13 +128,16 @@ absl::Status Import(Session& session) {
 std::vector<Command> ImportCommands() {
   return {
       {.name = "import",
-       .usage = "FILE",
-       .summary =
-           "Validates and imports a file written by `export`, `etcdctl get -w json` or `consul kv export`",
+       .usage = "FILE|FOLDER",
+       .summary = "Imports a folder of files, or the output of `export`, `etcdctl get -w json` or `consul kv "
+                  "export`",
        .example = "import --dry-run config.jsonl",
        .group = Group::kKeys,
        .flags = {{"dry-run", "false", "Only show what would be written", true},
-                 {"max-txn-ops", "128", "Maximum number of keys per transaction"},
+                 {"prefix", "", "For a folder: each file's key is this prefix and the file's path"},
+                 {"delete", "false", "For a folder: delete the keys under --prefix that have no file", true},
+                 {"max-txn-ops", "128",
+                  "Maximum number of keys per transaction; a folder has no default limit"},
                  {"encoding", "", "Encoding of keys and values, if it cannot be detected: text or base64"},
                  {"ignore-leases", "false", "Make all keys of the file permanent", true},
                  {"ignore-flags", "false", "Drop the flags of keys that were exported from Consul", true}},

@@ -1,3 +1,5 @@
+#include <unistd.h>
+
 #include <csignal>
 #include <stop_token>
 #include <thread>
@@ -6,10 +8,10 @@
 #include "absl/synchronization/mutex.h"
 #include "api/client/observer.h"
 #include "api/lock/queue_place.h"
-#include "base/config/go_text.h"
 #include "base/status.h"
 #include "cmd/cli/ending.h"
 #include "cmd/kvorumctl/command.h"
+#include "cmd/kvorumctl/guarded_program.h"
 #include "cmd/kvorumctl/history_commands.h"
 #include "cmd/kvorumctl/key_output.h"
 #include "cmd/kvorumctl/process.h"
@@ -30,14 +32,20 @@ class LockHolder : public std::enable_shared_from_this<LockHolder> {
 
   /// Waits for the lock. `lost` is the error message for a later loss.
   absl::Status Acquire(const Signals& signals, std::chrono::seconds ttl, const std::string& value,
-                       const char* lost) {
+                       const char* lost, std::chrono::nanoseconds timeout = std::chrono::nanoseconds::max()) {
     signals.Handle(std::bind_front(&LockHolder::OnSignal, shared_from_this()));
     absl::StatusOr<Lock> lock =
-        Lock::Acquire(*client_, session_.words()[0], ttl, value, stop_.get_token()).Wait();
+        Lock::TryAcquire(*client_, session_.words()[0], ttl, timeout, value, stop_.get_token()).Wait();
+    // Under cron, any output would be mailed.
+    if (absl::IsAlreadyExists(lock.status()))
+      return cli::ExitWith(cli::kExitLockHeld,
+                           cli::IsTerminal(STDERR_FILENO) ? MessageView(lock.status()) : "");
     if (!lock.ok()) return cli::ExitWith(cli::kExitError, MessageView(lock.status()));
     lock_ = std::make_unique<Lock>(*std::move(lock));
-    lock_->OnLost(
-        [self = shared_from_this(), lost] { self->finished_.Set(cli::ExitWith(cli::kExitError, lost)); });
+    lock_->OnLost([self = shared_from_this(), lost] {
+      self->finished_.Set(cli::ExitWith(cli::kExitError, lost));
+      self->dismissed_.Set(absl::OkStatus());
+    });
     return absl::OkStatus();
   }
 
@@ -50,13 +58,18 @@ class LockHolder : public std::enable_shared_from_this<LockHolder> {
   }
 
   /// Holds the lock while a program runs. With `kill_after`, a loss sends SIGTERM, and later SIGKILL.
-  absl::Status Run(const std::vector<std::string>& words,
-                   std::optional<std::chrono::nanoseconds> kill_after) {
+  absl::Status Run(const std::vector<std::string>& words, std::optional<std::chrono::nanoseconds> kill_after,
+                   std::chrono::nanoseconds hold_for) {
+    const MonotonicTime start = SystemClock().Now();
     absl::Status status = Start(words, kill_after.has_value());
-    if (status.ok()) status = Await(kill_after);
+    const bool has_started = status.ok();
+    if (has_started) status = Await(kill_after);
     // The watch may not have reported a deletion yet.
     const absl::StatusOr<etcdserverpb::RangeResponse> key = ReadKey();
     const bool is_lost = !lock_->held() || (key.ok() && key->kvs().empty());
+    if (has_started && !is_lost && dismissed_.WaitFor(hold_for - (SystemClock().Now() - start)) &&
+        !lock_->held())
+      cli::PrintNotice("Warning: the lock was lost after the program had ended\n");
     const absl::Status released = Release();
     if (!released.ok()) cli::PrintNotice(fmt::format("Warning: {}\n", released));
     if (!is_lost) return status;
@@ -67,12 +80,13 @@ class LockHolder : public std::enable_shared_from_this<LockHolder> {
  private:
   void OnSignal(Signals::Signal signal) {
     const absl::MutexLock lock(&mutex_);
+    // A signal that makes the program reload would end the program's children.
+    const bool is_stop = signal.number == SIGTERM || signal.number == SIGINT || signal.number == SIGQUIT;
+    if (program_ == 0 || is_stop) dismissed_.Set(absl::OkStatus());
     if (program_ == 0) {
       stop_.request_stop();
       finished_.Set(absl::OkStatus());
     } else if (!signal.by_terminal) {
-      // A signal that makes the program reload would end the program's children.
-      const bool is_stop = signal.number == SIGTERM || signal.number == SIGINT || signal.number == SIGQUIT;
       stops_all_&& is_stop ? SignalDescendants(signal.number) : kill(program_, signal.number);
     }
   }
@@ -82,13 +96,15 @@ class LockHolder : public std::enable_shared_from_this<LockHolder> {
     stops_all_ = stops_all;
     if (stops_all) AdoptOrphans();
     if (finished_.IsSet()) return cli::ExitWith(cli::kExitError, "context canceled");
-    KVORUM_ASSIGN_OR_RETURN(
-        const pid_t program,
-        StartProgram(words, {.variables = {"ETCD_LOCK_KEY=" + lock_->key(),
-                                           fmt::format("ETCD_LOCK_REV={}", lock_->fencing_token())}}));
-    program_ = program;
-    std::thread([self = shared_from_this(), program] {
-      self->exit_.Set(AwaitProgram(program));
+    const ProgramOptions options{.variables = {"ETCD_LOCK_KEY=" + lock_->key(),
+                                               fmt::format("ETCD_LOCK_REV={}", lock_->fencing_token())}};
+    std::unique_ptr<GuardedProgram> guarded;
+    if (stops_all) {
+      KVORUM_ASSIGN_OR_RETURN(guarded, GuardedProgram::Start(words, options));
+    }
+    KVORUM_ASSIGN_OR_RETURN(program_, guarded ? guarded->pid() : StartProgram(words, options));
+    std::thread([self = shared_from_this(), program = program_, guarded = std::move(guarded)] {
+      self->exit_.Set(guarded ? OutcomeOf(guarded->Await()) : AwaitProgram(program));
       self->finished_.Set(absl::OkStatus());
     }).detach();
     return absl::OkStatus();
@@ -146,8 +162,9 @@ class LockHolder : public std::enable_shared_from_this<LockHolder> {
   const std::unique_ptr<Client> client_;
   std::unique_ptr<Lock> lock_;
   std::stop_source stop_;
-  cli::Ending finished_;  // OK unless the lock was lost first
-  cli::Ending exit_;      // of the program
+  cli::Ending finished_;   // OK unless the lock was lost first
+  cli::Ending dismissed_;  // a signal or a loss ends --hold-for
+  cli::Ending exit_;       // of the program
   absl::Mutex mutex_;
   pid_t program_ ABSL_GUARDED_BY(mutex_) = 0;
   bool stops_all_ ABSL_GUARDED_BY(mutex_) = false;
@@ -159,19 +176,23 @@ absl::Status LockCommand(Session& session) {
     return BadArguments("lock takes a lock name argument and an optional command to execute");
   KVORUM_ASSIGN_OR_RETURN(const int64_t ttl, IntegerOf(session.arguments(), "ttl"));
   const bool stops = session.IsOn("stop-when-lost");
-  const std::optional<std::chrono::nanoseconds> kill_after =
-      config::ParseDuration(session.Text("kill-after"));
-  if (!kill_after || kill_after->count() < 0)
-    return BadArguments("--kill-after takes a duration, such as 10s");
+  KVORUM_ASSIGN_OR_RETURN(const auto kill_after, DurationOf(session.arguments(), "kill-after"));
+  KVORUM_ASSIGN_OR_RETURN(const auto hold_for, DurationOf(session.arguments(), "hold-for"));
+  KVORUM_ASSIGN_OR_RETURN(const auto timeout, session.arguments().IsGiven("timeout")
+                                                  ? DurationOf(session.arguments(), "timeout")
+                                                  : std::chrono::nanoseconds::max());
+  if (session.arguments().IsGiven("hold-for") && words.size() == 1)
+    return BadArguments("--hold-for needs a program");
   if (session.arguments().IsGiven("kill-after") && !stops)
     return BadArguments("--kill-after cannot be used with --stop-when-lost=false");
   KVORUM_RETURN_IF_ERROR(session.Configure().status());  // before Signals, so Ctrl-C ends the password prompt
   const Signals signals;
   KVORUM_ASSIGN_OR_RETURN(cli::Connection * connection, session.Connect());
   const auto holder = std::make_shared<LockHolder>(session, *connection);
-  KVORUM_RETURN_IF_ERROR(holder->Acquire(signals, std::chrono::seconds(ttl), "", "session expired"));
+  KVORUM_RETURN_IF_ERROR(holder->Acquire(signals, std::chrono::seconds(ttl), "", "session expired", timeout));
   if (words.size() == 1) return holder->Hold();
-  return holder->Run({words.begin() + 1, words.end()}, stops ? kill_after : std::nullopt);
+  return holder->Run({words.begin() + 1, words.end()}, stops ? std::optional(kill_after) : std::nullopt,
+                     hold_for);
 }
 
 absl::Status Campaign(Session& session, cli::Connection& connection, const Signals& signals) {
@@ -244,6 +265,9 @@ std::vector<Command> LockCommands() {
        .example = "lock nightly -- backup --all",
        .group = Group::kConcurrency,
        .flags = {{"ttl", "10", "Seconds until the lock is released if this process dies"},
+                 {"timeout", "",
+                  "Exit with 75 if another client still holds the lock after this time; may be 0"},
+                 {"hold-for", "0", "Keep the lock for at least this time after the program's start"},
                  {"stop-when-lost", "true",
                   "If the lock is lost, send SIGTERM to the program and its child processes", true},
                  {"kill-after", "5s", "Time between that SIGTERM and SIGKILL"}},

@@ -50,7 +50,6 @@ sigset_t SetOf(const std::vector<int>& numbers) {
 }
 
 std::atomic<int64_t> interrupted_at_ms{0};  // by the monotonic clock; 0: never
-std::atomic<bool> adopts_orphans{false};
 
 /// `timeout` signals the process and then its group, so only a later signal counts as a second request.
 void OnInterrupt(int number) {
@@ -82,15 +81,31 @@ std::multimap<pid_t, pid_t> ProcessTree() {
 
 }  // namespace
 
-absl::StatusOr<pid_t> StartProgram(const std::vector<std::string>& words, const ProgramOptions& options) {
-  // Our variables replace inherited ones, because locks may be nested.
-  std::vector<std::string> environment = options.variables;
+CommandLine::CommandLine(std::vector<std::string> words, const std::vector<std::string>& variables)
+    : words_(std::move(words)), variables_(variables), arguments_(Pointers(words_)) {
   for (std::string& variable : cli::ProcessEnvironment()) {
     const std::string name = variable.substr(0, variable.find('=') + 1);
     const auto has_name = [&name](const std::string& own) { return own.starts_with(name); };
-    if (std::ranges::none_of(options.variables, has_name)) environment.push_back(std::move(variable));
+    if (std::ranges::none_of(variables, has_name)) variables_.push_back(std::move(variable));
   }
+  environment_ = Pointers(variables_);
+}
 
+absl::Status StartError(const std::string& program, int error) {
+  return cli::ExitWith(cli::kExitError,
+                       error == ENOENT && !program.contains('/')
+                           ? fmt::format("exec: {}: executable file not found in $PATH", Quoted(program))
+                           : fmt::format("fork/exec {}: {}", program, strerror(error)));
+}
+
+absl::Status OutcomeOf(int status) {
+  if (WIFSIGNALED(status)) return cli::ExitWith(255, fmt::format("signal: {}", strsignal(WTERMSIG(status))));
+  if (WEXITSTATUS(status) == 0) return absl::OkStatus();
+  return cli::ExitWith(WEXITSTATUS(status), fmt::format("exit status {}", WEXITSTATUS(status)));
+}
+
+absl::StatusOr<pid_t> StartProgram(const std::vector<std::string>& words, const ProgramOptions& options) {
+  const CommandLine line(words, options.variables);
   signal(SIGCHLD, SIG_DFL);  // an ignored SIGCHLD would discard the exit status
   posix_spawn_file_actions_t actions;
   posix_spawn_file_actions_init(&actions);
@@ -101,16 +116,11 @@ absl::StatusOr<pid_t> StartProgram(const std::vector<std::string>& words, const 
   posix_spawnattr_setsigmask(&attributes, &none);
   posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGMASK);
   pid_t child = 0;
-  const int error = posix_spawnp(&child, words[0].c_str(), &actions, &attributes, Pointers(words).data(),
-                                 Pointers(environment).data());
+  const int error =
+      posix_spawnp(&child, words[0].c_str(), &actions, &attributes, line.arguments(), line.environment());
   posix_spawnattr_destroy(&attributes);
   posix_spawn_file_actions_destroy(&actions);
-  if (error == ENOENT && !words[0].contains('/')) {
-    return cli::ExitWith(cli::kExitError,
-                         fmt::format("exec: {}: executable file not found in $PATH", Quoted(words[0])));
-  }
-  if (error != 0)
-    return cli::ExitWith(cli::kExitError, fmt::format("fork/exec {}: {}", words[0], strerror(error)));
+  if (error != 0) return StartError(words[0], error);
   return child;
 }
 
@@ -121,19 +131,12 @@ absl::Status RunProgram(const std::vector<std::string>& words, const ProgramOpti
 
 absl::Status AwaitProgram(pid_t program) {
   int status = 0;
-  for (pid_t ended = 0; ended != program;) {
-    ended = waitpid(adopts_orphans ? -1 : program, &status, 0);
-    if (ended < 0 && errno != EINTR)
-      return cli::ExitWith(cli::kExitError, fmt::format("wait: {}", strerror(errno)));
-  }
-  if (WIFSIGNALED(status)) {
-    return cli::ExitWith(255, fmt::format("signal: {}", strsignal(WTERMSIG(status))));
-  }
-  if (WEXITSTATUS(status) == 0) return absl::OkStatus();
-  return cli::ExitWith(WEXITSTATUS(status), fmt::format("exit status {}", WEXITSTATUS(status)));
+  if (TEMP_FAILURE_RETRY(waitpid(program, &status, 0)) < 0)
+    return cli::ExitWith(cli::kExitError, fmt::format("wait: {}", strerror(errno)));
+  return OutcomeOf(status);
 }
 
-void AdoptOrphans() { adopts_orphans = prctl(PR_SET_CHILD_SUBREAPER, 1) == 0; }
+void AdoptOrphans() { prctl(PR_SET_CHILD_SUBREAPER, 1); }
 
 bool SignalDescendants(int number) {
   std::multimap<pid_t, pid_t> children = ProcessTree();

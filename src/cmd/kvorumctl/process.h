@@ -13,7 +13,31 @@ namespace kvorum::ctl {
 struct ProgramOptions {
   std::vector<std::string> variables{};  ///< "NAME=VALUE", besides our environment
   bool with_input = false;               ///< if false, standard input is empty
+  bool with_output = true;               ///< if false, a GuardedProgram's standard output is discarded
 };
+
+/// The arguments and the environment of a program, for exec.
+class CommandLine {
+ public:
+  /// `variables` replace inherited ones, because locks may be nested.
+  CommandLine(std::vector<std::string> words, const std::vector<std::string>& variables);
+  CommandLine(const CommandLine&) = delete;
+  CommandLine& operator=(const CommandLine&) = delete;
+
+  char* const* arguments() const { return arguments_.data(); }
+  char* const* environment() const { return environment_.data(); }
+
+ private:
+  std::vector<std::string> words_;
+  std::vector<std::string> variables_;
+  std::vector<char*> arguments_;
+  std::vector<char*> environment_;
+};
+
+/// The error for a program that could not be started. `error` is errno.
+absl::Status StartError(const std::string& program, int error);
+/// The error for a status of waitpid, or OK.
+absl::Status OutcomeOf(int status);
 
 /// Starts a program that inherits standard output and error. Errors, here and below, use Go's wording:
 /// `exec: "x": executable file not found in $PATH`.

@@ -5,6 +5,7 @@
 #include <charconv>
 #include <cstring>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_join.h"
 #include "base/config/go_text.h"
 #include "base/hex.h"
@@ -44,6 +45,14 @@ absl::StatusOr<int64_t> IntegerOf(const Arguments& arguments, std::string_view f
   return absl::InvalidArgumentError(
       fmt::format("invalid argument \"{}\" for \"--{}\" flag: {}", text, flag,
                   error == config::NumberError::kRange ? "value out of range" : "not a valid number"));
+}
+
+absl::StatusOr<std::chrono::nanoseconds> DurationOf(const Arguments& arguments, std::string_view flag) {
+  const std::string text = absl::AsciiStrToLower(absl::StripAsciiWhitespace(arguments.Text(flag)));
+  const auto duration =
+      config::ParseDuration(text.find_first_not_of("0123456789.") == std::string::npos ? text + "s" : text);
+  if (duration && duration->count() >= 0 && *duration <= std::chrono::years(1)) return *duration;
+  return BadArguments(fmt::format("--{} takes a duration of up to a year, such as 10s or 1h30m", flag));
 }
 
 absl::StatusOr<size_t> CountOf(const Arguments& arguments, std::string_view flag) {

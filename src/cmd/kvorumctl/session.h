@@ -58,6 +58,11 @@ class Session {
   absl::StatusOr<const cli::Settings*> Configure();
   /// The connection to the cluster that the flags name, made once.
   absl::StatusOr<cli::Connection*> Connect();
+  /// Like Connect, but logs in only with the first call, so the cluster may be down. REQUIRES: Configure was
+  /// OK
+  cli::Connection& ConnectInBackground() {
+    return *(connection_ = std::make_unique<cli::Connection>(*settings_));
+  }
   /// REQUIRES: Configure was OK
   absl::StatusOr<std::unique_ptr<cli::Connection>> ConnectTo(const std::string& endpoint) const {
     return cli::Connection::OpenTo(*settings_, endpoint);
@@ -126,6 +131,9 @@ absl::StatusOr<int64_t> IntegerOf(const Arguments& arguments, std::string_view f
 
 /// The same for a flag that is at least 1. Errors: kExitBadArguments, too.
 absl::StatusOr<size_t> CountOf(const Arguments& arguments, std::string_view flag);
+
+/// Parses a flag such as "1m30s", or a number of seconds. Errors: kExitBadArguments.
+absl::StatusOr<std::chrono::nanoseconds> DurationOf(const Arguments& arguments, std::string_view flag);
 
 /// Determines the range of an ID.
 enum class IdKind : uint8_t { kMember, kLease };

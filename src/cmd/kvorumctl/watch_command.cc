@@ -14,6 +14,7 @@
 #include "cmd/kvorumctl/command.h"
 #include "cmd/kvorumctl/go_json.h"
 #include "cmd/kvorumctl/process.h"
+#include "cmd/kvorumctl/reloader.h"
 #include "cmd/kvorumctl/txn_text.h"
 #include "fmt/format.h"
 #include "fmt/ostream.h"
@@ -216,7 +217,24 @@ absl::Status Interact(Session& session, cli::Connection& connection) {
   return end->Wait();
 }
 
+absl::Status Reload(Session& session) {
+  for (const std::string_view flag : {"interactive", "rev", "prev-kv", "progress-notify"}) {
+    if (session.arguments().IsGiven(flag))
+      return BadArguments(fmt::format("--{} cannot be used with --initial or --debounce", flag));
+  }
+  KVORUM_ASSIGN_OR_RETURN(const WatchSpec spec, ParseWatchSpec(session.arguments()));
+  if (spec.program.empty()) return BadArguments("--initial and --debounce need a program after --");
+  KVORUM_ASSIGN_OR_RETURN(const auto debounce, DurationOf(session.arguments(), "debounce"));
+  KVORUM_RETURN_IF_ERROR(session.Configure().status());
+  const std::string& end = spec.request.range_end();
+  return ReloadOnChanges(
+      session.ConnectInBackground(),
+      end.empty() ? KeyRange::Key(spec.request.key()) : KeyRange::Between(spec.request.key(), end),
+      {.program = spec.program, .runs_at_start = session.IsOn("initial"), .debounce = debounce});
+}
+
 absl::Status Watch(Session& session) {
+  if (session.IsOn("initial") || session.arguments().IsGiven("debounce")) return Reload(session);
   if (session.IsOn("interactive")) {
     KVORUM_RETURN_IF_ERROR(cli::RefuseExtraWords(session.arguments(), 0));
     for (const CommandFlag& flag : Flags()) {
@@ -240,12 +258,17 @@ absl::Status Watch(Session& session) {
 }  // namespace
 
 std::vector<Command> WatchCommands() {
+  std::vector<CommandFlag> flags = Flags();
+  flags.push_back(
+      {"initial", "false", "Also run the program at the start, and repeat a run that fails", true});
+  flags.push_back(
+      {"debounce", "0", "Run the program once for each burst of changes, after this time without a change"});
   return {{.name = "watch",
            .usage = "KEY [END] [-- PROGRAM ARGUMENTS…]",
            .summary = "Shows changes to keys, or runs a program for each change",
-           .example = "watch --prefix config/ -- systemctl reload nginx",
+           .example = "watch --prefix config/ --initial --debounce 1s -- systemctl reload nginx",
            .group = Group::kKeys,
-           .flags = Flags(),
+           .flags = flags,
            .run = &Watch}};
 }
 

@@ -11,7 +11,9 @@
 #include "kvorum/client.h"
 #include "kvorum/history.h"
 #include "kvorum/lock.h"
+#include "kvorum/mirror.h"
 #include "kvorum/queue.h"
+#include "kvorum/registration.h"
 #include "support/process.h"
 #include "support/server.h"
 
@@ -410,6 +412,89 @@ TEST_P(ClientLibrary, EachValueOfAQueueIsTakenOnce) {
   for (std::thread& worker : workers) worker.join();
   EXPECT_EQ(taken.size(), 23u);
   EXPECT_EQ(taken.count("19"), 1u);
+}
+
+TEST_P(ClientLibrary, AJobReturnsUnlessItIsAcknowledged) {
+  Queue queue(*client_, "app/jobs");
+  ASSERT_TRUE(queue.Push("job").Wait().ok());
+  EXPECT_EQ(queue.Take(seconds(60)).Wait()->value(), "job");
+  absl::StatusOr<Job> stale = queue.Take(seconds(60)).Wait();
+  ASSERT_TRUE(stale.ok()) << stale.status();
+  EXPECT_EQ(client_->Get(KeyRange::Prefix("app/jobs")).Wait()->count, 0)
+      << "Go's recipe would take any such key";
+
+  const int64_t lease = client_->Get(KeyRange::Prefix("app/.jobs/workers/")).Wait()->pairs.at(0).lease;
+  ASSERT_TRUE(client_->RevokeLease(lease).Wait().ok());
+  absl::StatusOr<Job> job = queue.Take(seconds(60)).Wait();
+  ASSERT_TRUE(job.ok()) << job.status();
+  EXPECT_EQ(job->value(), "job");
+  EXPECT_TRUE(absl::IsAborted(stale->Acknowledge().Wait().status()));
+  for (int i = 0; i < 2; ++i) EXPECT_TRUE(job->Acknowledge().Wait().ok());
+  EXPECT_EQ(client_->Get(KeyRange::All()).Wait()->count, 0);
+}
+
+TEST_P(ClientLibrary, ATimeoutGivesUpOnlyOnAHeldLock) {
+  std::optional<absl::StatusOr<Lock>> held = Lock::TryAcquire(*client_, "l", seconds(60), seconds(0)).Wait();
+  ASSERT_TRUE(held->ok()) << held->status();
+  for (const milliseconds timeout : {milliseconds(0), milliseconds(50)})
+    EXPECT_TRUE(absl::IsAlreadyExists(Lock::TryAcquire(*client_, "l", seconds(60), timeout).Wait().status()));
+  EXPECT_EQ(client_->Get(KeyRange::Prefix("l/")).Wait()->count, 1);
+  held.reset();
+  EXPECT_TRUE(Lock::TryAcquire(*client_, "l", seconds(60), seconds(60)).Wait().ok());
+}
+
+TEST_P(ClientLibrary, ARegistrationReturnsAndWaitsForAnother) {
+  const std::unique_ptr<Client> tenant = Connect(server_, "tenant/");
+  const auto current = [&] {
+    const absl::StatusOr<GetResult> found = tenant->Get("service").Wait();
+    return found.ok() && !found->pairs.empty() ? found->pairs[0] : KeyValue();
+  };
+  Registration first(*tenant, "service", "first");
+  ASSERT_TRUE(Eventually([&] { return current().value == "first"; }));
+  ASSERT_TRUE(tenant->Delete("service").Wait().ok());
+  ASSERT_TRUE(Eventually([&] { return current().value == "first"; }));
+  ASSERT_TRUE(client_->RevokeLease(current().lease).Wait().ok());
+  ASSERT_TRUE(Eventually([&] { return current().value == "first"; }));
+
+  const auto waits = std::make_shared<std::atomic<bool>>(false);
+  const Registration second(*tenant, "service", "second", {.on_change = [waits](const absl::Status& state) {
+    *waits = absl::IsAlreadyExists(state);
+  }});
+  ASSERT_TRUE(Eventually([&] { return waits->load(); }));
+  EXPECT_EQ(current().value, "first");
+  ASSERT_TRUE(first.Remove().Wait().ok());
+  EXPECT_TRUE(Eventually([&] { return current().value == "second"; }));
+}
+
+TEST_P(ClientLibrary, AMirrorIsAlwaysConsistentAndSurvivesACompaction) {
+  const auto write = [&](int number) {
+    const std::string value = std::to_string(number);
+    return client_->Txn({.when = {}, .then = {Op::Put("m/a", value), Op::Put("m/z", value)}, .otherwise = {}})
+        .Wait();
+  };
+  for (int i = 0; i < 300; ++i) ASSERT_TRUE(client_->Put("m/between/" + std::to_string(i), "").Wait().ok());
+  ASSERT_TRUE(write(0).ok());
+  // The mirror's client is held up, so that its watch starts at a compacted revision.
+  const std::unique_ptr<Client> reader = Connect(server_);
+  absl::Notification loaded;
+  absl::Notification compacted;
+  const Mirror mirror(*reader, KeyRange::Prefix("m/"),
+                      {.on_change = [&](const absl::StatusOr<int64_t>& revision) {
+                        EXPECT_TRUE(revision.ok()) << revision.status();
+                        if (!loaded.HasBeenNotified()) loaded.Notify();
+                        compacted.WaitForNotification();
+                      }});
+  loaded.WaitForNotification();
+  EXPECT_TRUE(client_->Delete("m/between/0").Wait().ok());
+  EXPECT_TRUE(client_->Compact(write(1)->revision).Wait().ok());
+  compacted.Notify();
+  for (int i = 2; i <= 100; ++i) {
+    ASSERT_TRUE(write(i).ok());
+    mirror.Read(
+        [](const Mirror::Pairs& pairs, int64_t) { EXPECT_EQ(pairs.at("m/a").value, pairs.at("m/z").value); });
+  }
+  EXPECT_TRUE(Eventually([&] { return mirror.Get("m/z")->value == "100"; }));
+  EXPECT_FALSE(mirror.Get("m/between/0").has_value());
 }
 
 TEST_P(ClientLibrary, ABarrierHoldsUntilItIsReleased) {

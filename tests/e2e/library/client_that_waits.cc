@@ -1,5 +1,7 @@
 // Runs one call of the client library that lasts, and prints what it is told, a line at a time. It ends with
-// 1 if the call fails. usage: client_that_waits ENDPOINTS USER TTL watch|lease|lock|pop|barrier NAME
+// 1 if the call fails. usage: client_that_waits ENDPOINTS USER TTL
+// watch|lease|lock|pop|barrier|push|consume|work NAME `push` pushes the lines of standard input. `consume`
+// and `work` print values forever, with Pop or with Take.
 
 #include <cstdlib>
 #include <iostream>
@@ -21,6 +23,18 @@ void Check(const absl::Status& status) {
 }
 
 void OnLost() { Check(absl::AbortedError("lost")); }
+
+/// A failed call has removed no value, or the value returns.
+[[noreturn]] void Consume(kvorum::Queue queue, bool acknowledges, std::chrono::seconds ttl) {
+  while (true) {
+    if (!acknowledges) {
+      if (const absl::StatusOr<std::string> value = queue.Pop().Wait(); value.ok()) Say(*value);
+    } else if (absl::StatusOr<kvorum::Job> job = queue.Take(ttl).Wait(); job.ok()) {
+      Say(job->value());
+      job->Acknowledge().Wait().IgnoreError();
+    }
+  }
+}
 
 }  // namespace
 
@@ -56,6 +70,11 @@ int main(int argc, char** argv) {
     lock->OnLost(&OnLost);
     Say("held");
     never.WaitForNotification();
+  } else if (call == "push") {
+    for (std::string line; std::getline(std::cin, line);)
+      Check(kvorum::Queue(client, name).Push(line).Wait().status());
+  } else if (call == "consume" || call == "work") {
+    Consume(kvorum::Queue(client, name), call == "work", ttl);
   } else {
     Check(call == "pop" ? kvorum::Queue(client, name).Pop().Wait().status()
                         : kvorum::Barrier(client, name).Wait().Wait().status());

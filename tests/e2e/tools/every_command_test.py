@@ -102,6 +102,7 @@ COMMANDS = {
     "ctl quota delete": Row("limited/"),
     "ctl quota list": Row("", b"limited/"),
     "ctl quota set": Row("other/ --keys=5", b"other/"),
+    "ctl register": Row("service here", until="service"),
     "ctl resume": Row("", b"resumed"),
     "ctl role add": Row("writer", b"created"),
     "ctl role delete": Row("reader", b"deleted"),
