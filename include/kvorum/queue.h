@@ -20,8 +20,8 @@ class Job {
   Job& operator=(Job&&) noexcept;
 
   const std::string& value() const;
-  /// Removes the value for good. Fails with Aborted if the value has returned to the queue. After other
-  /// errors, the call can be repeated.
+  /// Removes the value for good. Fails with Aborted if the value has returned to the queue, and nobody has
+  /// finished it since. After other errors, the call can be repeated.
   Call<std::monostate> Acknowledge();
 
   /// For internal use by the library.

@@ -46,7 +46,7 @@ void PeerCaRemoval::Check() {
   }
   for (const cluster::Member& voter : voters) {
     if (voter.id == parts_.cluster->local()) {
-      Count(round, voters.size() == 1 || http::WhyRefused(*peers.client, *peers.server, "").empty());
+      Count(round, voters.size() == 1 || http::WhyRefused(*peers.server, *peers.client, "").empty());
       continue;
     }
     const absl::StatusOr<config::Url> url =

@@ -124,35 +124,43 @@ class Popper final : public Consumer {
   void Fail(const absl::Status& error) override { done_(error); }
 
   void Remove(const std::string& /*id*/, KeyValue pair) override {
-    const TxnSpec txn{.when = {ModRevision(pair.key) == pair.mod_revision},
-                      .then = {Op::Delete(pair.key), Op::Put(receipt_, "")},
-                      .otherwise = {Op::Get(receipt_)}};
-    RepeatableTxn(client_.impl(), txn, Retry::kUntilAnswered)
-        .Then([this, self = shared_from_this(),
-               pair = std::move(pair)](const absl::StatusOr<TxnResult>& taken) mutable {
-          if (absl::IsPermissionDenied(taken.status()) || absl::IsResourceExhausted(taken.status()))
-            return RemoveWithoutReceipt(std::move(pair));
+    receipt_ = keys_.Receipt(SystemClock().WallNow()) + std::to_string(Random(SystemEntropy()).Next());
+    Attempt(std::move(pair), Receipt::kWritten);
+  }
+
+  /// A full database or prefix refuses the receipt, but an earlier attempt may have written one.
+  enum class Receipt : uint8_t { kWritten, kOnlyRead, kForbidden };
+
+  void Attempt(KeyValue pair, Receipt receipt) {
+    TxnSpec txn{.when = {ModRevision(pair.key) == pair.mod_revision},
+                .then = {Op::Delete(pair.key)},
+                .otherwise = {}};
+    if (receipt == Receipt::kWritten) txn.then.push_back(Op::Put(receipt_, ""));
+    if (receipt != Receipt::kForbidden) txn.otherwise.push_back(Op::Get(receipt_));
+    RepeatableTxn(client_.impl(), txn, receipt == Receipt::kWritten ? Retry::kUntilAnswered : Retry::kNo)
+        .Then([this, self = shared_from_this(), pair = std::move(pair),
+               receipt](const absl::StatusOr<TxnResult>& taken) mutable {
+          if (absl::IsPermissionDenied(taken.status()) && receipt != Receipt::kForbidden)
+            return Attempt(std::move(pair), Receipt::kForbidden);
+          if (absl::IsResourceExhausted(taken.status()) && receipt == Receipt::kWritten)
+            return Attempt(std::move(pair), Receipt::kOnlyRead);
           if (!taken.ok()) return Fail(taken.status());
           if (!taken->succeeded && PairsOf(*taken, 0).empty()) return Begin();  // another client was quicker
-          RepeatableTxn(client_.impl(), {.when = {}, .then = {Op::Delete(receipt_)}, .otherwise = {}},
-                        Retry::kYes)
-              .Then([this, self, value = std::move(pair.value)](const absl::StatusOr<TxnResult>&) {
-                done_(value);
-              });
+          if (receipt != Receipt::kForbidden) DeleteReceipts();
+          done_(std::move(pair.value));
         });
   }
 
-  void RemoveWithoutReceipt(KeyValue pair) {
-    client_
-        .Txn({.when = {ModRevision(pair.key) == pair.mod_revision},
-              .then = {Op::Delete(pair.key)},
-              .otherwise = {}})
-        .Then(Then<TxnResult>([this, value = std::move(pair.value)](const TxnResult& taken) {
-          taken.succeeded ? done_(value) : Begin();
-        }));
+  /// Also those that consumers have left behind when they ended.
+  void DeleteReceipts() {
+    const KeyRange old = KeyRange::Between(keys_.Receipt(WallTime()),
+                                           keys_.Receipt(SystemClock().WallNow() - std::chrono::days(1)));
+    RepeatableTxn(client_.impl(),
+                  {.when = {}, .then = {Op::Delete(receipt_), Op::Delete(old)}, .otherwise = {}}, Retry::kYes)
+        .Then([](const absl::StatusOr<TxnResult>&) {});
   }
 
-  const std::string receipt_ = keys_.Receipt(std::to_string(Random(SystemEntropy()).Next()));
+  std::string receipt_;
   Call<std::string>::Done done_;
 };
 

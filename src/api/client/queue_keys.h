@@ -1,8 +1,11 @@
 #pragma once
 
+#include <algorithm>
 #include <string>
 #include <string_view>
 
+#include "base/clock.h"
+#include "fmt/format.h"
 #include "kvorum/client.h"
 
 namespace kvorum::client {
@@ -31,8 +34,11 @@ class QueueKeys {
   std::string Taken(std::string_view id) const { return hidden_ + "taken/" + std::string(id); }
   /// Has the lease of the worker that has taken the value.
   std::string Worker(std::string_view id) const { return hidden_ + "workers/" + std::string(id); }
-  /// Tells a Pop that has lost its response whether the transaction was applied.
-  std::string Receipt(std::string_view token) const { return hidden_ + "receipts/" + std::string(token); }
+  /// Begins the key that tells a Pop without a response whether its transaction was applied.
+  std::string Receipt(WallTime time) const {
+    return fmt::format("{}receipts/{:011}-", hidden_,
+                       std::max<int64_t>(time.time_since_epoch() / std::chrono::seconds(1), 0));
+  }
 
  private:
   std::string values_;

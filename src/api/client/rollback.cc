@@ -36,15 +36,15 @@ bool MayDisturbLock(const KeyValue* now, const KeyValue* then) {
 /// Writes the changes of a rollback, except to keys that have changed concurrently.
 class Restorer {
  public:
-  Restorer(Client& client, const RollbackOptions& options, RollbackResult* result)
-      : client_(client), options_(options), result_(*result) {}
+  Restorer(Client& client, const RollbackScope& scope, const RollbackOptions& options, RollbackResult* result)
+      : client_(client), scope_(scope), options_(options), result_(*result) {}
 
   absl::Status Add(const KeyValue* now, const KeyValue* then) {
     if (then != nullptr && then->lease != 0) {
       KVORUM_ASSIGN_OR_RETURN(const bool is_alive, IsLeaseAlive(then->lease));
       if (!is_alive) return LeaveOut(*then);
     }
-    if (MayDisturbLock(now, then)) {
+    if (MayDisturbLock(now, then) || (scope_.spares_leased_keys && now != nullptr && now->lease != 0)) {
       ++result_.left_out;
       if (options_.on_possible_lock) options_.on_possible_lock(now != nullptr ? *now : *then);
       return absl::OkStatus();
@@ -96,6 +96,7 @@ class Restorer {
         !absl::StrContains(error.message(), "too many operations"))
       return error;
     if (steps.size() > 1) {
+      if (scope_.on_split) scope_.on_split();
       KVORUM_RETURN_IF_ERROR(Write(steps.first(steps.size() / 2)));
       return Write(steps.subspan(steps.size() / 2));
     }
@@ -187,6 +188,7 @@ class Restorer {
   }
 
   Client& client_;
+  const RollbackScope& scope_;
   const RollbackOptions& options_;
   RollbackResult& result_;
   std::vector<Step> steps_;
@@ -306,23 +308,32 @@ absl::StatusOr<RollbackResult> RollBack(Client& client, const RollbackScope& sco
     reads_ahead = !hold.ok() || hold->may_be_ignored();
   }
   RollbackResult result;
-  Restorer restorer(client, options, &result);
+  Restorer restorer(client, scope, options, &result);
   std::vector<KeyVersions> ahead;
   int64_t bytes = 0;
+  const auto write_ahead = [&] {
+    for (const KeyVersions& versions : std::exchange(ahead, {})) {
+      if (versions.differ()) KVORUM_RETURN_IF_ERROR(restorer.Add(versions.now.get(), versions.then.get()));
+    }
+    return absl::OkStatus();
+  };
   const auto take = [&](KeyVersions versions) {
     const bool needs_arranging = scope.arrange && scope.needs_arranging(versions);
     if (!needs_arranging && !versions.differ()) return absl::OkStatus();
     is_arranged = is_arranged || needs_arranging;
-    if (!reads_ahead && !is_arranged) return restorer.Add(versions.now.get(), versions.then.get());
+    const bool must_wait = reads_ahead || is_arranged;
+    // A later key may cause a refusal, so writes also wait for as long as the memory allows.
+    if (!must_wait && (!scope.arrange || bytes > kMaxReadAheadBytes)) {
+      ahead.push_back(std::move(versions));
+      return write_ahead();
+    }
     bytes += GrowthOf(versions) + (versions.now ? std::ssize(versions.now->value) : 0);
     ahead.push_back(std::move(versions));
-    return bytes <= kMaxReadAheadBytes ? absl::OkStatus() : ReadAheadLimitError(is_arranged);
+    return bytes <= kMaxReadAheadBytes || !must_wait ? absl::OkStatus() : ReadAheadLimitError(is_arranged);
   };
   KVORUM_ASSIGN_OR_RETURN(result.as_of, comparison.ForEachKey(options.as_of, take));
   if (scope.arrange) KVORUM_RETURN_IF_ERROR(scope.arrange(ahead));
-  for (const KeyVersions& versions : ahead) {
-    if (versions.differ()) KVORUM_RETURN_IF_ERROR(restorer.Add(versions.now.get(), versions.then.get()));
-  }
+  KVORUM_RETURN_IF_ERROR(write_ahead());
   KVORUM_RETURN_IF_ERROR(restorer.Flush());
   // After an error, the hold expires instead.
   if (!options.dry_run && !scope.read_earlier) comparison.Hold(kvorumpb::HoldRequest::DONE).IgnoreError();

@@ -25,10 +25,13 @@ struct RollbackScope {
   Seek seek{};                   ///< selects keys within the ranges
   /// Supplies the selected keys of a range as they were, instead of the cluster's history.
   std::function<std::unique_ptr<PairSource>(const KeyRange& range)> read_earlier{};
-  /// Gets the keys for which `needs_arranging` holds, even if they are unchanged, and all changed keys that
-  /// follow the first of them, before any of those is written. May remove and reorder keys, or refuse.
+  /// Gets the keys for which `needs_arranging` holds, even if they are unchanged, and all changed keys,
+  /// before any write. May remove and reorder keys, or refuse.
   std::function<absl::Status(std::vector<KeyVersions>& keys)> arrange{};
   std::function<bool(const KeyVersions& versions)> needs_arranging{};
+  /// Called before a transaction that the member has refused is split.
+  std::function<void()> on_split{};
+  bool spares_leased_keys = false;
 };
 
 /// kvorum::Rollback for any scope. With `read_earlier`, `revision` is ignored.

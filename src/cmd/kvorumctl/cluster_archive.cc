@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/config/join.h"
 #include "base/piped_input.h"
 #include "base/status.h"
 #include "cmd/cli/change_line.h"
@@ -26,6 +27,23 @@ namespace {
 constexpr std::chrono::minutes kArchiveCallTimeout(2);
 constexpr std::chrono::seconds kMaxArchiveLag(10);
 constexpr std::chrono::milliseconds kArchivePollInterval(250);
+
+/// Whether an endpoint is on the loopback interface or a member's own URL, rather than a proxy for other
+/// machines. Only then does a path from the response concern this machine.
+bool NamesMember(cli::Connection& connection) {
+  const etcdserverpb::MemberListResponse list =
+      connection.ListMembers().value_or(etcdserverpb::MemberListResponse());
+  return std::ranges::any_of(connection.settings().cluster.endpoints, [&list](const std::string& endpoint) {
+    const absl::StatusOr<config::Url> url =
+        config::ParseUrl(endpoint.contains("//") ? endpoint : "http://" + endpoint);
+    if (endpoint.starts_with("unix") || (url.ok() && config::IsLoopback(*url))) return true;
+    return url.ok() && std::ranges::any_of(list.members(), [&url](const etcdserverpb::Member& member) {
+             return std::ranges::any_of(member.clienturls(), [&url](const std::string& own) {
+               return own.ends_with("//" + url->host);
+             });
+           });
+  });
+}
 
 /// A read-only archive behind kvorumpb.History/Archive.
 class RelayedTarget final : public archive::Target {
@@ -66,7 +84,7 @@ class RelayedTarget final : public archive::Target {
     if (!keys_.empty()) return absl::OkStatus();
     std::error_code ignored;
     const bool is_given = !key_file_.empty();
-    if (is_given || std::filesystem::is_regular_file(members_file, ignored)) {
+    if (is_given || (std::filesystem::is_regular_file(members_file, ignored) && NamesMember(connection_))) {
       absl::StatusOr<std::vector<std::string>> keys = archive::ReadKeys(
           PosixEnv(), is_given ? Rereadable(key_file_) : members_file, "--archive-key-file");
       if (keys.ok()) keys_ = *std::move(keys);

@@ -1,17 +1,20 @@
 #include "cmd/kvorumctl/folder.h"
 
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <climits>
 #include <filesystem>
 #include <set>
+#include <tuple>
 #include <vector>
 
 #include "absl/cleanup/cleanup.h"
 #include "absl/strings/str_split.h"
 #include "base/env.h"
 #include "base/human_bytes.h"
+#include "base/random.h"
 #include "base/status.h"
 #include "cmd/cli/exit.h"
 #include "cmd/cli/readable.h"
@@ -43,8 +46,8 @@ class FolderReader {
     if (!fs::is_regular_file(status)) return FileError(path, "this is neither a file nor a folder");
     const uintmax_t size = fs::file_size(real, error);
     if (size > max_file_bytes_)
-      return FileError(path,
-                       fmt::format("the file is larger than a request ({})", HumanBytes(max_file_bytes_)));
+      return FileError(path, fmt::format("the file is larger than a request ({}); see --max-request-bytes",
+                                         HumanBytes(max_file_bytes_)));
     bytes_ += name.size() + size;
     if (bytes_ > kMaxFolderBytes) return FileError(root_, "the files exceed 512 MiB");
     KVORUM_ASSIGN_OR_RETURN(files[name], PosixEnv().ReadFile(real));
@@ -96,18 +99,21 @@ absl::StatusOr<std::set<std::string>> PlanFolders(const fs::path& root, const Fi
   return folders;
 }
 
-/// Keeps the permissions of an existing file.
+/// Keeps the permissions and, if allowed, the owner of an existing file.
 absl::Status ReplaceFile(const fs::path& path, const std::string& content, const fs::file_status& existing) {
   constexpr mode_t kReadWrite = 0666;
-  const fs::path part = path.parent_path() / fmt::format(".kvorumctl-{}", getpid());
+  const fs::path part = path.parent_path() / fmt::format(".kvorumctl-{:x}", Random(SystemEntropy()).Next());
   const bool exists = fs::is_regular_file(existing);
   const mode_t mode = exists ? static_cast<mode_t>(existing.permissions() & fs::perms::all) : kReadWrite;
   KVORUM_ASSIGN_OR_RETURN(const auto file, PosixEnv().OpenForWriting(part, Env::Create::kMustBeNew, mode));
   absl::Cleanup remove = [&part] { PosixEnv().RemoveFile(part).IgnoreError(); };
   KVORUM_RETURN_IF_ERROR(file->Append(content));
   KVORUM_RETURN_IF_ERROR(file->Close());
-  if (std::error_code error; exists)
-    fs::permissions(part, static_cast<fs::perms>(mode), error);  // despite the umask
+  if (struct stat old{}; exists && stat(path.c_str(), &old) == 0) {
+    std::ignore =
+        chown(part.c_str(), old.st_uid, old.st_gid) == 0 || chown(part.c_str(), geteuid(), old.st_gid) == 0;
+    chmod(part.c_str(), mode);  // despite the umask
+  }
   KVORUM_RETURN_IF_ERROR(PosixEnv().Rename(part, path));
   std::move(remove).Cancel();
   return absl::OkStatus();

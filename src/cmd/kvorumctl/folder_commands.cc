@@ -1,5 +1,7 @@
 #include "cmd/kvorumctl/folder_commands.h"
 
+#include <climits>
+
 #include "api/client/rollback.h"
 #include "base/counted.h"
 #include "base/status.h"
@@ -40,10 +42,11 @@ client::RollbackScope ScopeOf(const Files& files, const std::string& prefix, boo
     const auto next = files.lower_bound(path);
     return next == files.end() ? std::nullopt : std::optional(prefix + next->first);
   };
-  return {
-      .ranges = {KeyRange::Prefix(prefix)}, .seek = seek, .read_earlier = [&files, &prefix](const KeyRange&) {
-        return std::make_unique<FilePairs>(files, prefix);
-      }};
+  return {.ranges = {KeyRange::Prefix(prefix)},
+          .seek = seek,
+          .read_earlier = [&files,
+                           &prefix](const KeyRange&) { return std::make_unique<FilePairs>(files, prefix); },
+          .spares_leased_keys = true};
 }
 
 void PrintDifference(Session& session, const KeyValue* now, const KeyValue* wanted) {
@@ -70,7 +73,12 @@ absl::StatusOr<Files> ReadFilesToImport(Session& session) {
   if (session.IsOn("delete") && !session.Text("prefix").ends_with('/'))
     return BadArguments("--delete needs a --prefix that ends with /");
   KVORUM_ASSIGN_OR_RETURN(const cli::Settings* settings, session.Configure());
-  absl::StatusOr<Files> files = ReadFolder(session.words()[0], settings->cluster.max_send_bytes);
+  // A member would refuse a larger file only after others were written.
+  constexpr size_t kDefaultMaxBytes = (1536 << 10) - PATH_MAX;
+  const size_t max_bytes = settings->cluster.max_send_bytes;
+  absl::StatusOr<Files> files =
+      ReadFolder(session.words()[0],
+                 max_bytes == client::ClusterOptions().max_send_bytes ? kDefaultMaxBytes : max_bytes);
   if (!files.ok()) return cli::WithAdvice(files.status(), "Nothing was written.");
   if (files->empty() && session.IsOn("delete")) {
     return cli::ExitWith(cli::kExitError, "the folder has no files, so --delete would delete all keys",
@@ -86,7 +94,7 @@ absl::Status ImportFolder(Session& session) {
   KVORUM_ASSIGN_OR_RETURN(const Files files, ReadFilesToImport(session));
   KVORUM_ASSIGN_OR_RETURN(cli::Connection * connection, session.Connect());
   const bool is_dry_run = session.IsOn("dry-run");
-  const client::RollbackScope scope = ScopeOf(files, session.Text("prefix"), session.IsOn("delete"));
+  client::RollbackScope scope = ScopeOf(files, session.Text("prefix"), session.IsOn("delete"));
   int64_t written = 0;
   int64_t deleted = 0;
   RollbackOptions options;
@@ -95,8 +103,16 @@ absl::Status ImportFolder(Session& session) {
     ++(wanted == nullptr ? deleted : written);
     if (is_dry_run) PrintDifference(session, now, wanted);
   };
+  int64_t same = 0;
+  options.on_possible_lock = [&](const KeyValue& pair) {
+    if (files.contains(pair.key.substr(session.Text("prefix").size()))) --same;
+    if (options.dry_run)
+      cli::PrintNotice(
+          fmt::format("{} is spared, because the key has a lease\n", cli::ReadableKey(pair.key)));
+  };
   const auto run = [&](bool dry_run) {
     written = deleted = 0;
+    same = std::ssize(files);
     options.dry_run = dry_run;
     return client::RollBack(*ClientOf(*connection), scope, 0, options);
   };
@@ -107,6 +123,10 @@ absl::Status ImportFolder(Session& session) {
     cli::PrintNotice(
         fmt::format("This is not atomic: the keys need {} transactions.\n", result->transactions));
   }
+  scope.on_split = [is_known = result->transactions > 1]() mutable {
+    if (!std::exchange(is_known, true))
+      cli::PrintNotice("This is not atomic: the member's limits need several transactions.\n");
+  };
   if (!is_dry_run && result->changed > 0) result = run(/*dry_run=*/false);
   constexpr std::string_view kAdvice = "Some keys may have been written. Repeat the command to finish.";
   if (!result.ok()) return cli::WithAdvice(connection->Explain(result.status()), kAdvice);
@@ -117,7 +137,7 @@ absl::Status ImportFolder(Session& session) {
                     Counted(result->conflicts.size(), "key"), cli::ReadableKey(result->conflicts[0])),
         kAdvice);
   }
-  const int64_t same = std::ssize(files) - written;
+  same -= written;
   session.PrintResult(
       fmt::format(
           "{} {}, {} {}, {} the same{}", is_dry_run ? "would write" : "wrote", Counted(written, "key"),
@@ -146,7 +166,7 @@ absl::Status ExportFolder(Session& session) {
   pairs.HoldHistory();
   Files files;
   size_t bytes = 0;
-  int64_t hidden = 0;
+  int64_t left_out = 0;
   KVORUM_RETURN_IF_ERROR(pairs.ForEach([&](mvccpb::KeyValue& pair) -> absl::Status {
     const std::string path = pair.key().substr(prefix.size());
     if (pair.key().ends_with('/') && pair.value().empty())
@@ -159,8 +179,9 @@ absl::Status ExportFolder(Session& session) {
     bytes += path.size() + pair.value().size();
     if (bytes > kMaxFolderBytes)
       return cli::ExitWith(cli::kExitError, "the keys exceed 512 MiB; nothing was written");
-    if (IsHiddenPath(path)) {
-      ++hidden;
+    // An import would make a lock or a registration permanent.
+    if (IsHiddenPath(path) || pair.lease() != 0) {
+      ++left_out;
     } else {
       files[path] = std::move(*pair.mutable_value());
     }
@@ -169,9 +190,10 @@ absl::Status ExportFolder(Session& session) {
   KVORUM_ASSIGN_OR_RETURN(const int64_t written, WriteFolder(session.Text("to"), files));
   const int64_t same = std::ssize(files) - written;
   session.PrintResult(
-      fmt::format("wrote {}, {} the same{}", Counted(written, "file"), Counted(same, "is", "are"),
-                  hidden == 0 ? "" : fmt::format(", {} left out", Counted(hidden, "hidden key"))),
-      cli::JsonObject().Add("written", written).Add("same", same).Add("left_out", hidden));
+      fmt::format(
+          "wrote {}, {} the same{}", Counted(written, "file"), Counted(same, "is", "are"),
+          left_out == 0 ? "" : fmt::format(", {} left out", Counted(left_out, "hidden or leased key"))),
+      cli::JsonObject().Add("written", written).Add("same", same).Add("left_out", left_out));
   return absl::OkStatus();
 }
 

@@ -50,10 +50,14 @@ int Supervise(pid_t program) {
   sigemptyset(&wanted);
   sigaddset(&wanted, SIGCHLD);
   sigaddset(&wanted, kAbandoned);
-  int status = 0;
-  while (sigwaitinfo(&wanted, nullptr) != kAbandoned) {
+  bool is_killed = false;
+  while (!is_killed && sigwaitinfo(&wanted, nullptr) != kAbandoned) {
+    int status = 0;
     for (pid_t ended = 0; (ended = waitpid(-1, &status, WNOHANG)) > 0;) {
-      if (ended == program) return status;
+      if (ended != program) continue;
+      // SIGKILL may have hit the whole process group.
+      is_killed = WIFSIGNALED(status) && WTERMSIG(status) == SIGKILL;
+      if (!is_killed) return status;
     }
   }
   // The children of a killed process become the guard's.
@@ -77,6 +81,7 @@ int Supervise(pid_t program) {
   const pid_t program = fork();
   if (program == 0) Execute(line, options, guard, errors[1]);
   const int fork_error = program < 0 ? errno : 0;
+  setpgid(0, 0);  // the program stays in the parent's group
   close(errors[1]);
   Send(reports, program);
   Send(reports, Receive(errors[0]).value_or(fork_error));

@@ -8,8 +8,8 @@
 #include "base/cond_var.h"
 #include "base/status.h"
 #include "cmd/cli/terminal.h"
+#include "cmd/kvorumctl/guarded_program.h"
 #include "cmd/kvorumctl/history_commands.h"
-#include "cmd/kvorumctl/process.h"
 #include "fmt/format.h"
 #include "kvorum/mirror.h"
 
@@ -83,10 +83,10 @@ absl::Status ReloadOnChanges(const cli::Connection& connection, const KeyRange& 
   for (bool is_first = true;; is_first = false) {
     const absl::StatusOr<int64_t> revision = schedule->AwaitRun();
     if (!revision.ok()) return connection.Explain(revision.status());
-    const absl::StatusOr<pid_t> program =
-        StartProgram(options.program, {.variables = {fmt::format("ETCD_WATCH_REVISION={}", *revision)}});
+    const auto program = GuardedProgram::Start(
+        options.program, {.variables = {fmt::format("ETCD_WATCH_REVISION={}", *revision)}});
     if (!program.ok() && is_first) return program.status();
-    const absl::Status outcome = program.ok() ? AwaitProgram(*program) : program.status();
+    const absl::Status outcome = program.ok() ? OutcomeOf((*program)->Await()) : program.status();
     if (outcome.ok()) {
       retry = kFirstRetry;
       continue;

@@ -267,6 +267,8 @@ class RollbackRun {
              }});
     KVORUM_RETURN_IF_ERROR(
         ReadChanges(*connection_, session_.Text(kArchiveKeyFlag.name), reach, "", window, archive_error));
+    if (plan.steps().empty())
+      return cli::ExitWith(cli::kExitError, "these revisions have deleted none of the selected keys");
     scope_.read_earlier = [&plan](const KeyRange& range) {
       return std::make_unique<DeletedPairs>(plan.steps(), range);
     };

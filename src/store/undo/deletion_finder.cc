@@ -36,6 +36,20 @@ std::string FolderAt(const std::string& key, size_t depth) {
   return key.substr(0, end + 1);
 }
 
+/// Whether the key is a value of the queue recipe of etcd's Go client and our library: NAME/NANOSECONDS.
+bool IsQueuedValue(std::string_view key) {
+  constexpr size_t kDigits = 19;
+  const std::string_view name = key.substr(key.rfind('/') + 1);
+  return name.size() == kDigits && name.find_first_not_of("0123456789") == std::string_view::npos;
+}
+
+/// Whether our library's consumers have written the key (api/client/queue_keys.h).
+bool IsStateOfQueue(const std::string& key) {
+  const std::string folder = FolderOf(key);
+  return (key.starts_with('.') || key.contains("/.")) &&
+         (folder.ends_with("/taken/") || folder.ends_with("/workers/") || folder.ends_with("/receipts/"));
+}
+
 bool IsLarger(const Deletion& a, const Deletion& b) {
   const auto rank = [](const Deletion& one) {
     return std::tuple(!one.kubernetes_namespace.empty(), one.keys, one.first_revision);
@@ -85,7 +99,8 @@ void DeletionFinder::Add(const Change& change, bool is_listed) {
     if (known->second.is_certain) return;
   }
   const Version previous = change.previous.value_or(Version());
-  if (previous.has_lease_ended || IsLockKey(change.key, previous.lease) || layout_.IsTransient(change.key))
+  if (previous.has_lease_ended || IsLockKey(change.key, previous.lease) || layout_.IsTransient(change.key) ||
+      IsStateOfQueue(change.key))
     return;
   Absorb(revision_, DeletionOf(change));
   newest_creation_ = std::max(newest_creation_, previous.create_revision);
@@ -111,7 +126,7 @@ void DeletionFinder::Absorb(Deletion& run, const Deletion& more) const {
 void DeletionFinder::EndRevision() {
   Run next = std::exchange(revision_, {});
   const int64_t created = std::exchange(newest_creation_, 0);
-  if (next.keys == 0) return;
+  if (next.keys == 0 || (next.keys == 1 && IsQueuedValue(next.prefix))) return;
   if (tracks_.size() >= kMaxTracks) CloseTracks();
   const bool is_bulk = next.keys > 1;
   Track& track = tracks_[{is_bulk ? next.prefix : FolderOf(next.prefix), next.user, is_bulk}];

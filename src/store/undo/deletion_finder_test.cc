@@ -150,7 +150,7 @@ TEST(DeletionFinder, AMistakeAmongOtherWritersReturnsWholeAndAlone) {
     }
     const size_t batch = std::array<size_t, 3>{1, 7, 1000}[seed % 3];
     for (const auto keys : mistake | std::views::chunk(batch)) {
-      history.Delete({keys.begin(), keys.end()});
+      history.Delete(std::ranges::to<std::vector>(std::views::keys(keys)));
       others_write();
     }
     const std::string rewritten = *mistake.begin();

@@ -1,7 +1,7 @@
 """Among other clients' writes, leases and compactions, the offered undo brings back the keys of a mistake, and changes no other key."""
 
-import json
 import random
+import re
 import shlex
 
 import pytest
@@ -67,8 +67,8 @@ def test_the_offer_undoes_exactly_the_mistake(new_cluster):
         others.act(10)
         client.put(randomness.choice(sorted(lost)), "written since")
 
-        lines = map(json.loads, tool.run("changes", prefix, "--since", str(start), "--deleted", "-w", "json").splitlines())
-        offers = [shlex.split(line["undo"])[1:] for line in lines if "undo" in line]
+        found = tool.run("changes", prefix, "--since", str(start), "--deleted")
+        offers = [shlex.split(command) for command in re.findall(r"(?m)^  kvorumctl (rollback .*)", found)]
         assert not [offer for offer in offers if "workers" in offer[1]], seed
         before = client.prefix(prefix)
         revision = client.put("before", "the undo")

@@ -182,3 +182,14 @@ def test_a_member_relays_only_its_own_archive(new_cluster):
     assert request(member.client_port, "PUT", "/v2/auth/users/root", {"user": "root", "password": "root"})[0] == 201
     assert request(member.client_port, "PUT", "/v2/auth/enable")[0] == 200
     assert "protected v2 keys" in relayed("", f"{own.name}/head")
+
+
+def test_a_refused_kubernetes_object_prevents_every_write(new_cluster):
+    tool, client, _ = start(new_cluster, has_archive=False)
+    key = "/registry/example.com/widgets/shop/w"
+    revision = client.put(key, json.dumps({"apiVersion": "example.com/v1", "metadata": {"name": "w", "namespace": "shop", "uid": "1"}}))
+    tool.run("del", key)
+    last = [client.put(f"/a/{number}", "newer") for number in range(5)][-1]
+    assert "its definition widgets.example.com is gone" in tool.run("rollback", "/", "--to", str(revision), "--max-txn-ops=1", "--yes", status=1)
+    assert "deleted none of the selected keys" in tool.run("rollback", "/typo/", "--deleted", str(revision + 1), "--yes", status=1)
+    assert client.revision() == last

@@ -308,7 +308,7 @@ TEST_P(ClientLibrary, AQueueLeavesOtherKeysUnderItsNameAlone) {
   });
   for (const char* value : {"one", "two"}) EXPECT_TRUE(queue.Push(value).Wait().ok());
   consumer.join();
-  EXPECT_EQ(tenant->Get(KeyRange::All()).Wait()->count, 74);
+  EXPECT_TRUE(Eventually([&] { return tenant->Get(KeyRange::All()).Wait()->count == 74; }));
 }
 
 TEST_P(ClientLibrary, AQueueFindsAValueThatWasCopiedTogetherWithOtherKeys) {

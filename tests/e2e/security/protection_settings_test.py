@@ -55,7 +55,7 @@ REFUSED = [
     (f"{PEER_TLS} --peer-client-cert-auth", None, "any certificate of a public CA: set --peer-trusted-ca-file"),
     (f"{CLIENT_TLS} --client-cert-allowed-cn=web", None, "no certificate is required: set --trusted-ca-file"),
     (f"{JOIN} --peer-auto-tls", None, "--join-secret-file does not protect"),
-    (f"{PEER_TLS} {PEER_CA} --listen-peer-urls=https://{{peer}},http://0.0.0.0:{{other}}", None, 'follow "Encrypt a running cluster"'),
+    (f"{PEER_TLS} {PEER_CA} --listen-peer-urls=https://{{peer}},http://0.0.0.0:{{other}}", None, "Encrypt a running cluster"),
     ("ETCD_CLIENT_CERT_AUHT=yes", None, "did you mean ETCD_CLIENT_CERT_AUTH"),
     ("--proxy=on --root-password-file=secret", None, "has no effect on a proxy"),
     (SHADOW, None, "this shadow would serve all keys"),

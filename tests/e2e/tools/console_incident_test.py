@@ -1,5 +1,6 @@
 """The console during an incident: an undo among other writers, busy keys, a partition, and a logout."""
 
+import contextlib
 import json
 import pathlib
 import re
@@ -55,8 +56,8 @@ def test_a_deletion_is_preselected_among_many_later_writes(member):
     client = member.client()
     put_many(client, [(f"app/flag-{i}", "v") for i in range(5)])
     revision = delete(client, "app/flag-", prefix=True)
-    for i in range(72):
-        put_many(client, [(f"app/noise/{j}", str(i)) for j in range(100)])
+    for i in range(360):
+        put_many(client, [(f"app/noise/{j}", str(i)) for j in range(20)])
     with browser(member) as page:
         page.open("#/keys/?app/")
         page.type(".filters [name=since]", "1d")
@@ -199,6 +200,12 @@ def test_without_a_quorum_the_page_names_the_missing_members(new_cluster):
     serving, *lost = members.members
     ids = [f"{int(one.client().call('maintenance/status', {})['header']['member_id']):x}" for one in lost]
     calls.secure(serving)
+
+    def serves_the_page():
+        with contextlib.suppress(OSError):
+            return calls.request(serving.client_port, "GET", "/console/")[0] == 200
+        return False
+
     for one in lost:
         one.kill()
     with browser(serving) as page:
@@ -209,7 +216,7 @@ def test_without_a_quorum_the_page_names_the_missing_members(new_cluster):
             page.check_widths()
             serving.kill()
             serving.start(members.initial_cluster())
-            cluster.wait_until(lambda: calls.request(serving.client_port, "GET", "/console/")[0] == 200, "the page is served")
+            cluster.wait_until(serves_the_page, "the page is served")
         lost[0].start(members.initial_cluster())
         page.until(lambda: "Log in" in page.text("dialog") and "no leader" not in page.text(), "the login is offered")
 

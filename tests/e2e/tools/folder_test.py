@@ -57,18 +57,21 @@ def test_a_folder_survives_the_round_trip_in_one_revision(tool):
 @on_both
 def test_delete_spares_leases_hidden_keys_and_other_prefixes(tool):
     client, config = tool.members[0].client(), Path(tool.folder, "config")
-    write(config, {"main.yaml": b"a: 1\nb: 3\n", "new": b"v"})
+    write(config, {"main.yaml": b"a: 1\nb: 3\n", "new": b"v", "held": b"file"})
     spared = {"app/.state/x": "v", "app/dir/.lock": "v", "app2/x": "v"}
     for key, value in (spared | {"app/main.yaml": "a: 1\nb: 2\n", "app/old": "v"}).items():
         client.put(key, value)
-    before = client.put("app/leased", "v", lease=client.call("lease/grant", {"TTL": 600})["ID"])
+    lease = client.call("lease/grant", {"TTL": 600})["ID"]
+    before = [client.put(key, "v", lease=lease) for key in ("app/leased", "app/held")][-1]
     shown = tool.run(*SYNC, "--dry-run")
-    assert all(part in shown for part in ("~ app/main.yaml\n", "-b: 2\n+b: 3\n", "+ app/new: v\n", "- app/old: v\n", "1 key with a lease spared")), shown
+    assert all(part in shown for part in ("~ app/main.yaml\n", "-   b: 2\n+   b: 3\n", "+ app/new: v\n", "- app/old: v\n", "2 keys with a lease spared")), shown
     assert client.revision() == before
     tool.run(*SYNC[:-1])
     assert client.get("app/old") == "v"
     tool.run(*SYNC)
-    assert client.prefix("app") == spared | {"app/leased": "v", "app/main.yaml": "a: 1\nb: 3\n", "app/new": "v"}
+    assert client.prefix("app") == spared | {"app/leased": "v", "app/held": "v", "app/main.yaml": "a: 1\nb: 3\n", "app/new": "v"}
+    tool.run("export", "app/", "--to=copy")
+    assert set(read(Path(tool.folder, "copy"))) == {"main.yaml", "new"}
 
 
 @on_both
@@ -96,7 +99,7 @@ def test_an_import_refuses_before_any_write(tool):
     bad = config / "z"
     for create, cause in ((lambda: bad.symlink_to("missing"), "No such file"), (lambda: bad.symlink_to("../secret"), "leads out of the folder"),
                           (lambda: bad.symlink_to("."), "forms a loop"), (lambda: os.mkfifo(bad), "neither a file nor a folder"),
-                          (lambda: bad.write_bytes(b"x" * 3_000_000), "larger than a request")):
+                          (lambda: bad.write_bytes(b"x" * 1_800_000), "larger than a request")):
         create()
         assert cause in tool.run(*SYNC, status=1)
         bad.unlink()
@@ -118,6 +121,6 @@ def test_no_key_writes_outside_the_folder(tool):
         assert cause in tool.run("export", "app/", "--to", str(out), status=1)
         client.call("kv/deleterange", {"key": cluster.text64(f"app/{key}")})
         assert read(out.parent) == before
-    assert "1 hidden key left out" in tool.run("export", "app/", "--to", str(out))
+    assert "1 hidden or leased key left out" in tool.run("export", "app/", "--to", str(out))
     assert read(out.parent) == before | {"out/a": b"v", "out/mode": b"v"}
     assert (out / "mode").stat().st_mode & 0o777 == 0o600

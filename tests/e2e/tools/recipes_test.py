@@ -23,7 +23,7 @@ from tool import KVORUMCTL, Process, Tool
 import cluster
 from cluster import wait_until
 
-pytestmark = pytest.mark.part("features")
+pytestmark = pytest.mark.part("clients")
 
 PAGE = Path(__file__).resolve().parents[3] / "docs/guide/recipes.md"
 HELD = 75
@@ -256,12 +256,13 @@ def test_an_unreachable_cluster_is_not_taken_for_a_held_lock(tool):
     tool.run("--command-timeout=1s", "lock", "job", "--timeout=0", "--", "true", status=1)
 
 
+@pytest.mark.parametrize("kill", [os.kill, os.killpg], ids=["process", "group"])
 @pytest.mark.parametrize("command", [["lock", "job"], ["register", "job", ""]], ids=["lock", "register"])
 @on_both
-def test_a_program_and_its_children_do_not_outlive_a_killed_command(tool, command):
+def test_a_program_and_its_children_do_not_outlive_a_killed_command(tool, command, kill):
     pids = Path(tool.folder, "pids")
     program = "(setsid sleep 600 & echo $! >> pids); sleep 600 & echo $! $$ >> pids; wait"
     with Process([KVORUMCTL, "--endpoints", tool.endpoints, *command, "--", "sh", "-c", program], tool.folder) as holder:
         wait_until(lambda: len(lines_of(pids)) == 3, "the program has started its children")
-        holder.process.kill()
+        kill(holder.process.pid, signal.SIGKILL)
         wait_until(lambda: not [pid for pid in lines_of(pids) if is_running(pid)], "all processes have ended")

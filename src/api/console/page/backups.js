@@ -15,11 +15,18 @@ const SILENCE_MS = 120000; // the member may prepare a large snapshot for a whil
 
 let isSaving = false;
 
+/** Like kvorumctl, refuses the data of a member that may have been cut off. */
+async function checkLeader(signal) {
+  const refusal = new Error(t('This member cannot reach a leader, so its snapshot could lack the latest changes.'));
+  if (mayBeStale()) throw refusal;
+  await call('kv/range', { key: toBase64('\0'), count_only: true, serializable: isShadow() }, { signal }).catch((error) => {
+    throw /no leader|timed out/.test(error.message) ? refusal : error;
+  });
+}
+
 /** Takes the snapshot's pieces as they come, and gives them to the browser as one file. */
 async function fetchSnapshot(task) {
-  // Like kvorumctl, refuses the data of a member that may have been cut off.
-  if (mayBeStale()) throw new Error(t('This member has no leader, so its snapshot could lack the latest changes.'));
-  if (!isShadow()) await call('kv/range', { key: toBase64('\0'), count_only: true }, { signal: task.stop.signal });
+  await checkLeader(task.stop.signal);
   const pieces = [];
   let warning = '';
   let loaded = 0;

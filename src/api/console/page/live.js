@@ -40,11 +40,11 @@ function beginEpoch() {
 /** Whether the members' state is known and recent. Otherwise the page must give no advice. */
 export const isCurrent = () => state.members !== null && state.reachable && !sources.members.isOld;
 
-/** Whether to use serializable reads, which work without a leader. */
-export const isSerializable = () => state.members === null || !leader();
-
 /** Whether the page shows the data of a member without a leader, which may lack the latest changes. */
-export const mayBeStale = () => state.members !== null && !leader();
+export const mayBeStale = () => state.members !== null && (!leader() || state.members.some((member) => isHere(member) && member.report && !member.report.leader));
+
+/** Whether to use serializable reads, which work without a leader. */
+export const isSerializable = () => state.members === null || mayBeStale();
 
 /** Calls a method that reads, and that also works without a leader. */
 export const query = (path, body, signal) => call(path, { serializable: isSerializable(), ...body }, { signal });

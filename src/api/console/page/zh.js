@@ -528,7 +528,7 @@ export default {
   'This browser has forgotten the login. The cluster uses JWTs, which stay valid until they expire.': '浏览器已清除登录信息。集群使用 JWT，它在过期之前仍然有效。',
   'This is larger than the member accepts (max-request-bytes).': '请求超过了该成员接受的大小（max-request-bytes）。',
   'This is not atomic: the changes need several requests, and clients see them one after another.': '此操作不是原子的：更改需要多个请求，客户端会先后看到它们。',
-  'This member has no leader, so its snapshot could lack the latest changes.': '该成员没有领导者，它的快照可能缺少最新的更改。',
+  'This member cannot reach a leader, so its snapshot could lack the latest changes.': '该成员无法连接到领导者，它的快照可能缺少最新的更改。',
   'This member has no leader: the cluster may have lost quorum.': '该成员没有领导者：集群可能已失去多数派。',
   'This member is not serving clients yet.': '该成员尚未开始为客户端提供服务。',
   'This role does not exist.': '该角色不存在。',
