@@ -351,7 +351,7 @@ Histogram::Snapshot Registry::Distribution(std::string_view name, std::string_vi
   KVORUM_CHECK(entry->As<Family<Histogram>>() != nullptr, "metric {} is of another kind", name);
   Histogram::Snapshot all;
   entry->As<Family<Histogram>>()->ForEach([&](const LabelValues& labels, const Histogram& histogram) {
-    if (labels[0] != label) return;
+    if (!label.empty() && labels[0] != label) return;
     const Histogram::Snapshot before = std::exchange(all, histogram.Read());
     all.sum += before.sum;
     for (size_t i = 0; i < before.cumulative.size(); ++i) all.cumulative[i] += before.cumulative[i];

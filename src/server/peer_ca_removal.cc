@@ -39,19 +39,21 @@ void PeerCaRemoval::Check() {
   if (round->of_server != nullptr || round->of_client != nullptr) voters = parts_.cluster->members();
   std::erase_if(voters, [](const cluster::Member& member) { return !member.votes(); });
   round->voters = voters.size();
-  if (voters.empty()) {
-    has_refused_ = false;
-    parts_.is_refused->Set(0);
-    return CheckLater();
-  }
+  if (voters.empty()) return Finish(/*is_refused=*/false, *round);
+  // A handshake tells nothing about the client certificates, so each member vouches for its own.
+  if (voters.size() > 1 && !http::WhyRefused(*peers.server, *peers.client, "").empty())
+    return Finish(/*is_refused=*/true, *round);
   for (const cluster::Member& voter : voters) {
-    if (voter.id == parts_.cluster->local()) {
-      Count(round, voters.size() == 1 || http::WhyRefused(*peers.server, *peers.client, "").empty());
-      continue;
-    }
     const absl::StatusOr<config::Url> url =
         config::ParseUrl(voter.peer_urls.empty() ? "" : voter.peer_urls[0]);
-    url.ok() && url->IsSecure() ? Dial(round, *url) : Count(round, url.ok());
+    if (!url.ok() || !url->IsSecure()) {
+      Count(round, url.ok());
+    } else if (voter.id == parts_.cluster->local()) {
+      Count(round,
+            voters.size() == 1 || http::WhyRefused(*peers.client, *peers.server, url->Hostname()).empty());
+    } else {
+      Dial(round, *url);
+    }
   }
 }
 
@@ -77,14 +79,17 @@ void PeerCaRemoval::Count(const std::shared_ptr<Round>& round, bool is_accepted)
     http::ConfirmRemoval(*parts_.peers->server, round->of_server);
     http::ConfirmRemoval(*parts_.peers->client, round->of_client);
   }
-  if (++round->answered < round->voters) return;
-  if (!std::exchange(has_refused_, !has_quorum) && !has_quorum) {
+  if (++round->answered == round->voters) Finish(!has_quorum, *round);
+}
+
+void PeerCaRemoval::Finish(bool is_refused, const Round& round) {
+  if (!std::exchange(has_refused_, is_refused) && is_refused) {
     KVORUM_LOG(*parts_.logger, kError,
                "keeping the peer connections of a removed CA open, because no quorum of the voters has a "
                "certificate that --peer-trusted-ca-file accepts",
-               {"accepted", round->accepted}, {"voters", round->voters});
+               {"accepted", round.accepted}, {"voters", round.voters});
   }
-  parts_.is_refused->Set(has_quorum ? 0 : 1);
+  parts_.is_refused->Set(is_refused ? 1 : 0);
   CheckLater();
 }
 

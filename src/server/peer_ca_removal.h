@@ -34,6 +34,7 @@ class PeerCaRemoval {
   void Check();
   void Dial(const std::shared_ptr<Round>& round, const config::Url& url);
   void Count(const std::shared_ptr<Round>& round, bool is_accepted);
+  void Finish(bool is_refused, const Round& round);
 
   const Parts parts_;
   bool has_refused_ = false;  // on the executor

@@ -113,7 +113,8 @@ std::optional<std::string> GuardingV2Hash(const Call& call) {
 absl::Status NeedsV2RootError() {
   return absl::PermissionDeniedError(
       "kvorum: while only the v2 API's authentication is on, the user root must get the password of v2's "
-      "root, with `user add root` or `user passwd root`. After `auth enable`, you can change that password");
+      "root, with `user add root` or `user passwd root`. After `auth enable`, you can change that password. "
+      "If that password is lost, restart a member with --root-password-file");
 }
 
 absl::Status OtherAdministratorError(std::string_view user) {

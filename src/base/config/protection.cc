@@ -111,24 +111,32 @@ absl::Status CheckPlainUrls(std::string_view flag, const std::vector<Url>& urls,
       flag, open->host, urls_flag, AdviceForRunningCluster()));
 }
 
+/// The first flag that checks peers, or empty.
+std::string_view PeerCheck(const Config& config) {
+  const PortFlags& port = kPeerPort;
+  return FirstSet(config, {port.auth, port.ca, port.crl, port.allowed_names, port.allowed_hosts});
+}
+
+absl::Status RefuseCheckOfAutoTls(const Config& config) {
+  const std::string_view flag = PeerCheck(config);
+  if (!config.peer_auto_tls || !config.peer_cert_file.empty() || flag.empty()) return absl::OkStatus();
+  return absl::InvalidArgumentError(fmt::format(
+      "no member would pass --{}, because no CA has signed the certificates of --peer-auto-tls: replace "
+      "--peer-auto-tls with --peer-cert-file, --peer-key-file and --peer-trusted-ca-file, or remove "
+      "every check of peer certificates",
+      flag));
+}
+
 absl::Status CheckPeerPort(const Config& config) {
   const PortFlags& port = kPeerPort;
-  const std::string_view flag =
-      FirstSet(config, {port.auth, port.ca, port.crl, port.allowed_names, port.allowed_hosts});
-  const bool signs_itself = config.peer_auto_tls && config.peer_cert_file.empty();
   if (HasTls(config.listen_peer_urls)) {
-    const absl::Status has_ca = CheckCa(config, port);
-    if (signs_itself && !flag.empty() && (!has_ca.ok() || ExpectsPeers(config))) {
-      return absl::InvalidArgumentError(fmt::format(
-          "no member would pass --{}, because no CA has signed the certificates of --peer-auto-tls: replace "
-          "--peer-auto-tls with --peer-cert-file, --peer-key-file and --peer-trusted-ca-file, or remove "
-          "every check of peer certificates",
-          flag));
+    if (const absl::Status has_ca = CheckCa(config, port); !has_ca.ok()) {
+      KVORUM_RETURN_IF_ERROR(RefuseCheckOfAutoTls(config));
+      return has_ca;
     }
-    KVORUM_RETURN_IF_ERROR(has_ca);
   }
   // A single member often keeps the default peer URL, which no other machine can reach.
-  return CheckPlainUrls(flag, config.listen_peer_urls, port.urls);
+  return CheckPlainUrls(PeerCheck(config), config.listen_peer_urls, port.urls);
 }
 
 bool RequiresPeerCertificate(const Config& config) {
@@ -246,6 +254,9 @@ absl::Status CheckNewCluster(const Config& config) {
         "plain text: use https in all peer URLs, or remove the setting",
         config.peer_cert_file.empty() ? "peer-auto-tls" : "peer-cert-file"));
   }
+  // An existing cluster may trust the very certificates that its members have generated.
+  if (HasTls(config.listen_peer_urls) && ExpectsPeers(config))
+    KVORUM_RETURN_IF_ERROR(RefuseCheckOfAutoTls(config));
   if (config.root_password_file.empty() || !AdmitsLocalPrograms(config)) return absl::OkStatus();
   return absl::InvalidArgumentError(
       "with --join, any program on this machine could become a member and read all data without the password "

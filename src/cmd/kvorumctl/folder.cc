@@ -86,7 +86,7 @@ absl::StatusOr<std::set<std::string>> PlanFolders(const fs::path& root, const Fi
       folders.insert(name.substr(0, slash));
     const fs::file_status status = fs::symlink_status(root / name, error);
     if (fs::is_directory(status))
-      return FileError(root / name, "a key needs a file here, but this is a folder");
+      return FileError(root / name, "a key needs a file here, but this is a folder: remove it");
     if (error == std::errc::filename_too_long) return FileError(root / name, error.message());
   }
   for (const std::string& name : folders) {
@@ -94,7 +94,7 @@ absl::StatusOr<std::set<std::string>> PlanFolders(const fs::path& root, const Fi
       return FileError(root / name, "this is a key, and also the folder of other keys");
     const fs::file_status status = fs::symlink_status(root / name, error);
     if (fs::exists(status) && !fs::is_directory(status))
-      return FileError(root / name, "keys need a folder here, but this is a file or a link");
+      return FileError(root / name, "keys need a folder here, but this is a file or a link: remove it");
   }
   return folders;
 }

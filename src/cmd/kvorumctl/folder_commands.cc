@@ -103,16 +103,15 @@ absl::Status ImportFolder(Session& session) {
     ++(wanted == nullptr ? deleted : written);
     if (is_dry_run) PrintDifference(session, now, wanted);
   };
-  int64_t same = 0;
+  int64_t blocked = 0;  // files whose keys have a lease
   options.on_possible_lock = [&](const KeyValue& pair) {
-    if (files.contains(pair.key.substr(session.Text("prefix").size()))) --same;
+    if (files.contains(pair.key.substr(session.Text("prefix").size()))) ++blocked;
     if (options.dry_run)
       cli::PrintNotice(
           fmt::format("{} is spared, because the key has a lease\n", cli::ReadableKey(pair.key)));
   };
   const auto run = [&](bool dry_run) {
-    written = deleted = 0;
-    same = std::ssize(files);
+    written = deleted = blocked = 0;
     options.dry_run = dry_run;
     return client::RollBack(*ClientOf(*connection), scope, 0, options);
   };
@@ -137,7 +136,7 @@ absl::Status ImportFolder(Session& session) {
                     Counted(result->conflicts.size(), "key"), cli::ReadableKey(result->conflicts[0])),
         kAdvice);
   }
-  same -= written;
+  const int64_t same = std::ssize(files) - written - blocked;
   session.PrintResult(
       fmt::format(
           "{} {}, {} {}, {} the same{}", is_dry_run ? "would write" : "wrote", Counted(written, "key"),
@@ -151,7 +150,9 @@ absl::Status ImportFolder(Session& session) {
           .Add("left_out", result->left_out)
           .Add("transactions", result->transactions)
           .Add("dry_run", is_dry_run));
-  return absl::OkStatus();
+  if (blocked == 0) return absl::OkStatus();
+  return cli::ExitWith(cli::kExitError,
+                       fmt::format("a key with a lease is in the way of {}", Counted(blocked, "file")));
 }
 
 absl::Status ExportFolder(Session& session) {
@@ -174,7 +175,8 @@ absl::Status ExportFolder(Session& session) {
     if (const std::string_view why = WhyNoFileName(path); !why.empty()) {
       return cli::ExitWith(cli::kExitError,
                            fmt::format("the key {} cannot be a file: {}", cli::ReadableKey(pair.key()), why),
-                           "Nothing was written. The prefix should end with /.");
+                           path.starts_with('/') ? "Nothing was written. Add the slash to the prefix."
+                                                 : "Nothing was written.");
     }
     bytes += path.size() + pair.value().size();
     if (bytes > kMaxFolderBytes)

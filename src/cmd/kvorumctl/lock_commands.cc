@@ -28,7 +28,7 @@ constexpr std::chrono::seconds kElectionTtl(60);
 class LockHolder : public std::enable_shared_from_this<LockHolder> {
  public:
   LockHolder(Session& session, cli::Connection& connection)
-      : session_(session), client_(ClientOf(connection)) {}
+      : session_(session), cluster_(connection.cluster()), client_(ClientOf(connection)) {}
 
   /// Waits for the lock. `lost` is the error message for a later loss.
   absl::Status Acquire(const Signals& signals, std::chrono::seconds ttl, const std::string& value,
@@ -42,10 +42,8 @@ class LockHolder : public std::enable_shared_from_this<LockHolder> {
                            cli::IsTerminal(STDERR_FILENO) ? MessageView(lock.status()) : "");
     if (!lock.ok()) return cli::ExitWith(cli::kExitError, MessageView(lock.status()));
     lock_ = std::make_unique<Lock>(*std::move(lock));
-    lock_->OnLost([self = shared_from_this(), lost] {
-      self->finished_.Set(cli::ExitWith(cli::kExitError, lost));
-      self->dismissed_.Set(absl::OkStatus());
-    });
+    lock_->OnLost(
+        [self = shared_from_this(), lost] { self->finished_.Set(cli::ExitWith(cli::kExitError, lost)); });
     return absl::OkStatus();
   }
 
@@ -67,9 +65,7 @@ class LockHolder : public std::enable_shared_from_this<LockHolder> {
     // The watch may not have reported a deletion yet.
     const absl::StatusOr<etcdserverpb::RangeResponse> key = ReadKey();
     const bool is_lost = !lock_->held() || (key.ok() && key->kvs().empty());
-    if (has_started && !is_lost && dismissed_.WaitFor(hold_for - (SystemClock().Now() - start)) &&
-        !lock_->held())
-      cli::PrintNotice("Warning: the lock was lost after the program had ended\n");
+    if (has_started && !is_lost) HoldUntil(start + hold_for);
     const absl::Status released = Release();
     if (!released.ok()) cli::PrintNotice(fmt::format("Warning: {}\n", released));
     if (!is_lost) return status;
@@ -124,6 +120,21 @@ class LockHolder : public std::enable_shared_from_this<LockHolder> {
     return status;
   }
 
+  /// The lock counts as lost after its TTL without contact, but the cluster keeps the lease through an
+  /// outage. No program depends on the lock any more, so the renewals continue.
+  void HoldUntil(MonotonicTime end) {
+    constexpr std::chrono::nanoseconds kStep = std::chrono::milliseconds(500);
+    etcdserverpb::LeaseKeepAliveRequest request;
+    request.set_id(lock_->lease());
+    while (SystemClock().Now() < end && !dismissed_.WaitFor(std::min(kStep, end - SystemClock().Now()))) {
+      if (lock_->held()) continue;
+      const auto renewed = cluster_->Await<etcdserverpb::LeaseKeepAliveResponse>(
+          "/etcdserverpb.Lease/LeaseKeepAlive", request, {.timeout = 4 * kStep});
+      if (renewed.ok() && renewed->ttl() <= 0)
+        return cli::PrintNotice("Warning: the lock was lost after the program had ended\n");
+    }
+  }
+
   /// Signals all descendants, because the program's children may outlive the program.
   static void StopAll(std::chrono::nanoseconds kill_after) {
     const MonotonicTime end = SystemClock().Now() + kill_after;
@@ -159,11 +170,12 @@ class LockHolder : public std::enable_shared_from_this<LockHolder> {
   }
 
   Session& session_;
+  const std::shared_ptr<client::Cluster> cluster_;
   const std::unique_ptr<Client> client_;
   std::unique_ptr<Lock> lock_;
   std::stop_source stop_;
   cli::Ending finished_;   // OK unless the lock was lost first
-  cli::Ending dismissed_;  // a signal or a loss ends --hold-for
+  cli::Ending dismissed_;  // a signal ends --hold-for
   cli::Ending exit_;       // of the program
   absl::Mutex mutex_;
   pid_t program_ ABSL_GUARDED_BY(mutex_) = 0;

@@ -379,7 +379,8 @@ class MemberProblems {
           "purpose, raise heartbeat-interval and election-timeout. The problem ends after 15 quiet minutes.");
     };
     if (trends.leader_changes > kMaxLeaderChanges)
-      add(fmt::format("{} has seen {:.0f} leader changes in 15 minutes", name_, trends.leader_changes));
+      add(fmt::format("{} has seen {:.0f} leader changes or transfers in 15 minutes", name_,
+                      trends.leader_changes));
     if (trends.failed_proposals > 1)
       add(fmt::format("{:.0f} writes a second have failed at {} for 10 minutes", trends.failed_proposals,
                       name_));
@@ -387,7 +388,8 @@ class MemberProblems {
       return one.report && one.report->vitals && one.report->vitals->latency.is_starved();
     };
     if (trends.round_trip > kMaxRoundTrip && std::ranges::none_of(health_.members, is_starved))
-      add(fmt::format("round trips from {} to another member have taken over 100 ms for 10 minutes", name_));
+      add(fmt::format("some round trips from {} to other members have taken over 100 ms for 10 minutes",
+                      name_));
   }
 
   void Archive(const Vitals& vitals) {

@@ -25,7 +25,7 @@ Trends TrendHistory::Add(const TrendReadings& now, MonotonicTime time) {
                                      second.failed_proposals - first.failed_proposals) /
                             std::chrono::duration<double>(kPeriod).count();
   const auto slowest = [](const TrendReadings& from, const TrendReadings& to) {
-    constexpr double kAlmostAll = 0.999;  // the histogram covers all other members
+    constexpr double kAlmostAll = 0.99;
     return to.round_trips.Since(from.round_trips).Quantile(kAlmostAll).value_or(0);
   };
   trends.round_trip = std::min(slowest(first, second), slowest(second, now));

@@ -12,7 +12,8 @@ namespace kvorum::health {
 struct Trends {
   double leader_changes = 0;    ///< in 15 minutes
   double failed_proposals = 0;  ///< per second: the lower rate of the last two periods of 5 minutes
-  double round_trip = 0;  ///< in seconds: the lower of those periods' slowest round trips to another member
+  double round_trip =
+      0;  ///< in seconds: the lower of those periods' 99th percentiles, over all other members
   double disk_bytes_lost = 0;  ///< per second, during the last hour
 };
 

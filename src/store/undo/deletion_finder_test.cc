@@ -149,8 +149,8 @@ TEST(DeletionFinder, AMistakeAmongOtherWritersReturnsWholeAndAlone) {
       others_write();
     }
     const size_t batch = std::array<size_t, 3>{1, 7, 1000}[seed % 3];
-    for (const auto keys : mistake | std::views::chunk(batch)) {
-      history.Delete(std::ranges::to<std::vector>(std::views::keys(keys)));
+    for (auto keys : mistake | std::views::chunk(batch)) {
+      history.Delete(std::ranges::to<std::vector<std::string>>(keys));
       others_write();
     }
     const std::string rewritten = *mistake.begin();

@@ -57,7 +57,7 @@ def test_a_folder_survives_the_round_trip_in_one_revision(tool):
 @on_both
 def test_delete_spares_leases_hidden_keys_and_other_prefixes(tool):
     client, config = tool.members[0].client(), Path(tool.folder, "config")
-    write(config, {"main.yaml": b"a: 1\nb: 3\n", "new": b"v", "held": b"file"})
+    write(config, {"main.yaml": b"a: 1\nb: 3\n", "new": b"v"})
     spared = {"app/.state/x": "v", "app/dir/.lock": "v", "app2/x": "v"}
     for key, value in (spared | {"app/main.yaml": "a: 1\nb: 2\n", "app/old": "v"}).items():
         client.put(key, value)
@@ -70,6 +70,9 @@ def test_delete_spares_leases_hidden_keys_and_other_prefixes(tool):
     assert client.get("app/old") == "v"
     tool.run(*SYNC)
     assert client.prefix("app") == spared | {"app/leased": "v", "app/held": "v", "app/main.yaml": "a: 1\nb: 3\n", "app/new": "v"}
+    write(config, {"held": b"file"})
+    assert "in the way of 1 file" in tool.run(*SYNC, status=1)
+    assert client.get("app/held") == "v"
     tool.run("export", "app/", "--to=copy")
     assert set(read(Path(tool.folder, "copy"))) == {"main.yaml", "new"}
 

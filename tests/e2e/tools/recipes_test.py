@@ -245,6 +245,21 @@ def test_three_machines_run_each_job_once(new_cluster):
 
 
 @on_both
+def test_a_lock_is_held_through_an_outage_after_the_job(tool):
+    (member,) = tool.members
+    with tool.running("lock", "job", "--ttl=3", "--hold-for=10m", "--", "echo", "ran") as holder:
+        holder.wait_for("ran")
+        for step in (lambda: None, member.kill, member.start):
+            step()
+            end = time.monotonic() + (8 if step == member.start else 4)
+            wait_until(lambda end=end: time.monotonic() > end, "more than the TTL has passed")
+        tool.run("lock", "job", "--timeout=0", "--", "true", status=HELD)
+        holder.process.terminate()
+        assert holder.wait() == 0
+    tool.run("lock", "job", "--timeout=0", "--", "true")
+
+
+@on_both
 def test_an_unreachable_cluster_is_not_taken_for_a_held_lock(tool):
     with tool.running("lock", "job") as holder:
         holder.wait_for("job/")

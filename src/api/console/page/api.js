@@ -4,6 +4,7 @@
 // Keys are binary strings here: a character for each byte, so that their order is the store's.
 
 const TOKEN = 'kvorum.token';
+const CLOSED = 'kvorum.closed';
 const TIMEOUT_MS = 15000; // longer than the member's own timeout, whose error names the cause
 const AT_ONCE = 3;
 const RECONNECT_MS = 2000;
@@ -177,9 +178,12 @@ export const hasLogin = () => token !== '';
 
 // A login survives only a reload. Otherwise the Back button would lead to it, after a logout at another member.
 if (hasLogin() && performance.getEntriesByType('navigation')[0].type !== 'reload') {
-  revokeToken().catch(() => {}); // the token has usually expired
+  // A copy of a tab has a token that is still in use. Other tokens have usually expired.
+  if (sessionStorage.getItem(CLOSED)) revokeToken().catch(() => {});
   forgetLogin();
 }
+sessionStorage.removeItem(CLOSED);
+addEventListener('pagehide', () => hasLogin() && sessionStorage.setItem(CLOSED, 'yes'));
 
 // Bytes.
 

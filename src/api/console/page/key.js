@@ -30,13 +30,14 @@ function countToKeep(versions, pages) {
   return last < 0 ? Infinity : last + 2;
 }
 
-/** Returns { versions, hasMore }. Reuses the versions of `known`, an earlier result. */
-async function loadHistory(key, pages, known, signal) {
+/** Returns { versions, hasMore }. Begins at `record`, if there is one. Reuses the versions of `known`, an earlier result. */
+async function loadHistory(key, record, pages, known, signal) {
   let versions = [];
   let hasMore = true;
   while (hasMore && versions.length < countToKeep(versions, pages)) {
     const limit = versions.length === 0 && known ? 2 : VERSIONS + 1;
-    const answer = await query('history/changes', { key: toBase64(key), before: versions.at(-1)?.revision, limit: String(limit) }, signal);
+    const before = versions.at(-1)?.revision ?? String(record ? Number(record.mod_revision) + 1 : 0);
+    const answer = await query('history/changes', { key: toBase64(key), before, limit: String(limit) }, signal);
     versions = [...versions, ...(answer.changes ?? []).map(decodeVersion)];
     hasMore = answer.more ?? false;
     const overlap = known?.versions.findIndex(({ revision }) => revision === versions.at(-1)?.revision) ?? -1;
@@ -72,7 +73,7 @@ export class KeyView extends View {
     const { key } = this;
     const { epoch } = state;
     const record = await read(key, { serializable: isSerializable(), signal });
-    const history = await loadHistory(key, this.pages, previous?.epoch === epoch ? previous : null, signal);
+    const history = await loadHistory(key, record, this.pages, previous?.epoch === epoch ? previous : null, signal);
     const below = record ? 0 : Number((await query('console/level', { prefix: toBase64(key), limit: '1' }, signal)).keys ?? 0);
     if (previous && previous.record?.mod_revision !== record?.mod_revision) this.changes += 1;
     return { record, ...history, below, epoch };

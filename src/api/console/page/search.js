@@ -73,7 +73,6 @@ export class Search extends View {
     follows: (change) => this.isActive && (change.created || change.deleted) && folded(change.key).includes(this.needle),
   });
   history = this.source((signal, previous) => (this.isActive ? this.log.load(signal, previous) : undefined), {
-    isCostly: true,
     follows: (change) => this.isActive && (change.created || change.deleted) && folded(change.key).includes(this.needle),
   });
 
