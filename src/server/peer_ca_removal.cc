@@ -1,5 +1,6 @@
 #include "server/peer_ca_removal.h"
 
+#include <algorithm>
 #include <chrono>
 #include <utility>
 #include <vector>
@@ -40,20 +41,22 @@ void PeerCaRemoval::Check() {
   std::erase_if(voters, [](const cluster::Member& member) { return !member.votes(); });
   round->voters = voters.size();
   if (voters.empty()) return Finish(/*is_refused=*/false, *round);
-  // A handshake tells nothing about the client certificates, so each member vouches for its own.
-  if (voters.size() > 1 && !http::WhyRefused(*peers.server, *peers.client, "").empty())
+  const auto url_of = [](const cluster::Member& member) {
+    return config::ParseUrl(member.peer_urls.empty() ? "" : member.peer_urls[0]);
+  };
+  // A handshake tells nothing about client certificates. So a member with any old certificate keeps its
+  // connections, and either those members or the others form a quorum.
+  const auto self = std::ranges::find(voters, parts_.cluster->local(), &cluster::Member::id);
+  const absl::StatusOr<config::Url> own = self == voters.end() ? absl::NotFoundError("") : url_of(*self);
+  if (voters.size() > 1 && own.ok() && own->IsSecure() &&
+      !(http::WhyRefused(*peers.server, *peers.client, "") +
+        http::WhyRefused(*peers.client, *peers.server, own->Hostname()))
+           .empty())
     return Finish(/*is_refused=*/true, *round);
   for (const cluster::Member& voter : voters) {
-    const absl::StatusOr<config::Url> url =
-        config::ParseUrl(voter.peer_urls.empty() ? "" : voter.peer_urls[0]);
-    if (!url.ok() || !url->IsSecure()) {
-      Count(round, url.ok());
-    } else if (voter.id == parts_.cluster->local()) {
-      Count(round,
-            voters.size() == 1 || http::WhyRefused(*peers.client, *peers.server, url->Hostname()).empty());
-    } else {
-      Dial(round, *url);
-    }
+    const absl::StatusOr<config::Url> url = url_of(voter);
+    url.ok() && url->IsSecure() && voter.id != parts_.cluster->local() ? Dial(round, *url)
+                                                                       : Count(round, url.ok());
   }
 }
 

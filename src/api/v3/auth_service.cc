@@ -114,7 +114,7 @@ absl::Status NeedsV2RootError() {
   return absl::PermissionDeniedError(
       "kvorum: while only the v2 API's authentication is on, the user root must get the password of v2's "
       "root, with `user add root` or `user passwd root`. After `auth enable`, you can change that password. "
-      "If that password is lost, restart a member with --root-password-file");
+      "If that password is lost, restart a member with a new password in --root-password-file");
 }
 
 absl::Status OtherAdministratorError(std::string_view user) {

@@ -127,7 +127,8 @@ absl::Status ShowMember(Session& session, const ClusterHealth& health, const std
   std::string summary = health::Summary(health);
   if (const MemberHealth* const expired = health.FindExpiredPeer()) {
     summary = fmt::format(
-        "The peer certificate of {} or its CA has expired, so a restarted member may not reconnect. {}",
+        "The peer certificate of {} or its CA has expired or is no longer trusted, so a restarted member may "
+        "not reconnect. {}",
         expired->label(), summary);
   }
   session.PrintResult(

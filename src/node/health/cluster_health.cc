@@ -104,6 +104,7 @@ const MemberHealth* ClusterHealth::FindExpiredPeer() const {
   const auto found = std::ranges::find_if(members, [](const MemberHealth& member) {
     if (!member.report || !member.report->vitals) return false;
     const Vitals& vitals = *member.report->vitals;
+    if (std::ranges::contains(vitals.rejected_tls_files, "peer-ca")) return true;  // no longer trusted
     const auto has_expired = [&vitals](const std::string& kind) {
       return vitals.certificates.contains(kind) && vitals.certificates.at(kind).seconds_left <= 0;
     };

@@ -110,6 +110,9 @@ std::optional<Problem> FindSlowRequests(const ClusterHealth& health, const Membe
       break;
     case SlowCause::kNetwork:
       why = "the network between the members";
+      // etcd does not measure its CPU delay.
+      if (std::ranges::any_of(health.members, &MemberHealth::runs_etcd))
+        why += ", or an etcd member that lacks CPU time";
       remedy = "Check the round-trip time, packet loss and bandwidth between the peer URLs.";
       break;
     case SlowCause::kOverload:
@@ -126,7 +129,7 @@ std::optional<Problem> FindSlowRequests(const ClusterHealth& health, const Membe
   const bool is_notable =
       latency.is_starved() || latency.slow_requests >= kNotableSlowShare * (latency.reads + latency.writes);
   const std::string figures = fmt::format(
-      ": {:.0f} recent ones took {} on average (admission {}, WAL {}, replication {}, applying {})",
+      ": recently, {:.0f} took {} on average (admission {}, WAL {}, replication {}, applying {})",
       latency.slow_requests, MillisecondsText(slow.total()), MillisecondsText(slow.admission),
       MillisecondsText(slow.wal), MillisecondsText(slow.replication), MillisecondsText(slow.apply));
   return Problem{.code = Code::kSlowRequests,

@@ -1,9 +1,9 @@
 #include "store/undo/deletion_finder.h"
 
-#include <random>
 #include <ranges>
 #include <set>
 
+#include "base/random.h"
 #include "fmt/format.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
@@ -130,21 +130,22 @@ TEST(DeletionFinder, ANamespaceBeginsWhenItIsMarked) {
 TEST(DeletionFinder, AMistakeAmongOtherWritersReturnsWholeAndAlone) {
   for (uint32_t seed = 0; seed < 300; ++seed) {
     SCOPED_TRACE(seed);
-    std::mt19937 random(seed);
+    Random random(seed);
     History history;
     int jobs = 0;
     const auto others_write = [&] {
-      if (random() % 50 == 0) ++history.seconds;
-      if (random() % 3 == 0) history.Put(fmt::format("shop/r3/new{}", random()));
-      if (random() % 9 == 0) history.Delete({fmt::format("shop/r3/leased{}", random())}, "", true);
-      if (random() % 2 == 0) return;
+      if (random.Below(50) == 0) ++history.seconds;
+      if (random.Below(3) == 0) history.Put(fmt::format("shop/r3/new{}", random.Next()));
+      if (random.Below(9) == 0) history.Delete({fmt::format("shop/r3/leased{}", random.Next())}, "", true);
+      if (random.Below(2) == 0) return;
       history.Put(fmt::format("shop/queue/{}", ++jobs));
       history.Delete({fmt::format("shop/queue/{}", jobs)});
     };
     std::set<std::string> mistake;
-    const uint32_t folders = 1 + random() % 30;
-    for (size_t count = 40 + random() % 300; mistake.size() < count;) {
-      const std::string key = fmt::format("shop/r3/{}/{}", folders == 2 ? 0 : random() % folders, random());
+    const uint64_t folders = 1 + random.Below(30);
+    for (size_t count = 40 + random.Below(300); mistake.size() < count;) {
+      const std::string key =
+          fmt::format("shop/r3/{}/{}", folders == 2 ? 0 : random.Below(folders), random.Next());
       history.Put(*mistake.insert(key).first, key);
       others_write();
     }

@@ -9,7 +9,15 @@ from pathlib import Path
 
 import etcd_release
 import pytest
-from archives import QUICK, archiving, await_base_backup, fall_behind_archive, fill, run, start
+from archives import (
+    QUICK,
+    archiving,
+    await_base_backup,
+    fall_behind_archive,
+    fill,
+    run,
+    start,
+)
 from calls import metric, request
 from fleet import logs
 from grpc_proxy import GrpcProxy
