@@ -88,8 +88,8 @@ void PeerCaRemoval::Count(const std::shared_ptr<Round>& round, bool is_accepted)
 void PeerCaRemoval::Finish(bool is_refused, const Round& round) {
   if (!std::exchange(has_refused_, is_refused) && is_refused) {
     KVORUM_LOG(*parts_.logger, kError,
-               "keeping the peer connections of a removed CA open, because no quorum of the voters has a "
-               "certificate that --peer-trusted-ca-file accepts",
+               "keeping the peer connections of a removed CA open, because this member or most voters lack "
+               "certificates that --peer-trusted-ca-file accepts",
                {"accepted", round.accepted}, {"voters", round.voters});
   }
   parts_.is_refused->Set(is_refused ? 1 : 0);

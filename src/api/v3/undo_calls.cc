@@ -152,7 +152,7 @@ void FindDeletions(Call call) { ReadHistory<kvorumpb::DeletionsRequest>(std::mov
 void PlanUndo(Call call) { ReadHistory<kvorumpb::PlanUndoRequest>(std::move(call), &ReadPlan); }
 
 bool HasLeaseEnded(const member::Member& member, const undo::Version& version) {
-  return version.lease != 0 && !member.lessor().Exists(LeaseId(static_cast<uint64_t>(version.lease)));
+  return version.lease != 0 && !member.lessor().Exists(LeaseId(version.lease));
 }
 
 void SetPair(const undo::Version& version, mvccpb::KeyValue& pair) {

@@ -130,7 +130,7 @@ absl::Status RefuseCheckOfAutoTls(const Config& config) {
 absl::Status CheckPeerPort(const Config& config) {
   const PortFlags& port = kPeerPort;
   if (HasTls(config.listen_peer_urls)) {
-    if (const absl::Status has_ca = CheckCa(config, port); !has_ca.ok()) {
+    if (absl::Status has_ca = CheckCa(config, port); !has_ca.ok()) {
       KVORUM_RETURN_IF_ERROR(RefuseCheckOfAutoTls(config));
       return has_ca;
     }

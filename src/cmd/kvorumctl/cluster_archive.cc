@@ -87,7 +87,7 @@ class RelayedTarget final : public archive::Target {
     if (is_given || (std::filesystem::is_regular_file(members_file, ignored) && NamesMember(connection_))) {
       absl::StatusOr<std::vector<std::string>> keys = archive::ReadKeys(
           PosixEnv(), is_given ? Rereadable(key_file_) : members_file, "--archive-key-file");
-      if (keys.ok()) keys_ = *std::move(keys);
+      if (keys.ok()) keys_ = *keys;
       if (keys.ok() || is_given) return keys.status();
     }
     return absl::FailedPreconditionError(fmt::format(

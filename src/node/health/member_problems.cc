@@ -304,9 +304,10 @@ class MemberProblems {
     for (const std::string& side : vitals.rejected_tls_files) {
       if (side == "peer-ca") {
         Add(Code::kTlsFilesRejected, Severity::kCritical,
-            fmt::format("{} keeps the peer connections of a removed CA open, because no quorum of the voters "
-                        "has a certificate that its CA file accepts",
-                        name_),
+            fmt::format(
+                "{} keeps the peer connections of a removed CA open, because this member or most voters "
+                "lack certificates that its CA file accepts",
+                name_),
             "Give the members certificates of a trusted CA, or put the CA back into the file. Until then, "
             "restart no member, because a closed connection cannot be opened again.");
         continue;

@@ -55,8 +55,7 @@ absl::Status PassChanges(apply::State& state, int64_t first, int64_t last,
                               undo::VersionBefore(state.store(), change.key, revision, options.detail));
     }
     if (change.previous && change.previous->lease != 0)
-      change.previous->has_lease_ended =
-          !state.lessor().Exists(LeaseId(static_cast<uint64_t>(change.previous->lease)));
+      change.previous->has_lease_ended = !state.lessor().Exists(LeaseId(change.previous->lease));
     return window.Add(std::move(change));
   };
   absl::Status added;
