@@ -39,8 +39,14 @@ TEST(Files, HaveThePageInBothForms) {
   EXPECT_TRUE(has_index);
 }
 
+struct Answer {
+  int status = 0;
+  http::Headers headers;
+  std::string body;
+};
+
 /// Records the response.
-class Answer final : public http::ResponseWriter {
+class Recorder final : public http::ResponseWriter, public Answer {
  public:
   http::Loop& loop() override { KVORUM_CHECK(false, "nothing is answered later"); }
   void SendHead(int with_status, const http::Headers& with) override {
@@ -55,10 +61,6 @@ class Answer final : public http::ResponseWriter {
   void PauseInput() override {}
   void ResumeInput() override {}
   bool Keep(ptrdiff_t) override { return true; }
-
-  int status = 0;
-  http::Headers headers;
-  std::string body;
 };
 
 Answer Get(http::Handler& pages, std::string_view path, http::HeaderViews headers = {}) {
@@ -67,9 +69,9 @@ Answer Get(http::Handler& pages, std::string_view path, http::HeaderViews header
   request->path = path;
   request->authority = "localhost:2379";
   request->headers = std::move(headers);
-  Answer answer;
-  pages.Start(*request, answer);
-  return answer;
+  Recorder recorder;
+  pages.Start(*request, recorder);
+  return {.status = recorder.status, .headers = recorder.headers, .body = recorder.body};
 }
 
 TEST(Pages, ComeCompressedToThoseWhoTakeIt) {
