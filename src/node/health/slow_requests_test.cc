@@ -44,7 +44,7 @@ TEST_F(SlowRequestsTest, AnotherMembersDiskCountsOnlyIfWritesWaitForIt) {
 }
 
 TEST_F(SlowRequestsTest, TooLittleCpuIsNotBlamedOnTheNetwork) {
-  VitalsOfMember(3).latency.thread_delay = 0.5;
+  VitalsOfMember(3).latency = {.thread_delay = 0.5, .throttled_share = 1};
   EXPECT_EQ(CauseOf({.replication = 0.4}), SlowCause::kNetwork);
   VitalsOfMember(1).latency.throttled_share = 0.9;
   EXPECT_EQ(CauseOf({.replication = 0.4}), SlowCause::kCpu);

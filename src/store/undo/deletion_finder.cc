@@ -1,10 +1,12 @@
 #include "store/undo/deletion_finder.h"
 
 #include <algorithm>
+#include <cstdlib>
 #include <ranges>
 #include <utility>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/numbers.h"
 #include "base/lock_key.h"
 #include "store/undo/kubernetes_object.h"
 
@@ -36,11 +38,15 @@ std::string FolderAt(const std::string& key, size_t depth) {
   return key.substr(0, end + 1);
 }
 
-/// Whether the key is a value of the queue recipe of etcd's Go client and our library: NAME/NANOSECONDS.
-bool IsQueuedValue(std::string_view key) {
-  constexpr size_t kDigits = 19;
-  const std::string_view name = key.substr(key.rfind('/') + 1);
-  return name.size() == kDigits && name.find_first_not_of("0123456789") == std::string_view::npos;
+/// Whether one value was taken from the queue recipe of etcd's Go client and our library. Its keys end with
+/// the time of the push in nanoseconds.
+bool IsDequeuing(const Deletion& deletion) {
+  constexpr int64_t kNanosecondsPerSecond = 1'000'000'000;
+  constexpr int64_t kMaxAgeSeconds = int64_t{7} * 24 * 3600;
+  int64_t time = 0;
+  return deletion.keys == 1 && deletion.first_unix_seconds > kMaxAgeSeconds &&
+         absl::SimpleAtoi(deletion.prefix.substr(deletion.prefix.rfind('/') + 1), &time) &&
+         std::abs((time / kNanosecondsPerSecond) - deletion.first_unix_seconds) < kMaxAgeSeconds;
 }
 
 /// Whether our library's consumers have written the key (api/client/queue_keys.h).
@@ -126,7 +132,7 @@ void DeletionFinder::Absorb(Deletion& run, const Deletion& more) const {
 void DeletionFinder::EndRevision() {
   Run next = std::exchange(revision_, {});
   const int64_t created = std::exchange(newest_creation_, 0);
-  if (next.keys == 0 || (next.keys == 1 && IsQueuedValue(next.prefix))) return;
+  if (next.keys == 0 || IsDequeuing(next)) return;
   if (tracks_.size() >= kMaxTracks) CloseTracks();
   const bool is_bulk = next.keys > 1;
   Track& track = tracks_[{is_bulk ? next.prefix : FolderOf(next.prefix), next.user, is_bulk}];

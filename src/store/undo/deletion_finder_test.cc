@@ -127,6 +127,15 @@ TEST(DeletionFinder, ANamespaceBeginsWhenItIsMarked) {
   EXPECT_THAT(history.Offers("/registry/"), ElementsAre("shop 3-6"));
 }
 
+TEST(DeletionFinder, ABacklogOfTheQueueRecipeIsNotOffered) {
+  History history;
+  history.seconds = 1'800'000'000;
+  const auto job = [](int number) { return fmt::format("jobs/17999999990000000{:02}", number); };
+  for (int i = 0; i < 50; ++i) history.Put(job(i));
+  for (int i = 0; i < 50; ++i) history.Delete({job(i)});
+  EXPECT_TRUE(history.Find().deletions.empty());
+}
+
 TEST(DeletionFinder, AMistakeAmongOtherWritersReturnsWholeAndAlone) {
   for (uint32_t seed = 0; seed < 300; ++seed) {
     SCOPED_TRACE(seed);
