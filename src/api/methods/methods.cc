@@ -123,7 +123,8 @@ constexpr Method kMethods[] = {
 
     {"/kvorumpb.Console/Session", Confirmed<kvorumpb::SessionRequest>(kAnybody), kRead, kRelayed,
      {"console/session"}, {.runs_on_learner = true, .runs_while_outvoted = true}},
-    {"/kvorumpb.Console/Logout", kByKey, kLogin, kRelayed, {"console/logout"}, {.runs_on_learner = true}},
+    {"/kvorumpb.Console/Logout", kUserLocally, kLogin, kRelayed, {"console/logout"},
+     {.runs_on_learner = true}},
     {"/kvorumpb.Console/Level", Confirmed<kvorumpb::LevelRequest>(kByRequest), kRead, kRefused,
      {"console/level"}, {.runs_on_learner = true}},
     {"/kvorumpb.Console/Search", Confirmed<kvorumpb::SearchRequest>(kByRequest), kRead, kRefused,

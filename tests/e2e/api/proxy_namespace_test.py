@@ -14,6 +14,7 @@ import cluster
 
 PROTO = Path(__file__).parents[3] / "proto"
 REFUSED = {"/etcdserverpb.Maintenance/Snapshot", "/kvorumpb.History/Archive", "/kvorumpb.History/Log", "/later.Service/Method",
+           "/kvorumpb.History/Deletions", "/kvorumpb.History/PlanUndo",
            *(f"/kvorumpb.Console/{name}" for name in ("Level", "Search", "Usage", "Recent", "Watchers", "Clients", "Quotas"))}
 
 

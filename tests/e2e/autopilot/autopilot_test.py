@@ -130,7 +130,7 @@ def test_a_new_cluster_begins_with_a_backup_and_a_password():
         def boot(to):
             for member in fleet.members:
                 member.start(found_by=["--join", fleet.join, "--restore-from", f"{old.folder}/backup.db", "--restore-to", str(to),
-                                       "--root-password-file", f"{fleet.folder}/password", "--bcrypt-cost=4"])
+                                       "--root-password-file", f"{fleet.folder}/password", "--bcrypt-cost=4", "--join-trust-network"])
 
         def as_root(password, *words):
             return fleet.tool().run("--user", f"root:{password}", *words, status=None)

@@ -38,7 +38,9 @@ MOVED_ELSEWHERE = {
     "tests/e2e/autopilot/autopilot_test.py": "kvorum_live_data_bytes",
     "tests/e2e/backup/restore_choices_test.py": "kvorum_database_compresses",
     "tests/e2e/backup/write_check_test.py": "kvorum_archive_awaits_base_backup",
-    "tests/e2e/observability/slow_requests_test.py": "kvorum_slow_large_request_duration_seconds kvorum_slow_request_stage_duration_seconds",
+    "tests/e2e/observability/remedies_test.py": "kvorum_archive_cannot_delete",
+    "tests/e2e/observability/slow_requests_test.py": "kvorum_cpu_quota_periods_total kvorum_cpu_throttled_periods_total "
+                                                     "kvorum_slow_large_request_duration_seconds kvorum_slow_request_stage_duration_seconds",
     "tests/e2e/observability/status_test.py": "kvorum_cluster_paused",
     "tests/e2e/observability/tracing_test.py": "kvorum_tracing_dropped_spans_total kvorum_tracing_sent_spans_total",
     "tests/e2e/overload/memory_test.py": "kvorum_client_memory_limit_bytes kvorum_memory_budget_bytes",

@@ -20,7 +20,7 @@ from pathlib import Path
 import pytest
 from archives import fall_behind_archive
 from bucket import Bucket
-from calls import secure
+from calls import metric, secure
 from certificates import Authority
 from compressible import fill_with_similar_values
 from fleet import Fleet, wipe, with_secret
@@ -608,6 +608,21 @@ def a_bad_bucket(site, delay_seconds):
     site.fill(80 if delay_seconds else 1)  # many uploads, with this budget
     yield
     fixed.set()
+
+
+@row("archive-failing", name="without deletions", also="archive-cut-short", stays=True)
+def a_bucket_that_forbids_deletions(site):
+    bucket = site.enter_context(contextlib.closing(Bucket()))
+    (member,) = site.make("k", "--archive=s3://b/archive", "--archive-keep-bytes=3000000")
+    member.environment = bucket.variables()
+    answer = bucket.answer
+    bucket.answer = lambda request: (403, b"") if request.kind == "DELETE" else answer(request)
+    site.start()
+    writing = site.repeat(lambda: site.fill(1))
+    wait_until(lambda: "cannot delete from the archive" in site.run("doctor").stdout, "doctor names the cause")
+    writing.set()
+    assert site.is_packaged or metric(member, "kvorum_archive_cannot_delete") == 1
+    yield
 
 
 @row("archive-cut-short")

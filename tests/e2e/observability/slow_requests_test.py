@@ -4,9 +4,11 @@ import contextlib
 import json
 import signal
 import threading
+from pathlib import Path
 
 import pytest
 from calls import metric
+from control_group import limited
 from tool import Tool
 
 import cluster
@@ -109,6 +111,16 @@ def test_each_cause_is_named(new_cluster, cause, is_leader, deadline):
         what = wait_until(lambda: [one["what"] for one in slow_requests(tool) if f"requests to {victim.name} " in one["what"]], "doctor names the member")[0]
     expected = {"disk": f"the disk of {victim.name}", "network": "the network", "cpu": f"too little CPU for {victim.name}", "overload": "overload"}
     assert f"because of {expected[cause]}" in what
+
+
+def test_a_member_reads_the_throttling_of_its_control_group(new_cluster):
+    members = new_cluster(["kvorum"], ["--unsafe-no-fsync"])
+    (member,) = members.members
+    member.program = limited(members.folder, [cluster.KVORUM], cpus=1)
+    members.start()
+    for folder in ("", "cpu"):
+        Path(f"/proc/{member.process.pid}/root/sys/fs/cgroup", folder, "cpu.stat").write_text("nr_periods 10\nnr_throttled 7\n")
+    assert [metric(member, name) for name in ("kvorum_cpu_quota_periods_total", "kvorum_cpu_throttled_periods_total")] == [10, 7]
 
 
 def test_slow_disks_are_named(new_cluster):

@@ -151,11 +151,12 @@ def test_only_the_root_of_v3_changes_members_through_v2(new_cluster):
     members = new_cluster(["kvorum"], flags=CHEAP)
     member = members.start().members[0]
     port = member.client_port
-    assert request(port, "PUT", "/v2/auth/users/root", {"user": "root", "password": "two"})[0] == 201
+    assert request(port, "PUT", "/v2/auth/users/root", {"user": "root", "password": "root"})[0] == 201
     assert request(port, "PUT", "/v2/auth/enable")[0] == 200
     path, body = f"/v2/members/{member.id():x}", {"peerURLs": [member.peer_url]}
-    assert request(port, "PUT", path, body, basic("root", "two"))[0] == 204
+    assert request(port, "PUT", path, body, basic("root", "root"))[0] == 204
     secure(member)
+    assert request(port, "PUT", "/v2/auth/users/root", {"user": "root", "password": "two"}, basic("root", "root"))[0] == 200
     shown = (None, basic("root", "two"), basic("ann", "ann"), basic("root", "root"), login(member, "root"))
     assert [request(port, "PUT", path, body, each)[0] for each in shown] == [401, 401, 401, 204, 204]
 

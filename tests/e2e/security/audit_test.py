@@ -14,7 +14,7 @@ from cluster import text64, wait_until
 # With the requests of METHODS, these methods change something, try to, or log in. Every other request only reads or renews.
 CHANGES = """Put DeleteRange Compact LeaseGrant LeaseRevoke MemberAdd MemberRemove MemberUpdate MemberPromote Alarm Defragment MoveLeader
     Authenticate AuthEnable AuthDisable UserAdd UserDelete UserChangePassword UserGrantRole UserRevokeRole RoleAdd RoleDelete
-    RoleGrantPermission RoleRevokePermission Lock Unlock Campaign Proclaim Resign Pause"""
+    RoleGrantPermission RoleRevokePermission Lock Unlock Campaign Proclaim Resign Pause Logout"""
 
 
 class AuditedMember:

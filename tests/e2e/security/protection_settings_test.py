@@ -160,8 +160,11 @@ def test_the_advice_of_each_refusal_works(command, tmp_path):
 
 def test_automatic_peer_certificates_beside_a_ca_are_refused_for_several_members(command):
     settings = f"{AUTO_TLS} --peer-trusted-ca-file=ca.pem"
-    done = subprocess.run(**command(settings + " --initial-cluster-state=existing", None, "--check-config"), capture_output=True, timeout=PATIENCE, check=False)
+    several = f"{settings} --name=a --initial-cluster=a=https://{{peer}},b=https://127.0.0.1:{{other}}"
+    done = subprocess.run(**command(several, None, "--check-config"), capture_output=True, timeout=PATIENCE, check=False)
     assert done.returncode == 1 and "no CA has signed" in done.stderr
+    # A running cluster may trust the certificates that its members have generated.
+    subprocess.run(**command(several + " --initial-cluster-state=existing", None, "--check-config"), capture_output=True, timeout=PATIENCE, check=True)
     check_start(command(settings, None))
 
 
