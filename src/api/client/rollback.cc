@@ -317,6 +317,13 @@ absl::StatusOr<RollbackResult> RollBack(Client& client, const RollbackScope& sco
     }
     return absl::OkStatus();
   };
+  bool is_scanned = false;
+  const auto refuse_arranging = [&] {
+    const auto refuse = [&scope](const KeyVersions& versions) {
+      return scope.needs_arranging(versions) ? ReadAheadLimitError(/*is_arranged=*/true) : absl::OkStatus();
+    };
+    return comparison.ForEachKey(options.as_of, refuse).status();
+  };
   const auto take = [&](KeyVersions versions) {
     const bool needs_arranging = scope.arrange && scope.needs_arranging(versions);
     if (!needs_arranging && !versions.differ()) return absl::OkStatus();
@@ -324,6 +331,7 @@ absl::StatusOr<RollbackResult> RollBack(Client& client, const RollbackScope& sco
     const bool must_wait = reads_ahead || is_arranged;
     // A later key may cause a refusal, so writes also wait for as long as the memory allows.
     if (!must_wait && (!scope.arrange || bytes > kMaxReadAheadBytes)) {
+      if (scope.arrange && !std::exchange(is_scanned, true)) KVORUM_RETURN_IF_ERROR(refuse_arranging());
       ahead.push_back(std::move(versions));
       return write_ahead();
     }

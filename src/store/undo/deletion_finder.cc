@@ -52,7 +52,10 @@ bool IsDequeuing(const Deletion& deletion) {
 /// Whether our library's consumers have written the key (api/client/queue_keys.h).
 bool IsStateOfQueue(const std::string& key) {
   const std::string folder = FolderOf(key);
-  return (key.starts_with('.') || key.contains("/.")) &&
+  constexpr size_t kMinDigits = 11;
+  const size_t digits =
+      std::min(key.find_first_not_of("0123456789", folder.size()), key.size()) - folder.size();
+  return digits >= kMinDigits && (key.starts_with('.') || key.contains("/.")) &&
          (folder.ends_with("/taken/") || folder.ends_with("/workers/") || folder.ends_with("/receipts/"));
 }
 
