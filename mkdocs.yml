@@ -7,7 +7,9 @@ exclude_docs: |
   /site/*.py
   /site/*.txt
   __pycache__/
-not_in_nav: /repository/
+not_in_nav: |
+  /repository/
+  /internals/etcd/
 validation:
   omitted_files: warn
   unrecognized_links: warn
@@ -32,34 +34,17 @@ nav:
   - Home: README.md
   - Guide:
       - Learn: [guide/tutorial.md, guide/concepts.md]
-      - Use the store: [guide/clients.md, guide/console.md]
+      - Use the store: [guide/recipes.md, guide/clients.md, guide/console.md]
       - Deploy: [guide/install.md, guide/cluster.md, guide/security.md, guide/production.md, guide/kubernetes.md, guide/helm.md]
       - Change: [guide/shadow.md, guide/migration.md, guide/upgrade.md, guide/members.md]
       - Operate: [guide/monitoring.md, guide/space.md, guide/backup.md]
       - Fix a problem: [guide/incidents.md, guide/troubleshooting.md, guide/disaster-recovery.md]
   - Reference:
       - Settings: [reference/flags.md, reference/configuration.md, reference/security.md, reference/discovery.md]
-      - Diagnosis: [reference/messages.md, reference/metrics.md, reference/recovery.md]
+      - Diagnosis: [reference/problems.md, reference/messages.md, reference/metrics.md, reference/recovery.md]
       - Tools and APIs: [reference/kvorumctl.md, reference/proxy.md, reference/v2.md]
       - Compatibility: [reference/etcd-differences.md, reference/limits.md, repository/CHANGELOG.md]
   - Internals:
       - Design: [internals/architecture.md, internals/decisions.md, internals/formats.md]
       - Evidence: [internals/reliability.md, internals/benchmarks.md, repository/SECURITY.md]
       - Development: [repository/CONTRIBUTING.md, repository/src/README.md, repository/tests/README.md]
-      - etcd's behaviour:
-          - internals/etcd/README.md
-          - internals/etcd/v3-api.md
-          - internals/etcd/v3-errors.md
-          - internals/etcd/v2-keys.md
-          - internals/etcd/http-endpoints.md
-          - internals/etcd/metrics.md
-          - internals/etcd/flags.md
-          - internals/etcd/ctl.md
-          - internals/etcd/peer-protocol.md
-          - internals/etcd/proxy-discovery.md
-          - internals/etcd/raft.md
-          - internals/etcd/apply.md
-          - internals/etcd/v2-replication.md
-          - internals/etcd/backend-schema.md
-          - internals/etcd/bbolt-format.md
-          - internals/etcd/wal-and-snap.md

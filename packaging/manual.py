@@ -11,8 +11,8 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[1]
 DOCS = ROOT / "docs"
-# The manual, and the files outside docs/ that an operator needs with it.
-SHIPPED = ("docs/README.md", "docs/guide/*", "docs/reference/*", "docs/internals/**/*", "docs/pictures/*", "CHANGELOG.md", "SECURITY.md",
+# The manual, and the files outside docs/ that an operator needs with it. docs/internals/etcd is only for contributors.
+SHIPPED = ("docs/README.md", "docs/guide/*", "docs/reference/*", "docs/internals/*", "docs/pictures/*", "CHANGELOG.md", "SECURITY.md",
            "examples/*", "monitoring/alerts.yml", "monitoring/prometheus.yml", "monitoring/dashboard.json",
            "packaging/helm/kvorum/values.yaml")
 LINK = re.compile(r"\[([^\]]*)\]\(([\w./-]+)(#[^)]*)?\)")

@@ -20,6 +20,7 @@ RELEASED_ANCHORS = ("a-certificate-expires", "a-member-does-not-answer", "a-memb
                     "the-archive-is-behind", "the-cluster-is-paused", "the-disk-fills", "the-leader-changes-often",
                     "there-is-no-leader", "too-many-open-files", "writes-are-slow")
 TROUBLESHOOTING = "guide/troubleshooting.md"
+PROBLEMS = "reference/problems.md"
 # For the alerts that do not watch a problem code. remedies_test.py provokes each code.
 PROBLEMS_OF_ALERTS = {
     "KvorumMemberDown": "member-unreachable", "KvorumMemberMissing": "member-unreachable", "KvorumClusterMissing": "quorum-lost",
@@ -62,6 +63,10 @@ class InstalledManual(unittest.TestCase):
         self.assertGreater(len(pages), 30)
         self.assertEqual(pages - set(references.LINK.findall(self.pages["README.md"])), set())
 
+    def test_the_description_of_etcd_is_left_out(self):
+        self.assertIn("internals/architecture.md", self.pages)
+        self.assertEqual([page for page in self.pages if page.startswith("internals/etcd/")], [])
+
     def test_instructions_for_tests_are_left_out(self):
         self.assertEqual([page for page, text in self.pages.items() if re.search("^<!--", text, re.MULTILINE)], [])
 
@@ -86,6 +91,9 @@ class InstalledManual(unittest.TestCase):
             self.assertEqual(references.anchor_of(heading), anchor)
             self.assertIn(heading, self.tree.headings(TROUBLESHOOTING))
             section = self.pages[TROUBLESHOOTING].partition(f"\n## {heading}\n")[2].partition("\n## ")[0]
+            if heading == "Problem codes":  # stands for all other codes
+                self.assertIn(f"(../{PROBLEMS})", section)
+                section = self.pages[PROBLEMS]
             for choice in re.findall(r'code=~?"([^"]+)"', alert):
                 for code in choice.split("|"):
                     self.assertIn(f"`{code}`", section, f'"{heading}" does not cover what the alert reports')
@@ -105,7 +113,7 @@ class InstalledManual(unittest.TestCase):
     def test_each_problem_code_has_one_heading(self):
         codes = re.findall(r'X\(k\w+, "(.*?)"', read("src/node/health/problem.h"))
         self.assertGreater(len(codes), 30)
-        self.assertCountEqual(re.findall(r"^### `([a-z0-9-]+)`$", self.pages[TROUBLESHOOTING], re.MULTILINE), codes)
+        self.assertCountEqual(re.findall(r"^### `([a-z0-9-]+)`$", self.pages[PROBLEMS], re.MULTILINE), codes)
 
 
 if __name__ == "__main__":

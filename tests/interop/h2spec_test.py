@@ -1,6 +1,6 @@
 """The HTTP/2 server under h2spec, which is built from its Go module.
 
-docs/reference/limits.md, "HTTP/2", gives the reasons for the cases that are left out.
+docs/internals/reliability.md, "HTTP/2", gives the reasons for the cases that are left out.
 """
 
 import subprocess
