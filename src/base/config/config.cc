@@ -65,20 +65,19 @@ void IgnoreVariable(const std::string& name, std::string_view value, Loaded* out
   const std::string meant = SimilarVariable(name);
   const Flag* const protection = ProtectionNamed(name);
   const Flag* const flag = protection != nullptr ? protection : FlagNamed(meant);
-  if (IsServiceLink(name, value) || (flag != nullptr && !CouldBelong(*flag, value))) {
+  const std::string advised = protection != nullptr ? protection->EnvironmentName() : meant;
+  // Other programs use the prefix too.
+  if (advised.empty() || IsServiceLink(name, value) || (flag != nullptr && !CouldBelong(*flag, value))) {
     out->notes.push_back(
         {LogLevel::kWarn, "unrecognized environment variable", {{"environment-variable", name}}});
     return;
   }
-  const std::string advised = protection != nullptr ? protection->EnvironmentName() : meant;
-  const std::string mistake = fmt::format("unknown variable {}{}", ShownName(name),
-                                          advised.empty() ? "" : ": did you mean " + advised + "?");
+  const std::string mistake = fmt::format("unknown variable {}: did you mean {}?", ShownName(name), advised);
   // The value may be a password.
   out->notes.push_back(
       {LogLevel::kWarn, "unrecognized environment variable", {{"environment-variable", name}}, mistake});
   if (flag != nullptr && TurnsOn(*flag, value) && MeansProtection(name, *flag))
     out->notes.back().protections = {flag->name};
-  // Other programs use the prefix too.
   if (!meant.empty()) out->config.ignored_settings.push_back(mistake);
 }
 

@@ -109,7 +109,12 @@ def test_the_variables_of_kubernetes_are_no_errors(tmp_path):
     links = {"ETCD_SERVICE_HOST": "10.96.0.9", "ETCD_SERVICE_PORT": "2379", "ETCD_SERVICE_PORT_CLIENT": "2379", "ETCD_PORT": "tcp://10.96.0.9:2379",
              "ETCD_PORT_2379_TCP": "tcp://10.96.0.9:2379", "ETCD_PORT_2379_TCP_ADDR": "10.96.0.9", "ETCD_CLIENT_PORT": "tcp://10.96.0.8:2379"}
     assert not check(tmp_path, **links)[0]
-    assert_each_once(check(tmp_path, ETCD_PORT="2379")[0], '"ETCD_PORT"')
+
+
+def test_the_variables_of_other_programs_are_warnings(tmp_path):
+    variables = {"ETCD_PORT": "2379", "ETCD_IMAGE": "example.org/etcd", "ETCD_STATIC_POD_VERSION": "7", "ETCD_MANAGER_DAILY_BACKUPS_RETENTION": "90d"}
+    errors, said = check(tmp_path, **variables)
+    assert not errors and all(name in said for name in variables)
 
 
 def test_the_check_agrees_with_a_start(new_cluster):
