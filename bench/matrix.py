@@ -16,6 +16,8 @@ import heat_map
 from harness import Server, children_cpu_seconds
 from http2_client import DEFAULT_WINDOW, Client, message
 
+import cluster
+
 DATA_BYTES = 24_000_000
 SECONDS = 0.25
 COMMIT_SECONDS = 0.7
@@ -50,9 +52,10 @@ def write(client: Client, values: dict[bytes, bytes]) -> None:
 def reads(server: Server, client: Client, narrow: Client, keys: list[bytes]) -> Operations:
     """The numbers are the fields of etcd's rpc.proto."""
     key, size = itertools.cycle(keys), DATA_BYTES // len(keys)
+    few = max(len(keys) // 50, 1)
+    last_keys = PREFIX | {1: keys[-few]}
 
-    with urllib.request.urlopen(f"{server.client_url}/v3/maintenance/status", b"{}") as status:
-        revision = int(json.load(status)["header"]["revision"])
+    revision = int(cluster.status(server)["header"]["revision"])
 
     def get_json() -> None:
         with urllib.request.urlopen(f"{server.client_url}/v3/kv/range", b'{"key":"%s"}' % base64.b64encode(next(key))) as response:
@@ -74,6 +77,7 @@ def reads(server: Server, client: Client, narrow: Client, keys: list[bytes]) -> 
         "keys changed since": lambda: client.call("KV/Range", message(PREFIX | {10: revision}), size),
         "watch from the start": lambda: client.call("Watch/Watch", message({1: message(PREFIX | {3: 1})}), DATA_BYTES),
         "watch one key from the start": lambda: client.call("Watch/Watch", message({1: message({1: keys[-1], 3: 1})}), size),
+        "watch 2 % of the keys from the start": lambda: client.call("Watch/Watch", message({1: message(last_keys | {3: 1})}), few * size),
         "hashkv": lambda: client.call("Maintenance/HashKV", b""),
         "snapshot save": lambda: client.call("Maintenance/Snapshot", b"", DATA_BYTES),
         "defrag": lambda: client.call("Maintenance/Defragment", b""),
@@ -108,6 +112,15 @@ def measure(content: str, size: int, server: Server, _: float) -> dict[str, floa
         costs = {"write": cost(server, lambda: write(client, values), writes=True)}
         costs |= {name: cost(server, operation) for name, operation in reads(server, client, narrow, keys).items()}
         costs["snapshot restore"] = restore_cost(server)
+
+        revisions = itertools.count(int(cluster.status(server)["header"]["revision"]) + 1)
+
+        def purge() -> None:
+            client.call("KV/Put", message({1: b"counter"}))
+            client.call("KV/Compact", message({1: next(revisions), 2: 1}))
+            client.call("Maintenance/Defragment", b"")
+
+        costs["defrag after a compaction"] = cost(server, purge)
 
         def replace() -> None:
             for key in keys[:200]:

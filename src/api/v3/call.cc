@@ -37,10 +37,9 @@ void Call::Reply(int64_t revision, uint64_t term, std::string_view body) {
 void Call::ReplyWithBody(int64_t revision, uint64_t term, std::string body) {
   if (!has_reservation() || std::ssize(body) <= admission::ResponseMemory::kUnreservedBytes)
     return Reply(revision, term, body);
-  revision_ = revision;
   std::string head;
   core_->header().Append(head, revision, term);
-  Reply(SourceOf(std::move(head), std::move(body)), 0);
+  Reply(SourceOf(std::move(head), std::move(body)), 0, revision);
 }
 
 MonotonicTime Call::ReplyInPlace(size_t size, int64_t count, absl::FunctionRef<void(char* out)> fill) {
@@ -54,7 +53,8 @@ void Call::Reply(grpc::Payload response, int64_t count) {
   Measure(absl::OkStatus(), {}, size, count);
 }
 
-void Call::Reply(std::unique_ptr<grpc::MessageSource> response, int64_t count) {
+void Call::Reply(std::unique_ptr<grpc::MessageSource> response, int64_t count, int64_t written_revision) {
+  revision_ = written_revision;
   const size_t size = response->size();
   if (has_reservation())
     response = WithReservation(std::move(response), std::move(reservation_), *client_, loop_->clock());

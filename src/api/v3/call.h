@@ -92,7 +92,8 @@ class Call {
     revision_ = revision;
     Reply(grpc::Payload{.head = response.SerializeAsString(), .shared = {}}, 0);
   }
-  void Reply(std::unique_ptr<grpc::MessageSource> response, int64_t count);
+  /// `written_revision` is for the audit log.
+  void Reply(std::unique_ptr<grpc::MessageSource> response, int64_t count, int64_t written_revision = 0);
   /// An error of the member, the store or the leases.
   void Fail(const absl::Status& internal);
   /// An error in the form that clients get.

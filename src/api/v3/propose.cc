@@ -7,6 +7,7 @@
 #include "absl/container/inlined_vector.h"
 #include "api/v3/call.h"
 #include "api/v3/inner_calls.h"
+#include "api/v3/range.h"
 #include "api/v3/turns.h"
 
 namespace kvorum::api_v3 {
@@ -85,6 +86,13 @@ void ProposeNow(Call call, const auth::Caller& caller, const apply::Request& req
 }
 
 void ReplyWithResult(Call call, apply::Result result) {
+  if (result.deleted != nullptr) {
+    reads::ResponseBody body;
+    body.Append(result.body);
+    body.AppendDeleted(*result.deleted);
+    return ReplyFromDatabase(call, result.revision, result.term, std::move(body), /*count=*/0,
+                             Effect::kApplied);
+  }
   // The values may have grown since the response was measured.
   if (std::ssize(result.body) > admission::ResponseMemory::kUnreservedBytes && !call.has_reservation() &&
       call.info().client() != nullptr && call.info().client()->overdrawn()) {

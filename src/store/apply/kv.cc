@@ -29,7 +29,6 @@ constexpr uint32_t kRangeMore = 3;
 constexpr uint32_t kRangeCount = 4;
 constexpr uint32_t kPutPrevKv = 2;
 constexpr uint32_t kDeleted = 2;
-constexpr uint32_t kDeletePrevKvs = 3;
 constexpr uint32_t kSucceeded = 2;
 constexpr uint32_t kResponses = 3;
 constexpr uint32_t kResponseRange = 1;
@@ -184,7 +183,9 @@ absl::Status Put(mvcc::WriteTxn& txn, const PutRequestView& request, Body& body)
   return absl::OkStatus();
 }
 
-absl::Status DeleteRange(mvcc::WriteTxn& txn, const DeleteRangeRequestView& request, Body& body) {
+/// With `left_out_bytes`, large prev_kvs are only measured.
+absl::Status DeleteRange(mvcc::WriteTxn& txn, const DeleteRangeRequestView& request, Body& body,
+                         size_t* left_out_bytes = nullptr) {
   const mvcc::KeyRange range = RangeOf(request.key, request.range_end);
   mvcc::RangeResult found;
   if (request.prev_kv && body.wanted()) {
@@ -195,7 +196,11 @@ absl::Status DeleteRange(mvcc::WriteTxn& txn, const DeleteRangeRequestView& requ
   if (deleted != 0) wire::AppendUint(body.bytes(), kDeleted, static_cast<uint64_t>(deleted));
   const size_t count = found.records.size();
   KVORUM_ASSIGN_OR_RETURN(const size_t size, KvFieldsSize(found, count, /*keys_only=*/false));
-  return body.AppendRecords(kDeletePrevKvs, found, count, /*keys_only=*/false, size);
+  if (left_out_bytes == nullptr || range.single() || size < DeletedRecords::kMinBytes ||
+      size > kMaxReplyBytes)
+    return body.AppendRecords(DeletedRecords::kField, found, count, /*keys_only=*/false, size);
+  *left_out_bytes = size;
+  return absl::OkStatus();
 }
 
 /// Ends a transaction whose operations ended with `done`.
@@ -440,7 +445,13 @@ absl::StatusOr<KvReply> ApplyDeleteRange(mvcc::Store& store, const DeleteRangeRe
                                          Want want) {
   Body body(want);
   const std::unique_ptr<mvcc::WriteTxn> txn = store.Begin();
-  return Finish(*txn, DeleteRange(*txn, request, body), body);
+  size_t left_out_bytes = 0;
+  absl::StatusOr<KvReply> reply = Finish(*txn, DeleteRange(*txn, request, body, &left_out_bytes), body);
+  if (!reply.ok() || left_out_bytes == 0) return reply;
+  auto held = store.Hold(RangeOf(request.key, request.range_end), reply->revision - 1);
+  KVORUM_CHECK(held != nullptr, "revision {} was compacted during a deletion", reply->revision - 1);
+  reply->deleted = std::make_shared<const DeletedRecords>(&store, std::move(held), left_out_bytes);
+  return reply;
 }
 
 absl::StatusOr<KvReply> ApplyTxn(mvcc::Store& store, const mvcc::LeaseBinder& leases,

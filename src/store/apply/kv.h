@@ -2,6 +2,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <memory>
 #include <span>
 #include <string>
 #include <string_view>
@@ -10,6 +11,7 @@
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "store/apply/deleted_records.h"
 #include "store/apply/request_view.h"
 #include "store/mvcc/store.h"
 
@@ -22,8 +24,9 @@ namespace kvorum::apply {
 
 /// A request's outcome: what a reply says behind its header.
 struct KvReply {
-  std::string body;      ///< the encoded response without its header (field 1)
-  int64_t revision = 0;  ///< for the header: the store's, after the request
+  std::string body;                                 ///< the encoded response without its header (field 1)
+  int64_t revision = 0;                             ///< for the header: the store's, after the request
+  std::shared_ptr<const DeletedRecords> deleted{};  ///< as in Result
 };
 
 /// Whether somebody waits for the reply; without one the effect is the same and the body stays empty.

@@ -51,6 +51,7 @@ absl::StatusOr<Result> RequestApplier::Apply(const EntryView& entry, Want want) 
     if (absl::IsInternal(reply.status())) return reply.status();  // this release is too old
     if (reply.ok()) {
       result.body = std::move(reply->body);
+      result.deleted = std::move(reply->deleted);
       result.revision = reply->revision;
       return result;
     }

@@ -18,6 +18,7 @@
 #include "base/record_room.h"
 #include "store/backend/cold_values.h"
 #include "store/backend/compressed_wal_mark.h"
+#include "store/backend/destination.h"
 #include "store/backend/record_compression.h"
 #include "store/backend/record_pack.h"
 
@@ -74,11 +75,16 @@ class ReadView {
   /// The record that a value of Locate stands for: itself, or a copy in `buffer`. Errors: DataLoss. REQUIRES:
   /// it was checked
   virtual absl::StatusOr<std::string_view> Decompress(Bucket bucket, std::string_view key,
-                                                      std::string_view value, std::string& buffer);
+                                                      std::string_view value, Destination buffer);
+  /// The same for Bucket::kKey, but the record is always written to `out`. REQUIRES: `out` has PlainSize
+  /// bytes
+  absl::Status WritePlain(std::string_view key, std::string_view value, std::span<char> out);
   /// The size of that record, for a value of Bucket::kKey. Needs no check, and may touch the value's
   /// beginning.
   virtual size_t PlainSize(std::string_view value) const { return value.size(); }
-  /// Check and Decompress in one; the record lives as long as the view.
+  /// As Decompress, but the record lives as long as the view.
+  absl::StatusOr<std::string_view> KeepPlain(Bucket bucket, std::string_view key, std::string_view value);
+  /// Check and KeepPlain in one.
   absl::StatusOr<std::string_view> Open(Bucket bucket, std::string_view key, std::string_view value);
   /// The checked record without the user's value, if that is stored separately. Does not touch `value`.
   /// REQUIRES: Locate gave `value` for `key` in Bucket::kKey, unchecked
@@ -103,6 +109,9 @@ class ReadView {
 
   /// During a visit of ScanStored: the verified CRC-32C of the key followed by `value`, if the view has it.
   virtual std::optional<uint32_t> ChecksumOf(std::string_view /*value*/) const { return std::nullopt; }
+
+  /// During a visit of ScanStored: lets `value` live as long as the view, and copies it only if necessary.
+  virtual std::string_view KeepScanned(std::string_view value) { return Keep(std::string(value)); }
 
   /// The dictionary that has this number in the records of ScanStored. Null if there is none.
   virtual compression::SharedDictionary dictionary(size_t /*number*/) const { return nullptr; }

@@ -59,18 +59,19 @@ void CompressedRecord::AppendTo(std::string& out) const {
 }
 
 absl::StatusOr<std::string_view> CompressedRecord::Decompress(const compression::Dictionary* with,
-                                                              std::string& buffer) const {
+                                                              Destination buffer) const {
   const std::string_view before = summary.substr(0, value_at);
   const std::string_view after = summary.substr(value_at);
-  const size_t field_bytes = plain_bytes - summary.size();
-  buffer.resize(plain_bytes);
-  char* const field = buffer.data() + before.copy(buffer.data(), before.size());
-  if (!compression::Decompress(with, frame, {field, field_bytes}))
+  const std::span<char> out = buffer.Resize(plain_bytes);
+  if (out.size() != plain_bytes ||
+      !compression::Decompress(with, frame, out.subspan(before.size(), plain_bytes - summary.size())))
     return absl::DataLossError("undecodable compressed record");
-  after.copy(field + field_bytes, after.size());
-  if (plain_crc && Crc32c(0, buffer) != plain_crc)
+  std::ranges::copy(before, out.begin());
+  std::ranges::copy(after, out.last(after.size()).begin());
+  const std::string_view plain(out);
+  if (plain_crc && Crc32c(0, plain) != plain_crc)
     return absl::DataLossError("checksum mismatch in a decompressed record");
-  return buffer;
+  return plain;
 }
 
 std::string_view ValueField(std::string_view record) {

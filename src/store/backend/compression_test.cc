@@ -228,6 +228,18 @@ TEST_F(CompressedDatabase, ADictionaryFromBeforeACompactionDoesNotReturn) {
   ExpectAllIn(*backend_->NewReadView());
 }
 
+TEST_F(CompressedDatabase, ADefragmentationKeepsAFrameUntilACompactionMayHaveRemovedSamples) {
+  const std::string frame = PutOffered(1);
+  const std::string dictionary(compression::testing::DictionaryOf(1)->content().substr(0, 1000));
+  Defragment();
+  EXPECT_TRUE(File().contains(frame) && File().contains(dictionary));
+  ExpectAllIn(*backend_->NewReadView());
+  backend_->Put(Bucket::kMeta, kCompactedKey, BigEndian64(1));
+  Defragment();
+  EXPECT_FALSE(File().contains(frame) || File().contains(dictionary));
+  ExpectAllIn(*backend_->NewReadView());
+}
+
 TEST_F(CompressedDatabase, ADefragmentationDoesNotOutgrowTheQuota) {
   Put(std::string(1 << 20, 'v'));
   Reopen(false);

@@ -9,22 +9,18 @@
 #include "base/compression/sampler.h"
 #include "base/status.h"
 #include "store/backend/backend_format.h"
-#include "store/backend/compressed_record.h"
 
 namespace kvorum::backend {
 namespace {
 
 constexpr size_t kPlanStepBytes = 4 << 20;
 constexpr size_t kMaxPlanSampleBytes = 24 << 20;
-constexpr size_t kMinSectionBytes = 2 << 20;
+/// Choosing a section's dictionary takes about as long as compressing a third of this.
+constexpr size_t kMinSectionBytes = 8 << 20;
 /// Leaves room for later workloads.
 constexpr size_t kMaxSections = compression::kMaxDictionaries / 2;
-
-bool HasDictionary(std::string_view stored) {
-  if (!CompressedRecord::Is(stored)) return false;
-  const std::optional<CompressedRecord> record = CompressedRecord::Parse(stored);
-  return record && record->dictionary != 0;
-}
+/// A source with more dictionaries gets only new ones, which frees the slots.
+constexpr size_t kMaxKeptDictionaries = compression::kMaxDictionaries / 4;
 
 }  // namespace
 
@@ -32,6 +28,8 @@ absl::StatusOr<bool> DictionaryPlanner::Step(ReadView& source) {
   if (last_key_.empty()) {
     KVORUM_ASSIGN_OR_RETURN(const auto compacted, source.Get(Bucket::kMeta, kCompactedKey));
     epoch_ = LeadingRevision(compacted.value_or(""));
+    if (compresses_ && may_keep_frames_ && source.dictionary(kMaxKeptDictionaries + 1) == nullptr)
+      kept_.min_epoch = epoch_;
   }
   if (!compresses_) return false;
   size_t read = 0;
@@ -40,9 +38,11 @@ absl::StatusOr<bool> DictionaryPlanner::Step(ReadView& source) {
   const auto visit = [&](std::string_view key, std::string_view stored) {
     last_key_ = key;
     read += key.size() + stored.size();
-    const bool is_covered = covers_all_ || HasDictionary(stored);
+    const CompressedRecord compressed = CompressedRecord::Parse(stored).value_or(CompressedRecord());
+    const bool is_covered = covers_all_ || compressed.dictionary != 0;
     if (is_covered) last_covered_key_ = key;
-    if (is_covered && source.PlainSize(stored) >= compression::kLeastBytes && random_.OneIn(1, one_in_)) {
+    if (is_covered && !kept_.Includes(compressed, source.dictionary(compressed.dictionary)) &&
+        source.PlainSize(stored) >= compression::kLeastBytes && random_.OneIn(1, one_in_)) {
       const absl::StatusOr<std::string_view> record = source.Decompress(Bucket::kKey, key, stored, buffer);
       record.ok() ? Add(key, *record) : status.Update(record.status());
     }
@@ -81,7 +81,7 @@ compression::SharedDictionary DictionaryPlanner::Choose(size_t begin, size_t end
 }
 
 DictionaryPlan DictionaryPlanner::Finish() {
-  DictionaryPlan plan{.min_epoch = epoch_};
+  DictionaryPlan plan{.min_epoch = epoch_, .kept = kept_};
   if (samples_.empty()) return plan;
   const compression::SharedDictionary common = Choose(0, samples_.size(), nullptr, nullptr);
   const size_t count = std::clamp<size_t>(sampled_bytes_ * one_in_ / kMinSectionBytes, 1, kMaxSections);

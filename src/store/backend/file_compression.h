@@ -26,6 +26,7 @@ class FileCompression {
   void SetUsesDictionaries(bool uses) { compressor_.SetUsesDictionaries(uses); }
   /// For a new file, before its first record.
   void Follow(DictionaryPlan plan);
+  const KeptFrames& kept_frames() const { return plan_.kept; }
   /// Writes the epoch and the parities that the file lacks. Call this before each commit.
   absl::Status BeforeCommit(const Table& keys);
   /// Whether any record may be compressed.
@@ -44,7 +45,7 @@ class FileCompression {
                                          const compression::SharedDictionary& dictionary);
   /// As Dictionaries::Decompress. REQUIRES: the checksum of `stored` is valid
   absl::StatusOr<std::string_view> Decompress(const Table& keys, std::string_view key,
-                                              std::string_view stored, std::string& buffer) const;
+                                              std::string_view stored, Destination buffer) const;
   /// Reads use the dictionaries in memory, so only this check finds corruption on disk. Errors: DataLoss.
   absl::Status CheckDictionaries(const Table& keys) const;
 

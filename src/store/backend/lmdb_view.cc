@@ -34,6 +34,13 @@ size_t LmdbView::AppendedTo(size_t i) const {
   return i + 1 == state_->buffers.size() ? appended_to_last_ : state_->buffers[i]->appended();
 }
 
+std::string_view LmdbView::FirstAppended() const {
+  for (size_t i = 0; i < state_->buffers.size(); ++i) {
+    if (AppendedTo(i) > 0) return state_->buffers[i]->append_log().at(0).key.view();
+  }
+  return {};
+}
+
 absl::StatusOr<std::optional<std::string_view>> LmdbView::Get(Bucket bucket, std::string_view key) {
   KVORUM_ASSIGN_OR_RETURN(const std::optional<Located> located, Locate(bucket, key));
   if (!located) return std::nullopt;
@@ -102,7 +109,7 @@ absl::Status LmdbView::Check(Bucket bucket, std::string_view key, std::string_vi
 }
 
 absl::StatusOr<std::string_view> LmdbView::Decompress(Bucket bucket, std::string_view key,
-                                                      std::string_view value, std::string& buffer) {
+                                                      std::string_view value, Destination buffer) {
   if (!CompressedRecord::Is(value)) return value;
   absl::StatusOr<std::string_view> record =
       DecompressRecord(state_->env->TableOf(*txn_, bucket), key, value, buffer);
@@ -148,6 +155,10 @@ absl::Status LmdbView::ScanAs(Values values, Bucket bucket, std::string_view fro
   const bool only_appended =
       bucket == Bucket::kKey && std::all_of(state_->buffers.begin(), state_->buffers.end(),
                                             [](const auto& b) { return b->ordered(Bucket::kKey).empty(); });
+  // No page is read then, and checking pages takes far longer than a short scan.
+  if (const std::string_view appended = FirstAppended();
+      only_appended && !appended.empty() && from >= appended)
+    return Noted(ScanAppended(values, from, to, visit));
   std::string_view last = to;
   const auto visit_and_note = [&](std::string_view key, std::string_view value) {
     const bool more = visit(key, value);
@@ -190,13 +201,8 @@ absl::Status LmdbView::ScanStoredSummaries(std::string_view from, Visit visit) {
 
 absl::Status LmdbView::ScanAppended(Values values, std::string_view from, std::string_view to, Visit visit) {
   // Appended records are above everything older. LMDB may have some of them by now: the buffers give them.
-  std::string_view stored_end = to;
-  for (size_t i = 0; i < state_->buffers.size(); ++i) {
-    if (AppendedTo(i) == 0) continue;
-    const std::string_view first = state_->buffers[i]->append_log().at(0).key.view();
-    stored_end = to.empty() ? first : std::min(to, first);
-    break;
-  }
+  const std::string_view appended = FirstAppended();
+  const std::string_view stored_end = to.empty() || (!appended.empty() && appended < to) ? appended : to;
   if (stored_end.empty() || from < stored_end) {
     RecordCursor cursor(state_->env->TableOf(*txn_, Bucket::kKey), values);
     KVORUM_RETURN_IF_ERROR(cursor.Seek(from));

@@ -45,10 +45,13 @@ class LmdbView final : public ReadView {
                                std::span<std::optional<Located>> records) override;
   absl::Status Check(Bucket bucket, std::string_view key, std::string_view value) override;
   absl::StatusOr<std::string_view> Decompress(Bucket bucket, std::string_view key, std::string_view value,
-                                              std::string& buffer) override;
+                                              Destination buffer) override;
   size_t PlainSize(std::string_view value) const override;
   std::optional<std::string_view> SummaryOf(std::string_view key, std::string_view value) override;
   std::optional<uint32_t> ChecksumOf(std::string_view value) const override;
+  std::string_view KeepScanned(std::string_view value) override {
+    return value.data() == scanned_from_file_ ? value : ReadView::KeepScanned(value);
+  }
   ColdValues FindCold(std::span<const std::string_view> values) override;
   absl::Status Scan(Bucket bucket, std::string_view from, std::string_view to,
                     absl::FunctionRef<bool(std::string_view, std::string_view)> visit) override;
@@ -75,6 +78,8 @@ class LmdbView final : public ReadView {
   absl::Status CheckPages(Bucket bucket, std::string_view first, std::string_view last);
   /// How many records appended to buffer `i` are to be seen.
   size_t AppendedTo(size_t i) const;
+  /// The key of the oldest of those records in any buffer; empty if there is none.
+  std::string_view FirstAppended() const;
   /// For Bucket::kKey where it has nothing but appended records in the buffers.
   absl::Status ScanAppended(Values values, std::string_view from, std::string_view to, Visit visit);
   absl::Status ScanMerged(Values values, Bucket bucket, std::string_view from, std::string_view to,
@@ -85,7 +90,7 @@ class LmdbView final : public ReadView {
   const absl::StatusOr<MDB_txn*> txn_;
   const uint64_t sequence_;
   const size_t appended_to_last_;
-  const char* scanned_from_file_ = nullptr;  // the last value of ScanStored that a checksum follows
+  const char* scanned_from_file_ = nullptr;  // the last value of ScanStored that lies in the file
   bool reads_keys_ = false;                  ///< a key of Bucket::kKey was looked up in LMDB
   std::optional<RecordCursor> key_cursor_;   ///< from the second such look-up on
 };

@@ -7,12 +7,30 @@
 
 #include "absl/cleanup/cleanup.h"
 #include "base/status.h"
+#include "store/backend/file_compression.h"
 
 namespace kvorum::backend {
 namespace {
 
 /// A step keeps a processor, and then the disk, for less than a millisecond. A put may wait for both.
 constexpr uint64_t kStepBytes = 256 << 10;
+
+/// Appends a record of `source` to `target`, and returns how many bytes that has processed.
+absl::StatusOr<size_t> CopyRecord(const Table& source, const Table& target, std::string_view key,
+                                  std::string_view stored, std::string& buffer) {
+  const bool may_be_compressed = source.bucket == Bucket::kKey && source.compression->is_used();
+  if (const auto record = may_be_compressed ? CompressedRecord::Parse(stored) : std::nullopt) {
+    const compression::SharedDictionary dictionary =
+        source.compression->dictionaries().at(record->dictionary);
+    if (target.compression->kept_frames().Includes(*record, dictionary)) {
+      KVORUM_RETURN_IF_ERROR(AppendCompressedRecord(target, key, *record, dictionary));
+      return key.size() + stored.size();
+    }
+  }
+  KVORUM_ASSIGN_OR_RETURN(const std::string_view plain, DecompressRecord(source, key, stored, buffer));
+  KVORUM_RETURN_IF_ERROR(PutRecord(target, key, plain, Place::kBehindAll));
+  return key.size() + plain.size();
+}
 
 }  // namespace
 
@@ -71,16 +89,18 @@ absl::Status OnlineCopy::Step() {
   LivePages pages = source_->PagesOf(read);
   KVORUM_RETURN_IF_ERROR(source_->CheckRoots(pages));
   uint64_t copied = 0;
+  std::string buffer;
   while (bucket_ < kBucketCount && copied < kStepBytes) {
     const auto bucket = static_cast<Bucket>(bucket_);
-    RecordCursor cursor(source_->TableOf(read, bucket));
+    const Table table = source_->TableOf(read, bucket);
+    RecordCursor cursor(table, RecordCursor::Values::kStored);
     KVORUM_RETURN_IF_ERROR(cursor.Seek(last_key_));
     if (cursor.valid() && cursor.key() == last_key_) KVORUM_RETURN_IF_ERROR(cursor.Next());
     std::string_view last;
     while (cursor.valid() && copied < kStepBytes) {
-      KVORUM_RETURN_IF_ERROR(
-          PutRecord(target_->TableOf(write, bucket), cursor.key(), cursor.value(), Place::kBehindAll));
-      copied += cursor.key().size() + cursor.value().size();
+      KVORUM_ASSIGN_OR_RETURN(const size_t bytes, CopyRecord(table, target_->TableOf(write, bucket),
+                                                             cursor.key(), cursor.value(), buffer));
+      copied += bytes;
       last = cursor.key();
       KVORUM_RETURN_IF_ERROR(cursor.Next());
     }

@@ -181,7 +181,8 @@ absl::Status Rewriter::CheckQuota(LmdbEnv& copy) const {
 absl::StatusOr<DictionaryPlan> Rewriter::PlanDictionaries(ReadView* content) {
   // While dictionaries are off, values that had one still get one, or the copy could exceed the quota.
   // `content` does not show which of its values had one.
-  DictionaryPlanner planner(backlog_.compresses(), content != nullptr || backlog_.uses_dictionaries());
+  DictionaryPlanner planner(backlog_.compresses(), content != nullptr || backlog_.uses_dictionaries(),
+                            /*may_keep_frames=*/content == nullptr);
   for (bool has_more = true; has_more;) {
     // A long-lived view would keep the database from reusing its free pages.
     KVORUM_ASSIGN_OR_RETURN(has_more, planner.Step(content != nullptr ? *content : *backlog_.NewReadView()));

@@ -57,7 +57,7 @@ absl::StatusOr<ChangeFinder::Section> ChangeFinder::Read(int64_t first) const {
   std::vector<HistoryChange> changes;
   KVORUM_ASSIGN_OR_RETURN(const Revision next,
                           history_.ReadChanges(*view, {revision_, first}, revision_, kSectionChanges,
-                                               WatchHistory::Split::kAnywhere, &changes));
+                                               WatchHistory::Split::kAnywhere, /*wanted=*/{}, &changes));
   // Checked afterwards, because a compaction can begin to remove records during the read.
   if (history_.oldest_stored_revision() > revision_) return CompactedError();
   Section section{.end = next.sub, .is_last = next.main > revision_, .work = changes.size()};

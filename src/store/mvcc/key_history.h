@@ -26,6 +26,7 @@ class KeyHistory {
   struct Life {
     int64_t created;
     int64_t version;
+    bool operator==(const Life&) const = default;
   };
 
   /// A key known by one revision. Of a put: the `version`-th since `created`.

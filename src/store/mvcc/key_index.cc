@@ -152,8 +152,8 @@ KeyIndex::PutResult KeyIndex::Put(std::string_view key, Revision revision) {
   return PutOrRestore(key, revision, {revision.main, 1});
 }
 
-const IndexedKey* KeyIndex::RestorePut(std::string_view key, Revision revision, KeyHistory::Life life) {
-  return PutOrRestore(key, revision, life).key;
+KeyIndex::PutResult KeyIndex::RestorePut(std::string_view key, Revision revision, KeyHistory::Life life) {
+  return PutOrRestore(key, revision, life);
 }
 
 const IndexedKey* KeyIndex::Tombstone(std::string_view key, Revision revision) {
@@ -216,7 +216,7 @@ std::vector<KeyHistory::Item> KeyIndex::Changes(std::string_view key, int64_t be
                                          : std::vector<KeyHistory::Item>();
 }
 
-bool KeyIndex::VisitNode(const Node* node, const Bounds& bounds, int64_t at, Visitor visit) {
+bool KeyIndex::VisitNode(const Node* node, const Bounds& bounds, int64_t at, const auto& visit) {
   bool equal = false;
   if (node->leaf) {
     const auto* leaf = static_cast<const Leaf*>(node);
@@ -224,7 +224,7 @@ bool KeyIndex::VisitNode(const Node* node, const Bounds& bounds, int64_t at, Vis
     const int end = bounds.to == nullptr ? leaf->count : leaf->LowerBound(*bounds.to, &equal);
     for (int i = begin; i < end; ++i) {
       const std::optional<Revision> revision = leaf->slots[i].Find(at);
-      if (revision.has_value() && !visit(*leaf->keys[i], *revision)) return false;
+      if (revision.has_value() && !visit(*leaf->keys[i], *revision, leaf->slots[i])) return false;
     }
     return true;
   }
@@ -236,6 +236,36 @@ bool KeyIndex::VisitNode(const Node* node, const Bounds& bounds, int64_t at, Vis
     const Bounds of_child{i == begin ? bounds.from : nullptr, i == last ? bounds.to : nullptr};
     if (!VisitNode(inner->children[i], of_child, at, visit)) return false;
   }
+  return true;
+}
+
+bool KeyIndex::VisitChangedNode(const Node* node, const Bounds& bounds, int64_t from, int64_t& work_left,
+                                ChangesVisitor visit) {
+  bool equal = false;
+  if (node->leaf) {
+    const auto* leaf = static_cast<const Leaf*>(node);
+    const int begin = bounds.from == nullptr ? 0 : leaf->LowerBound(*bounds.from, &equal);
+    const int end = bounds.to == nullptr ? leaf->count : leaf->LowerBound(*bounds.to, &equal);
+    for (int i = begin; i < end && --work_left >= 0; ++i) leaf->slots[i].VisitChanges(from, visit);
+    return work_left >= 0;
+  }
+  const auto* inner = static_cast<const Inner*>(node);
+  const int begin = bounds.from == nullptr ? 0 : inner->ChildOf(*bounds.from);
+  const int last = bounds.to == nullptr ? inner->count - 1 : inner->LowerBound(*bounds.to, &equal) - 1;
+  for (int i = begin; i <= last; ++i, --work_left) {
+    const Bounds of_child{i == begin ? bounds.from : nullptr, i == last ? bounds.to : nullptr};
+    if (inner->newest[i] >= from && !VisitChangedNode(inner->children[i], of_child, from, work_left, visit))
+      return false;
+  }
+  return true;
+}
+
+bool KeyIndex::ForEachChangedKey(const KeyRange& range, int64_t from, int64_t& work_left,
+                                 ChangesVisitor visit) const {
+  if (!range.single())
+    return VisitChangedNode(root_, {&range.key, range.open_ended() ? nullptr : &range.end}, from, work_left,
+                            visit);
+  if (const Slot* slot = FindSlot(range.key)) slot->VisitChanges(from, visit);
   return true;
 }
 
@@ -279,22 +309,28 @@ int64_t KeyIndex::CountChangedNode(const Node* node, const Bounds& bounds, int64
   return count;
 }
 
-KeyHistory::Life KeyIndex::LifeAt(std::string_view key, int64_t at) const {
-  const Slot& slot = *FindSlot(key);
-  return slot.has_history() ? slot.history->LifeAt(at) : KeyHistory::Life{slot.created, slot.version};
-}
-
-void KeyIndex::ForEach(const KeyRange& range, int64_t at, Visitor visit) const {
+void KeyIndex::ForEachSlot(const KeyRange& range, int64_t at, const auto& visit) const {
   if (range.single()) {
     Path path;
     const Leaf* leaf = Descend(range.key, &path);
     const int position = leaf->Find(range.key);
     if (position < 0) return;
     const std::optional<Revision> revision = leaf->slots[position].Find(at);
-    if (revision.has_value()) visit(*leaf->keys[position], *revision);
+    if (revision.has_value()) visit(*leaf->keys[position], *revision, leaf->slots[position]);
     return;
   }
   VisitNode(root_, {&range.key, range.open_ended() ? nullptr : &range.end}, at, visit);
+}
+
+void KeyIndex::ForEach(const KeyRange& range, int64_t at, Visitor visit) const {
+  ForEachSlot(range, at,
+              [&](const IndexedKey& key, Revision revision, const Slot&) { return visit(key, revision); });
+}
+
+void KeyIndex::ForEachWithLife(const KeyRange& range, int64_t at, LifeVisitor visit) const {
+  ForEachSlot(range, at, [&](const IndexedKey& key, Revision revision, const Slot& slot) {
+    return visit(key, revision, [&] { return slot.LifeAt(at); });
+  });
 }
 
 int64_t KeyIndex::Count(const KeyRange& range, int64_t at) const {

@@ -18,7 +18,9 @@ namespace kvorum::mvcc {
 
 /// A key's own bytes, at one address as long as the index knows the key.
 struct IndexedKey {
-  uint32_t size;
+  uint32_t size : 31;
+  /// The index cannot describe some revision of this key, because of a lease or an irregular record.
+  mutable uint32_t needs_record : 1 = 0;
   char* data() { return reinterpret_cast<char*>(this + 1); }
   const char* data() const { return reinterpret_cast<const char*>(this + 1); }
   std::string_view view() const { return {data(), size}; }
@@ -63,7 +65,7 @@ class KeyIndex {
   const IndexedKey* Tombstone(std::string_view key, Revision revision);
 
   /// As Put, from a record found at start: a key not known yet goes on from the record's `life`.
-  const IndexedKey* RestorePut(std::string_view key, Revision revision, KeyHistory::Life life);
+  PutResult RestorePut(std::string_view key, Revision revision, KeyHistory::Life life);
   /// As Tombstone; a key not known yet is remembered as deleted. Null where it was deleted already.
   const IndexedKey* RestoreTombstone(std::string_view key, Revision revision);
 
@@ -73,8 +75,6 @@ class KeyIndex {
 
   /// What a reader at `at` sees of the key.
   std::optional<Revision> Find(std::string_view key, int64_t at) const;
-  /// REQUIRES: Find(key, at)
-  KeyHistory::Life LifeAt(std::string_view key, int64_t at) const;
 
   /// What is known of the key's past: KeyHistory::Changes.
   std::vector<KeyHistory::Item> Changes(std::string_view key, int64_t before, size_t most) const;
@@ -82,8 +82,12 @@ class KeyIndex {
   using Visitor = absl::FunctionRef<bool(const IndexedKey& key, Revision revision)>;
   /// The keys of `range` that live at `at`, in order, until `visit` returns false.
   void ForEach(const KeyRange& range, int64_t at, Visitor visit) const;
+  using LifeOf = absl::FunctionRef<KeyHistory::Life()>;
+  using LifeVisitor = absl::FunctionRef<bool(const IndexedKey& key, Revision revision, LifeOf life)>;
+  /// The same, for a visitor that may ask for the generation of a key as of its revision.
+  void ForEachWithLife(const KeyRange& range, int64_t at, LifeVisitor visit) const;
   int64_t Count(const KeyRange& range, int64_t at) const;
-  /// How many keys those two look at because something near them changed after `at`, deleted ones included.
+  /// How many keys those three look at because something near them changed after `at`, deleted ones included.
   int64_t CountChangedAround(const KeyRange& range, int64_t at) const;
 
   /// `is_live`: a reader at `at` sees this revision.
@@ -92,6 +96,11 @@ class KeyIndex {
   /// until `visit` returns false. For the key `range.key`, starts at the main revision `from`.
   /// REQUIRES: !range.single(); from >= 0
   void ForEachRevision(const KeyRange& range, int64_t from, int64_t at, RevisionVisitor visit) const;
+
+  using ChangesVisitor = absl::FunctionRef<void(std::span<const KeyHistory::Item> changes)>;
+  /// Visits the changes from the main revision `from` on, for each key of `range` that has any. Subtracts the
+  /// entries of the nodes that it passes from `work_left`, and returns false once that is negative.
+  bool ForEachChangedKey(const KeyRange& range, int64_t from, int64_t& work_left, ChangesVisitor visit) const;
 
   /// Gets the revisions that a key has lost, and the rest of its history, which may be null.
   using OnDropped = absl::FunctionRef<void(std::string_view key, std::span<const KeyHistory::Item> dropped,
@@ -140,7 +149,11 @@ class KeyIndex {
   static void JoinInner(const Path& path, int level);
   void LowerRoot();
 
-  static bool VisitNode(const Node* node, const Bounds& bounds, int64_t at, Visitor visit);
+  /// `visit` gets the key, its revision and its slot.
+  void ForEachSlot(const KeyRange& range, int64_t at, const auto& visit) const;
+  static bool VisitNode(const Node* node, const Bounds& bounds, int64_t at, const auto& visit);
+  static bool VisitChangedNode(const Node* node, const Bounds& bounds, int64_t from, int64_t& work_left,
+                               ChangesVisitor visit);
   static int64_t CountNode(const Node* node, const Bounds& bounds, int64_t at);
   static int64_t CountChangedNode(const Node* node, const Bounds& bounds, int64_t at);
   static int64_t SumSizesOfNode(const Node* node, const Bounds& bounds);

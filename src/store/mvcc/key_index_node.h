@@ -55,6 +55,13 @@ struct KeyIndex::Slot {
     if (has_history()) return history->Find(at).has_value();
     return main <= at;
   }
+  KeyHistory::Life LifeAt(int64_t at) const {
+    return has_history() ? history->LifeAt(at) : KeyHistory::Life{created, version};
+  }
+  void VisitChanges(int64_t from, ChangesVisitor visit) const {
+    const KeyHistory::Item only{main, sub, 0};
+    if (main >= from) visit(has_history() ? history->Between(from, main) : std::span(&only, 1));
+  }
   void EnsureHistory() {
     if (has_history()) return;
     history = new KeyHistory({main, sub, 0}, {created, version});

@@ -22,7 +22,7 @@ constexpr char kEventTypeTag = wire::Tag(1, wire::Type::kVarint);
 constexpr char kEventKvTag = wire::Tag(2, wire::Type::kLength);
 constexpr char kEventPrevTag = wire::Tag(3, wire::Type::kLength);
 constexpr char kResponseEventTag = wire::Tag(11, wire::Type::kLength);
-constexpr char kEventTypeDelete = 1;
+constexpr int64_t kEventTypeDelete = 1;
 
 int64_t LoadBigEndian(const char* in) {
   uint64_t v = 0;
@@ -101,44 +101,36 @@ size_t RecordSize(const Record& r) {
          (r.value.empty() ? 0 : BytesSize(r.value.size())) + IntSize(r.lease.value());
 }
 
-Bytes EncodeRecord(const Record& r) {
-  const size_t size = RecordSize(r);
-  return Bytes::Build(size, [&](char* out) {
-    [[maybe_unused]] const char* begin = out;
-    out = PutBytes(out, kKeyTag, r.key);
-    out = PutInt(out, kCreateTag, r.create_revision);
-    out = PutInt(out, kModTag, r.mod_revision);
-    out = PutInt(out, kVersionTag, r.version);
-    if (!r.value.empty()) out = PutBytes(out, kValueTag, r.value);
-    out = PutInt(out, kLeaseTag, r.lease.value());
-    KVORUM_CHECK(out == begin + size, "a record of {} bytes", out - begin);
-  });
+void WriteRecord(const Record& r, std::span<char> out) {
+  char* end = PutBytes(out.data(), kKeyTag, r.key);
+  end = PutInt(end, kCreateTag, r.create_revision);
+  end = PutInt(end, kModTag, r.mod_revision);
+  end = PutInt(end, kVersionTag, r.version);
+  if (!r.value.empty()) end = PutBytes(end, kValueTag, r.value);
+  end = PutInt(end, kLeaseTag, r.lease.value());
+  KVORUM_CHECK(end - out.data() == std::ssize(out), "a record of {} bytes", end - out.data());
+}
+
+Bytes EncodeRecord(const Record& record) {
+  const size_t size = RecordSize(record);
+  return Bytes::Build(size, [&](char* out) { WriteRecord(record, {out, size}); });
 }
 
 Bytes EncodeTombstone(std::string_view key) {
   return Bytes::Build(BytesSize(key.size()), [&](char* out) { PutBytes(out, kKeyTag, key); });
 }
 
-Bytes EncodePutEvent(std::string_view record, const std::string_view* prev) {
-  const size_t event = BytesSize(record.size()) + (prev == nullptr ? 0 : BytesSize(prev->size()));
+Bytes EncodeEvent(const EventLayout& layout,
+                  absl::FunctionRef<void(std::span<char> record, std::span<char> previous)> fill) {
+  const int64_t type = layout.is_deletion ? kEventTypeDelete : 0;
+  const size_t event = IntSize(type) + BytesSize(layout.record_bytes) +
+                       (layout.previous_bytes ? BytesSize(*layout.previous_bytes) : 0);
   return Bytes::Build(BytesSize(event), [&](char* out) {
-    out = PutLength(out, kResponseEventTag, event);
-    out = PutBytes(out, kEventKvTag, record);
-    if (prev != nullptr) PutBytes(out, kEventPrevTag, *prev);
-  });
-}
-
-Bytes EncodeDeleteEvent(std::string_view key, int64_t mod_revision, const std::string_view* prev) {
-  const size_t kv = BytesSize(key.size()) + IntSize(mod_revision);
-  const size_t event = 2 + BytesSize(kv) + (prev == nullptr ? 0 : BytesSize(prev->size()));
-  return Bytes::Build(BytesSize(event), [&](char* out) {
-    out = PutLength(out, kResponseEventTag, event);
-    *out++ = kEventTypeTag;
-    *out++ = kEventTypeDelete;
-    out = PutLength(out, kEventKvTag, kv);
-    out = PutBytes(out, kKeyTag, key);
-    out = PutInt(out, kModTag, mod_revision);
-    if (prev != nullptr) PutBytes(out, kEventPrevTag, *prev);
+    out = PutInt(PutLength(out, kResponseEventTag, event), kEventTypeTag, type);
+    const std::span record(PutLength(out, kEventKvTag, layout.record_bytes), layout.record_bytes);
+    if (!layout.previous_bytes) return fill(record, {});
+    fill(record, {PutLength(record.data() + record.size(), kEventPrevTag, *layout.previous_bytes),
+                  *layout.previous_bytes});
   });
 }
 

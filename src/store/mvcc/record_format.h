@@ -3,8 +3,10 @@
 #include <boost/endian/conversion.hpp>
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string_view>
 
+#include "absl/functional/function_ref.h"
 #include "base/bytes.h"
 #include "base/ids.h"
 #include "store/mvcc/types.h"
@@ -61,11 +63,18 @@ std::optional<Record> ParseRecord(std::string_view encoded);
 /// The size of EncodeRecord's result.
 size_t RecordSize(const Record& record);
 Bytes EncodeRecord(const Record& record);
+/// REQUIRES: `out` has RecordSize bytes
+void WriteRecord(const Record& record, std::span<char> out);
 /// The value of a deletion's record: the key alone.
 Bytes EncodeTombstone(std::string_view key);
 
-/// One element of WatchResponse.events, tag and length included. `prev` null: without prev_kv.
-Bytes EncodePutEvent(std::string_view record, const std::string_view* prev);
-Bytes EncodeDeleteEvent(std::string_view key, int64_t mod_revision, const std::string_view* prev);
+struct EventLayout {
+  bool is_deletion = false;
+  size_t record_bytes = 0;
+  std::optional<size_t> previous_bytes{};  ///< absent: without prev_kv
+};
+/// One element of WatchResponse.events, tag and length included. `fill` writes the two records.
+Bytes EncodeEvent(const EventLayout& layout,
+                  absl::FunctionRef<void(std::span<char> record, std::span<char> previous)> fill);
 
 }  // namespace kvorum::mvcc

@@ -18,6 +18,15 @@ absl::StatusOr<int64_t> ReadCompactKey(backend::ReadView& view, std::string_view
   return parsed->revision.main;
 }
 
+const IndexedKey* IndexPut(KeyIndex& index, Revision revision, const Record& record) {
+  const KeyHistory::Life life{.created = record.create_revision, .version = record.version};
+  const KeyIndex::PutResult put = index.RestorePut(record.key, revision, life);
+  // The index counts versions, which is wrong if a salvage has lost some.
+  if (record.lease != LeaseId(0) || put.life != life || record.mod_revision != revision.main)
+    put.key->needs_record = 1;
+  return put.key;
+}
+
 }  // namespace
 
 /// One view for all who read while the backend's content is replaced.
@@ -49,7 +58,7 @@ class FrozenContent {
       return content_->view_->Check(bucket, key, value);
     }
     absl::StatusOr<std::string_view> Decompress(Bucket bucket, std::string_view key, std::string_view value,
-                                                std::string& buffer) override {
+                                                backend::Destination buffer) override {
       if (!backend::CompressedRecord::Is(value)) return value;  // a visitor of Scan calls this under the lock
       absl::MutexLock lock(&content_->mutex_);
       return content_->view_->Decompress(bucket, key, value, buffer);
@@ -230,8 +239,7 @@ void StoreImpl::LoadBatch(const std::vector<RestoredRecord>& batch, Content* con
   for (const auto& [at, record] : batch) {
     if (IsPlanted(PlantedBug::kTombstoneLost) && at.tombstone && &at == &batch.front().at) continue;
     const IndexedKey* key =
-        at.tombstone ? index.RestoreTombstone(record.key, at.revision)
-                     : index.RestorePut(record.key, at.revision, {record.create_revision, record.version});
+        at.tombstone ? index.RestoreTombstone(record.key, at.revision) : IndexPut(index, at.revision, record);
     if (lease_binder_ == nullptr || key == nullptr) continue;
     if (!at.tombstone && record.lease != LeaseId(0)) {
       content->leases[key] = record.lease;

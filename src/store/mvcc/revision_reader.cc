@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "base/status.h"
-#include "store/mvcc/record_format.h"
 
 namespace kvorum::mvcc {
 namespace {
@@ -30,7 +29,7 @@ absl::StatusOr<RevisionReader::Encoded> RevisionReader::EncodeUnchecked(const Ev
   KVORUM_ASSIGN_OR_RETURN(const Revision next,
                           history_.ReadChanges(*view, {selection.revision, changes.first}, selection.revision,
                                                static_cast<size_t>(changes.end - changes.first),
-                                               WatchHistory::Split::kAnywhere, &read));
+                                               WatchHistory::Split::kAnywhere, /*wanted=*/{}, &read));
   Encoded encoded{.end = next.main == selection.revision ? std::min(next.sub, changes.end) : changes.end};
   EventPiece piece;
   std::string events;
@@ -62,17 +61,11 @@ absl::StatusOr<RevisionReader::Encoded> RevisionReader::EncodeUnchecked(const Ev
 
 absl::StatusOr<Bytes> RevisionReader::EncodeEvent(const EventSelection& selection, backend::ReadView& view,
                                                   const HistoryChange& change) const {
-  std::optional<std::string_view> previous;
+  std::optional<StoredPut> previous;
   if (selection.with_previous && !change.creates) {
     KVORUM_ASSIGN_OR_RETURN(previous, history_.StoredRecordAt(view, change.key, selection.revision - 1));
   }
-  const std::string_view* const previous_record = previous ? &*previous : nullptr;
-  if (change.tombstone) return EncodeDeleteEvent(change.key, selection.revision, previous_record);
-  std::string buffer;
-  KVORUM_ASSIGN_OR_RETURN(
-      const std::string_view record,
-      view.Decompress(backend::Bucket::kKey, RevisionKey(change.revision).view(), change.record, buffer));
-  return EncodePutEvent(record, previous_record);
+  return EncodeChange(view, change, previous);
 }
 
 }  // namespace kvorum::mvcc

@@ -4,7 +4,6 @@
 #include <string>
 
 #include "base/status.h"
-#include "store/mvcc/key_index.h"
 #include "store/mvcc/record_format.h"
 
 namespace kvorum::mvcc {
@@ -85,7 +84,7 @@ Selector::Selector(const Selection& selection, size_t keys, size_t limit)
   candidates_.reserve(std::min(keys, limit_ + limit_ / 2 + kSpareCandidates));
 }
 
-void Selector::Add(const KeyIndex& index, std::string_view key, Revision revision) {
+void Selector::Add(Revision revision, absl::FunctionRef<KeyHistory::Life()> life_of) {
   using Order = Selection::Order;
   if (!selection_.mod_revision.Contains(revision.main)) return;
   const Order order = selection_.order;
@@ -94,7 +93,7 @@ void Selector::Add(const KeyIndex& index, std::string_view key, Revision revisio
   if (order == Order::kMod) rank = revision.main;
   if (order == Order::kVersion || order == Order::kCreate ||
       selection_.create_revision != Selection::Bounds()) {
-    const KeyHistory::Life life = index.LifeAt(key, revision.main);
+    const KeyHistory::Life life = life_of();
     if (!selection_.create_revision.Contains(life.created)) return;
     if (order == Order::kVersion) rank = life.version;
     if (order == Order::kCreate) rank = life.created;

@@ -3,13 +3,13 @@
 #include <cstdint>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
 #include "store/backend/backend.h"
+#include "store/mvcc/key_history.h"
 #include "store/mvcc/types.h"
 
 namespace kvorum::mvcc {
-
-class KeyIndex;
 
 /// Which keys of a range a read returns, and in which order. Keys that compare equal stay in key order.
 struct Selection {
@@ -45,7 +45,7 @@ class Selector {
   Selector(const Selection& selection, size_t keys, size_t limit);
 
   /// REQUIRES: keys ascend; `revision` is the key's at the revision that is read
-  void Add(const KeyIndex& index, std::string_view key, Revision revision);
+  void Add(Revision revision, absl::FunctionRef<KeyHistory::Life()> life_of);
   std::vector<Revision> Take();
 
  private:

@@ -4,7 +4,6 @@
 
 #include "base/planted_bug.h"
 #include "base/status.h"
-#include "store/backend/compressed_record.h"
 #include "store/mvcc/record_format.h"
 #include "store/mvcc/record_lookup.h"
 #include "store/mvcc/store_impl.h"
@@ -16,17 +15,6 @@ namespace {
 constexpr size_t kWalkedPerHold = 4096;
 /// How many bytes of keys are handed to a visitor under one hold of the lock.
 constexpr size_t kVisitedBytesPerHold = 256 << 10;
-/// One reading of history ends with the revision that exceeds this.
-constexpr size_t kHistoryBytesPerRead = 1 << 20;
-/// A larger revision is not read at once.
-constexpr size_t kRevisionBytesPerRead = 4 << 20;
-
-absl::Status ReportMissing(backend::Backend& backend, int64_t revision) {
-  absl::Status damage =
-      absl::DataLossError(fmt::format("a record of revision {} or before is missing", revision));
-  backend.ReportCorruption(damage);
-  return damage;
-}
 
 }  // namespace
 
@@ -46,6 +34,13 @@ StoreImpl::StoreImpl(const StoreOptions& options)
       compactor_(&index_, &mutex_, &held_, backend_, clock_, logger_, &metrics_),
       hub_(this, logger_, &metrics_, options.budget, memory_) {
   KVORUM_CHECK(backend_ != nullptr);
+}
+
+absl::Status StoreImpl::ReportMissing(int64_t revision) const {
+  absl::Status damage =
+      absl::DataLossError(fmt::format("a record of revision {} or before is missing", revision));
+  backend_->ReportCorruption(damage);
+  return damage;
 }
 
 absl::StatusOr<RangeResult> StoreImpl::Range(const RangeOptions& options) {
@@ -79,7 +74,7 @@ absl::StatusOr<KeyChanges> StoreImpl::Changes(std::string_view key, int64_t befo
       KVORUM_ASSIGN_OR_RETURN(
           const auto record,
           result.pin->Get(backend::Bucket::kKey, RevisionKey(item.revision(), deleted).view()));
-      if (!record && item.main >= compact_revision()) return ReportMissing(*backend_, item.main);
+      if (!record && item.main >= compact_revision()) return ReportMissing(item.main);
       if (!record) break;  // a compaction came this far meanwhile
       bytes += record->size();
       result.changes.push_back({.revision = item.revision(), .record = *record, .deleted = deleted});
@@ -157,14 +152,15 @@ absl::StatusOr<RangeResult> StoreImpl::Read(const RangeOptions& options, std::op
                        .pin = nullptr,
                        .unchecked = {},
                        .next_key = std::move(found->next_key)};
-    if (found->revisions.empty()) return result;
+    if (found->revisions.empty() && found->indexed.empty()) return result;
     uint64_t generation = 0;
     result.pin = NewView(&generation);
     if (generation != found->generation) continue;
     const absl::StatusOr<bool> complete = Fetch(options, std::move(found->revisions), &result);
     if (!complete.ok()) return complete.status();
+    if (*complete && !found->indexed.empty()) found->indexed.MoveInto(result);
     if (*complete) return result;
-    if (compact_revision() <= found->at) return ReportMissing(*backend_, found->at);
+    if (compact_revision() <= found->at) return ReportMissing(found->at);
     if (options.revision > 0) return CompactedError();
   }
 }
@@ -179,14 +175,13 @@ absl::Status StoreImpl::Walk(const KeyRange& range, size_t keys, Found* found, V
       return absl::AbortedError("replaced meanwhile");
     }
     KVORUM_RETURN_IF_ERROR(CheckReadable(found->at, found->current));
-    const KeyIndex& index = index_;
     const IndexedKey* last = nullptr;
-    index.ForEach({cursor, range.end}, found->at,
-                  [&](const IndexedKey& key, Revision revision) ABSL_NO_THREAD_SAFETY_ANALYSIS {
-                    visit(index, key, revision);
-                    last = &key;
-                    return ++seen < stop;
-                  });
+    index_.ForEachWithLife({cursor, range.end}, found->at,
+                           [&](const IndexedKey& key, Revision revision, KeyIndex::LifeOf life) {
+                             visit(key, revision, life);
+                             last = &key;
+                             return ++seen < stop;
+                           });
     KVORUM_CHECK(seen == stop, "{} keys of {}", seen, stop);
     cursor.assign(last->view());
     cursor.push_back('\0');
@@ -230,16 +225,14 @@ absl::StatusOr<StoreImpl::Found> StoreImpl::Search(const RangeOptions& options,
   if (is_plain) {
     const size_t keys = limit > 0 ? std::min(limit, count) : count;
     found.revisions.reserve(keys);
-    const auto collect = [&](const KeyIndex&, const IndexedKey&, Revision at) {
-      found.revisions.push_back(at);
+    const auto collect = [&](const IndexedKey& key, Revision at, KeyIndex::LifeOf life) {
+      if (!options.keys_only || !found.indexed.Add(key, at, life)) found.revisions.push_back(at);
     };
     KVORUM_RETURN_IF_ERROR(Walk(options.range, keys, &found, collect));
     return found;
   }
   Selector selector(options.selection, count, limit);
-  const auto select = [&](const KeyIndex& index, const IndexedKey& key, Revision at) {
-    selector.Add(index, key.view(), at);
-  };
+  const auto select = [&](const IndexedKey&, Revision at, KeyIndex::LifeOf life) { selector.Add(at, life); };
   KVORUM_RETURN_IF_ERROR(Walk(options.range, count, &found, select));
   found.revisions = selector.Take();
   return found;
@@ -311,6 +304,16 @@ absl::StatusOr<std::string_view> RangeResult::Read(size_t i, std::string& buffer
   return pin->Decompress(backend::Bucket::kKey, key.view(), records[i], buffer);
 }
 
+absl::Status RangeResult::Write(size_t i, std::span<char> out) const {
+  if (unchecked[i] == Revision{}) {
+    std::ranges::copy(records[i], out.first(records[i].size()).begin());
+    return absl::OkStatus();
+  }
+  const RevisionKey key(unchecked[i]);
+  KVORUM_RETURN_IF_ERROR(pin->Check(backend::Bucket::kKey, key.view(), records[i]));
+  return pin->WritePlain(key.view(), records[i], out);
+}
+
 absl::Status StoreImpl::StartCompaction(int64_t revision) {
   KVORUM_CHECK(!in_txn_);
   if (revision <= compact_revision()) return CompactedError();
@@ -376,64 +379,6 @@ void StoreImpl::BindLease(const IndexedKey* key, LeaseId lease) {
   KVORUM_CHECK(lease_binder_->Exists(lease), "a key for lease {}", lease);
   lease_binder_->Attach(lease, key->view());
   leases_.emplace(key, lease);
-}
-
-absl::StatusOr<Revision> StoreImpl::ReadChanges(backend::ReadView& view, Revision from, int64_t to,
-                                                size_t max_records, Split split,
-                                                std::vector<HistoryChange>* changes) {
-  absl::Status bad;
-  Revision next{to + 1, 0};
-  size_t bytes = 0;
-  const auto fail = [&bad] {
-    bad = absl::DataLossError("a record of the key bucket is malformed");
-    return false;
-  };
-  const auto visit = [&](std::string_view key, std::string_view scanned) {
-    const std::optional<ParsedRevision> parsed = ParseRevisionKey(key);
-    if (!parsed.has_value()) return fail();
-    if (parsed->revision.main > to) return false;
-    const bool enough = changes->size() >= max_records || bytes >= kHistoryBytesPerRead;
-    if (enough && changes->back().revision.main != parsed->revision.main) {
-      next = {changes->back().revision.main + 1, 0};
-      return false;
-    }
-    if (enough && (split == Split::kAnywhere ||
-                   bytes + changes->size() * 2 * sizeof(HistoryChange) >= kRevisionBytesPerRead)) {
-      next = parsed->revision;
-      return false;
-    }
-    const std::string_view value =
-        IsPlanted(PlantedBug::kScannedValueBorrowed) ? scanned : view.Keep(std::string(scanned));
-    const auto compressed = backend::CompressedRecord::Parse(value);
-    const std::optional<Record> record = ParseRecord(compressed ? compressed->summary : value);
-    if (!record.has_value()) return fail();
-    bytes += view.PlainSize(value);
-    changes->push_back({.revision = parsed->revision,
-                        .tombstone = parsed->tombstone,
-                        .creates = !parsed->tombstone && record->create_revision == record->mod_revision,
-                        .key = record->key,
-                        .record = value});
-    return true;
-  };
-  KVORUM_RETURN_IF_ERROR(view.ScanStored(backend::Bucket::kKey, RevisionKey(from).view(), visit));
-  KVORUM_RETURN_IF_ERROR(bad);
-  return next;
-}
-
-absl::StatusOr<std::optional<std::string_view>> StoreImpl::StoredRecordAt(backend::ReadView& view,
-                                                                          std::string_view key,
-                                                                          int64_t revision) {
-  std::optional<Revision> found;
-  {
-    absl::ReaderMutexLock lock(&mutex_);
-    if (revision < oldest_stored_revision()) return std::nullopt;
-    found = index_.Find(key, revision);
-  }
-  if (!found.has_value()) return std::nullopt;
-  KVORUM_ASSIGN_OR_RETURN(const std::optional<std::string_view> record,
-                          view.Get(backend::Bucket::kKey, RevisionKey(*found).view()));
-  if (!record.has_value() && revision >= oldest_stored_revision()) return ReportMissing(*backend_, revision);
-  return record;
 }
 
 void StoreImpl::CheckInvariants() const {

@@ -46,6 +46,8 @@ struct RangeOptions {
   bool skip_count = false;
   /// Records of the database may come unchecked: see RangeResult::Check.
   bool check_later = false;
+  /// With `check_later`: records may come without their values.
+  bool keys_only = false;
   bool is_uncounted = false;  ///< no read of its own, so the metrics leave it out
   Selection selection{};      ///< applied before the limit
   /// Gives no records, but their revisions in RangeResult::unchecked, for `listed`.
@@ -75,6 +77,8 @@ struct RangeResult {
   absl::Status Check(size_t i);
   /// The same without keeping it: it may be in `buffer`.
   absl::StatusOr<std::string_view> Read(size_t i, std::string& buffer) const;
+  /// The same, straight into `out`. REQUIRES: `out` has SizeOf(i) bytes
+  absl::Status Write(size_t i, std::span<char> out) const;
   /// The size that it has then.
   size_t SizeOf(size_t i) const {
     return unchecked[i] == Revision{} ? records[i].size() : pin->PlainSize(records[i]);

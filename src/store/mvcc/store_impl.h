@@ -13,6 +13,7 @@
 #include "store/mvcc/compactor.h"
 #include "store/mvcc/count_cache.h"
 #include "store/mvcc/key_index.h"
+#include "store/mvcc/keys_only.h"
 #include "store/mvcc/store.h"
 #include "store/mvcc/store_metrics.h"
 #include "store/mvcc/watch_history.h"
@@ -80,10 +81,10 @@ class StoreImpl final : public Store, public WatchHistory {
   }
   int64_t oldest_stored_revision() const override { return oldest_stored_.load(std::memory_order_acquire); }
   absl::StatusOr<Revision> ReadChanges(backend::ReadView& view, Revision from, int64_t to, size_t max_records,
-                                       Split split, std::vector<HistoryChange>* changes) override;
-  absl::StatusOr<std::optional<std::string_view>> StoredRecordAt(backend::ReadView& view,
-                                                                 std::string_view key,
-                                                                 int64_t revision) override;
+                                       Split split, std::span<const KeyRange> wanted,
+                                       std::vector<HistoryChange>* changes) override;
+  absl::StatusOr<std::optional<StoredPut>> StoredRecordAt(backend::ReadView& view, std::string_view key,
+                                                          int64_t revision) override;
 
  private:
   class Txn;
@@ -94,7 +95,8 @@ class StoreImpl final : public Store, public WatchHistory {
     int64_t current = 0;
     int64_t at = 0;  ///< the revision read
     int64_t count = 0;
-    std::vector<Revision> revisions;
+    std::vector<Revision> revisions;  ///< of the records to read
+    IndexedRecords indexed;
     std::string next_key;
   };
 
@@ -105,6 +107,8 @@ class StoreImpl final : public Store, public WatchHistory {
   template <typename Visit>
   absl::Status Walk(const KeyRange& range, size_t keys, Found* found, Visit visit);
   absl::Status CheckReadable(int64_t at, int64_t newest) const ABSL_SHARED_LOCKS_REQUIRED(mutex_);
+  /// Tells the backend that a record is missing, and returns DataLoss.
+  absl::Status ReportMissing(int64_t revision) const;
   /// False where a record is missing.
   absl::StatusOr<bool> Fetch(const RangeOptions& options, std::vector<Revision> revisions,
                              RangeResult* result);

@@ -100,13 +100,19 @@ struct Run {
     std::string to;
     const KeyRange range = SomeRange(&from, &to);
     const int64_t limit = *rc::gen::inRange(0, 5);
-    const auto result = reader.Range({.range = range, .revision = newest > 0 ? 0 : at, .limit = limit});
+    const bool keys_only = !range.single() && *rc::gen::arbitrary<bool>();
+    const auto result = reader.Range({.range = range,
+                                      .revision = newest > 0 ? 0 : at,
+                                      .limit = limit,
+                                      .check_later = keys_only,
+                                      .keys_only = keys_only});
     const int64_t current = newest > 0 ? newest : model.revision;
     if (newest == 0 && at > current) return RC_ASSERT(result.status() == FutureRevisionError());
     if (at < model.compacted) return RC_ASSERT(result.status() == CompactedError());
     RC_ASSERT(result.ok());
     std::vector<std::pair<std::string, Model::Pair>> expected;
-    for (const auto& entry : model.At(at)) {
+    for (std::pair<std::string, Model::Pair> entry : model.At(at)) {
+      if (keys_only) entry.second.value.clear();
       if (range.contains(entry.first)) expected.push_back(entry);
     }
     RC_ASSERT(result->count == static_cast<int64_t>(expected.size()));

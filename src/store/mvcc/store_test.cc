@@ -290,6 +290,25 @@ TEST_F(StoreTest, TakesACompactionIntoTheNext) {
   EXPECT_EQ(RecordCount(*backend), 2u);
 }
 
+TEST_F(StoreTest, ListsKeysFromTheIndexUnlessOnlyTheRecordDescribesThem) {
+  const std::string long_key(1000, 'k');
+  Put("a", "1");
+  Put("b", "1", 7);
+  Put("b", "2");
+  Put(long_key, "1");
+  for (const char* value : {"1", "2", "3"}) Put("s", value);
+  Put("z", "1");
+  Put("z", "2");
+  const RangeOptions keys{.range = kAll, .check_later = true, .keys_only = true};
+  EXPECT_EQ(Get(keys), (Strings{"a=@2,2,1", "b=2@3,4,2", long_key + "=1@5,5,1", "s=@6,8,3", "z=@9,10,2"}));
+  // A salvage can lose a version.
+  backend->Delete(backend::Bucket::kKey, RevisionKey({7, 0}).view());
+  Reopen();
+  EXPECT_EQ(Get(keys), (Strings{"a=@2,2,1", "b=2@3,4,2", long_key + "=1@5,5,1", "s=3@6,8,3", "z=@9,10,2"}));
+  const auto leased = store->Range({.range = kAll, .revision = 3, .check_later = true, .keys_only = true});
+  EXPECT_EQ(ParseRecord(leased->records.at(1))->lease, LeaseId(7));
+}
+
 TEST_F(StoreTest, RefusesMalformedRecords) {
   backend->Put(backend::Bucket::kKey, "short", Bytes::Copy("x"));
   store.reset();

@@ -2,7 +2,7 @@
 
 #include "base/check.h"
 #include "base/planted_bug.h"
-#include "store/mvcc/record_format.h"
+#include "base/status.h"
 #include "store/mvcc/watch_hub.h"
 
 namespace kvorum::mvcc {
@@ -87,7 +87,7 @@ struct WatchHubImpl::Turn {
     }
   }
 
-  std::string decompressed;  ///< the record that is being served
+  std::vector<KeyRange> ranges;  ///< of the groups in `table`
   std::vector<Entry> entries;
   size_t memory_bytes = 0;  ///< of the events that were read; a shared one counts once
   const char* last_event = nullptr;
@@ -179,6 +179,7 @@ void WatchHubImpl::AddToTurn(Turn* turn, Watcher* watcher) {
   watcher->turn_slot = static_cast<uint32_t>(turn->entries.size());
   watcher->Ref();
   WatchGroup* own = turn->table.Acquire(watcher->group->watched());
+  if (own->synced.empty()) turn->ranges.push_back(own->watched());
   own->synced.push_back(watcher);
   turn->entries.push_back(
       {.watcher = watcher, .group = own, .next = watcher->next_revision, .was_synced = watcher->was_synced});
@@ -188,8 +189,8 @@ size_t WatchHubImpl::ReadPiece(Turn* turn, size_t max_records) {
   const Revision from{turn->complete + 1, 0};
   const std::unique_ptr<backend::ReadView> view = history_->NewView();
   std::vector<HistoryChange> changes;
-  const absl::StatusOr<Revision> next = history_->ReadChanges(*view, from, turn->to, max_records,
-                                                              WatchHistory::Split::kOnlyVeryLarge, &changes);
+  const absl::StatusOr<Revision> next = history_->ReadChanges(
+      *view, from, turn->to, max_records, WatchHistory::Split::kOnlyVeryLarge, turn->ranges, &changes);
   if (!next.ok()) {
     turn->Fail(changes.empty() ? from.main : changes.back().revision.main, next.status());
     changes.clear();
@@ -197,19 +198,12 @@ size_t WatchHubImpl::ReadPiece(Turn* turn, size_t max_records) {
   int64_t large = next.ok() && next->sub != 0 ? next->main : 0;
   int64_t main = 0;
   size_t bytes_before_main = 0;
-  // A view keeps all that it has decompressed, and the events have their own copy.
-  std::unique_ptr<backend::ReadView> later_view;
-  size_t renewed_at = turn->memory_bytes;
   for (const HistoryChange& change : changes) {
     if (std::exchange(main, change.revision.main) != change.revision.main)
       bytes_before_main = turn->memory_bytes;
     if (turn->memory_bytes - bytes_before_main > queued_.large_revision_bytes()) large = main;
     if (main == large) break;
-    if (turn->memory_bytes > renewed_at + kFirstTurnBytes) {
-      later_view = history_->NewView();
-      renewed_at = turn->memory_bytes;
-    }
-    ServeChange(turn, *view, later_view == nullptr ? view.get() : later_view.get(), change);
+    ServeChange(turn, *view, change);
   }
   if (next.ok()) turn->complete = next->main - 1;
   if (large != 0) ServeLargeRevision(turn, large);
@@ -232,32 +226,27 @@ void WatchHubImpl::ServeLargeRevision(Turn* turn, int64_t main) {
   turn->has_cursors = true;
 }
 
-void WatchHubImpl::ServeChange(Turn* turn, backend::ReadView& source, backend::ReadView* view,
-                               const HistoryChange& change) {
+void WatchHubImpl::ServeChange(Turn* turn, backend::ReadView& view, const HistoryChange& change) {
   const int64_t main = change.revision.main;
-  std::optional<EventForms> forms;
-  absl::Status previous_read;
-  const auto previous = [&]() -> std::optional<std::string_view> {
+  const auto encode = [&](bool has_previous) -> absl::StatusOr<Bytes> {
+    if (!has_previous) return EncodeChange(view, change, std::nullopt);
     const int64_t before = IsPlanted(PlantedBug::kPrevKvOfNow) ? main : main - 1;
-    const auto record = history_->RecordAt(*view, change.key, before);
-    previous_read = record.status();
-    return record.ok() ? *record : std::nullopt;
+    KVORUM_ASSIGN_OR_RETURN(const std::optional<StoredPut> previous,
+                            history_->RecordAt(view, change.key, before));
+    return EncodeChange(view, change, previous);
   };
+  std::optional<absl::StatusOr<Bytes>> plain;
+  std::optional<absl::StatusOr<Bytes>> with_previous;
   turn->table.ForEachMatch(change.key, [&](WatchGroup& group) {
     for (Watcher* watcher : group.synced) {
       Turn::Entry& entry = turn->entries[watcher->turn_slot];
       if (main < entry.next || main > entry.last() || !entry.failure.ok() ||
-          !watcher->Wants(change.tombstone) || entry.EndsBefore(main, source.PlainSize(change.record)))
+          !watcher->Wants(change.tombstone) || entry.EndsBefore(main, view.PlainSize(change.record)))
         continue;
-      if (!forms) {
-        const absl::StatusOr<std::string_view> record = source.Decompress(
-            backend::Bucket::kKey, RevisionKey(change.revision).view(), change.record, turn->decompressed);
-        entry.failure.Update(record.status());
-        if (!record.ok()) continue;
-        forms.emplace(change.key, *record, main, change.tombstone, change.creates);
-      }
-      turn->Add(entry, forms->For(*watcher, previous), main);
-      if (forms->NeedsPrevious(*watcher)) entry.failure.Update(previous_read);
+      const bool has_previous = watcher->prev_kv && !change.creates;
+      std::optional<absl::StatusOr<Bytes>>& event = has_previous ? with_previous : plain;
+      if (!event) event = encode(has_previous);
+      event->ok() ? turn->Add(entry, **event, main) : entry.failure.Update(event->status());
     }
   });
 }

@@ -1,6 +1,8 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
+#include <span>
 #include <string_view>
 #include <vector>
 
@@ -22,6 +24,17 @@ struct HistoryChange {
   std::string_view record;  ///< checked, but as stored: see ReadView::Decompress
 };
 
+/// The record of a put. The view lives as long as what it was read from.
+struct StoredPut {
+  Revision revision;
+  std::string_view stored;  ///< checked, but perhaps compressed
+};
+
+/// The event of a change, as EncodeEvent makes it. Each record is copied or decompressed once, straight from
+/// `view`. Errors: DataLoss.
+absl::StatusOr<Bytes> EncodeChange(backend::ReadView& view, const HistoryChange& change,
+                                   const std::optional<StoredPut>& previous);
+
 /// What the watch hub reads of the store's past. Thread-safe.
 class WatchHistory {
  public:
@@ -39,20 +52,21 @@ class WatchHistory {
   /// The changes from `from` on with main <= to, oldest first, until `max_records` or a megabyte, and the
   /// last main revision begun, are read. Returns where to go on. Where it is under the compact revision by
   /// the end, changes may be missing. After an error, `changes` has those before it.
+  /// If `wanted` is not empty, the changes of other keys may be left out. That REQUIRES: from.sub == 0
   virtual absl::StatusOr<Revision> ReadChanges(backend::ReadView& view, Revision from, int64_t to,
                                                size_t max_records, Split split,
+                                               std::span<const KeyRange> wanted,
                                                std::vector<HistoryChange>* changes) = 0;
 
   /// The record that the key had at `revision`; nothing where it had none, or where that was compacted.
-  absl::StatusOr<std::optional<std::string_view>> RecordAt(backend::ReadView& view, std::string_view key,
-                                                           int64_t revision) {
+  absl::StatusOr<std::optional<StoredPut>> RecordAt(backend::ReadView& view, std::string_view key,
+                                                    int64_t revision) {
     if (revision < compact_revision()) return std::nullopt;
     return StoredRecordAt(view, key, revision);
   }
   /// The same, but also for a compacted revision from oldest_stored_revision() on.
-  virtual absl::StatusOr<std::optional<std::string_view>> StoredRecordAt(backend::ReadView& view,
-                                                                         std::string_view key,
-                                                                         int64_t revision) = 0;
+  virtual absl::StatusOr<std::optional<StoredPut>> StoredRecordAt(backend::ReadView& view,
+                                                                  std::string_view key, int64_t revision) = 0;
 };
 
 }  // namespace kvorum::mvcc

@@ -24,9 +24,15 @@ bool ContainsAny(const KeyRange& range, const Items& items, KeyOf key_of) {
 }  // namespace
 
 const Bytes& EventForms::Get(Bytes* form, const std::string_view* previous) {
-  if (form->is_null()) {
-    *form = tombstone_ ? EncodeDeleteEvent(key_, main_, previous) : EncodePutEvent(record_, previous);
-  }
+  if (!form->is_null()) return *form;
+  const Record deletion{.key = key_, .mod_revision = main_};
+  EventLayout layout{.is_deletion = tombstone_,
+                     .record_bytes = tombstone_ ? RecordSize(deletion) : record_.size()};
+  if (previous != nullptr) layout.previous_bytes = previous->size();
+  *form = EncodeEvent(layout, [&](std::span<char> record, std::span<char> before) {
+    tombstone_ ? WriteRecord(deletion, record) : void(std::ranges::copy(record_, record.begin()));
+    if (previous != nullptr) std::ranges::copy(*previous, before.begin());
+  });
   return *form;
 }
 
@@ -189,8 +195,13 @@ bool WatchHubImpl::ReadPrevious(backend::ReadView& view, int64_t main,
     if (!p.wanted || p.read) continue;
     const auto record = history_->RecordAt(view, changes[i].key, main - 1);
     if (!record.ok() || bytes > queued_.large_revision_bytes()) return false;
-    bytes += record->value_or("").size();
-    p.record = *record;
+    if (*record) {
+      const absl::StatusOr<std::string_view> plain =
+          view.KeepPlain(backend::Bucket::kKey, RevisionKey((*record)->revision).view(), (*record)->stored);
+      if (!plain.ok()) return false;
+      bytes += plain->size();
+      p.record = *plain;
+    }
     p.read = true;
   }
   return true;

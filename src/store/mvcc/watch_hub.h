@@ -145,9 +145,8 @@ class WatchHubImpl final : public WatchHub {
   void AddToTurn(Turn* turn, Watcher* watcher) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   /// Reads on behind `turn->complete`. Gives how many records that were; 0 after an error.
   size_t ReadPiece(Turn* turn, size_t max_records);
-  /// `change` was read from `source`. Its previous record is read from `view`.
-  void ServeChange(Turn* turn, backend::ReadView& source, backend::ReadView* view,
-                   const HistoryChange& change);
+  /// `change` was read from `view`.
+  void ServeChange(Turn* turn, backend::ReadView& view, const HistoryChange& change);
   /// Ends the turn with cursors over `main`, in place of what was read of that revision.
   void ServeLargeRevision(Turn* turn, int64_t main);
   void EndTurn(Turn* turn, Streams* ready);

@@ -197,6 +197,33 @@ TEST_F(OneStream, EndsWhereItsHistoryIsDamaged) {
   EXPECT_EQ(Take(), (Strings{"0: checksum mismatch", "1: a=4@4 | 4"}));
 }
 
+TEST_F(OneStream, ReadsNoOtherKeysForAFewKeys) {
+  for (int i = 0; i < 1000; ++i) Put(i % 400 == 0 ? fmt::format("a{}", i % 800) : fmt::format("b{}", i), "v");
+  Delete({"a0", ""});
+  int records = 0;
+  backend->on_read = [&records] { ++records; };
+  Watch({.key = "a", .end = "b", .start_revision = 2});
+  Watch({.key = "a400", .start_revision = 2});
+  CatchUp();
+  EXPECT_EQ(Take(), (Strings{"0: a0=v@2, a400=v@402, a0=v@802, a0-@1002 | 1002", "1: a400=v@402 | 1002"}));
+  EXPECT_EQ(records, 4);
+}
+
+TEST_F(OneStream, ScansTheHistoryForManyKeys) {
+  constexpr int kKeys = 5000;
+  for (int i = 0; i < kKeys; ++i) Put(fmt::format("a{}", i), std::to_string(i));
+  Watch({.key = "a", .end = "b", .start_revision = 2});
+  int next = 0;
+  for (CatchUp(); next < kKeys; CatchUp()) {
+    for (const WatchBatch& batch : testing::TakeWhole(*stream, SIZE_MAX)) {
+      for (const std::string& event : testing::EventTexts(batch)) {
+        ASSERT_EQ(event, fmt::format("a{0}={0}@{1}", next, next + 2));
+        ++next;
+      }
+    }
+  }
+}
+
 TEST_F(OneStream, EndsWhereThePreviousRecordIsDamaged) {
   Put("a", "rotten");
   backend->Damage("rotten");

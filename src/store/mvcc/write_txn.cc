@@ -50,6 +50,7 @@ void StoreImpl::Txn::Put(std::string_view key, std::string_view value, LeaseId l
     absl::MutexLock lock(&store_.mutex_);
     put = store_.tracks_sizes_ ? store_.index_.PutSized(key, revision, size_of)
                                : store_.index_.Put(key, revision);
+    if (lease != LeaseId(0)) put.key->needs_record = 1;
   }
   Bytes record = EncodeRecord(record_of(put.life));
   // After the index has changed, so that whoever sees the growth also sees the key.

@@ -51,6 +51,7 @@ absl::StatusOr<RecordPiece> RangeReader::Next(int64_t records, size_t max_bytes)
       .count_only = request_.count_only,
       .skip_count = !is_first,
       .check_later = true,
+      .keys_only = request_.keys_only,
       .is_uncounted = selected_ != nullptr,
   };
   if (selected_ != nullptr)

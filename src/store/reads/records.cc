@@ -15,8 +15,6 @@
 namespace kvorum::reads {
 namespace {
 
-constexpr uint32_t kKvs = 2;
-
 /// How many records ahead to prefetch, and how much of each. After that, the processor has seen that the
 /// record is read in order.
 constexpr size_t kPrefetchRecords = 2;
@@ -24,19 +22,17 @@ constexpr size_t kPrefetchBytes = 2048;
 constexpr size_t kPrefetchKeys = 8;
 
 /// Writes the tag and the length that precede a record.
-char* PutFrame(char* out, std::string_view record) {
-  *out++ = static_cast<char>(wire::Tag(kKvs, wire::Type::kLength));
-  return wire::PutVarint(out, record.size());
+char* PutFrame(char* out, uint32_t field, size_t record_bytes) {
+  *out++ = static_cast<char>(wire::Tag(field, wire::Type::kLength));
+  return wire::PutVarint(out, record_bytes);
 }
 
-void CopyFramed(std::string_view record, char* out) {
-  std::memcpy(PutFrame(out, record), record.data(), record.size());
-}
+size_t FramedBytes(size_t record_bytes) { return 1 + wire::VarintSize(record_bytes) + record_bytes; }
 
 /// Fills `out` from `offset` on, which counts the tag and the length too.
-void CopyPartOfFramed(std::string_view record, size_t offset, std::span<char> out) {
+void CopyPartOfFramed(uint32_t field, std::string_view record, size_t offset, std::span<char> out) {
   char buffer[16];
-  const std::string_view frame(buffer, PutFrame(buffer, record) - buffer);
+  const std::string_view frame(buffer, PutFrame(buffer, field, record.size()) - buffer);
   const size_t head = offset < frame.size() ? frame.copy(out.data(), out.size(), offset) : 0;
   if (head < out.size()) record.copy(&out[head], out.size() - head, offset + head - frame.size());
 }
@@ -48,7 +44,7 @@ void Records::Add(RecordPiece piece, bool keys_only) {
   if (keys_only) {
     for (size_t i = 0; i < piece.count; ++i) {
       if (i + kPrefetchKeys < piece.count) Prefetch(piece.found.records[i + kPrefetchKeys].data(), 1);
-      apply::AppendKvField(keys_, kKvs, piece.found.records[i], keys_only);
+      apply::AppendKvField(keys_, field_, piece.found.records[i], keys_only);
     }
     size_ = keys_.size();
     return;
@@ -72,7 +68,7 @@ char* Records::CopyTo(char* out) const {
   out = std::ranges::copy(keys_, out).out;
   for (const RecordPiece& piece : pieces_) {
     for (const std::string_view record : piece.records()) {
-      out = PutFrame(out, record);
+      out = PutFrame(out, field_, record.size());
       std::memcpy(out, record.data(), record.size());
       out += record.size();
     }
@@ -127,13 +123,22 @@ absl::Status Records::ReadFromPieces(char* out, size_t bytes) {
         const std::string_view later = piece.found.records[record_ + kPrefetchRecords];
         Prefetch(later.data(), std::min(later.size(), kPrefetchBytes));
       }
+      const size_t record_bytes = piece.found.SizeOf(record_);
+      if (out != nullptr && FramedBytes(record_bytes) <= bytes) {
+        out = PutFrame(out, field_, record_bytes);
+        KVORUM_RETURN_IF_ERROR(piece.found.Write(record_, {out, record_bytes}));
+        out += record_bytes;
+        bytes -= FramedBytes(record_bytes);
+        ++record_;
+        ++finished_;
+        continue;
+      }
       KVORUM_ASSIGN_OR_RETURN(current_, piece.found.Read(record_, decompressed_));
     }
-    const std::string_view record = current_;
-    const size_t framed_bytes = 1 + wire::VarintSize(record.size()) + record.size();
+    const size_t framed_bytes = FramedBytes(current_.size());
     const size_t copied = std::min(bytes, framed_bytes - offset_);
     if (out != nullptr) {
-      copied == framed_bytes ? CopyFramed(record, out) : CopyPartOfFramed(record, offset_, {out, copied});
+      CopyPartOfFramed(field_, current_, offset_, {out, copied});
       out += copied;
     }
     bytes -= copied;

@@ -14,10 +14,17 @@
 
 namespace kvorum::reads {
 
-/// The records of a range, encoded as RangeResponse.kvs. A record's checksum is verified before any byte is
+inline constexpr uint32_t kRangeKvsField = 2;  // of RangeResponse
+
+/// The records of a range, encoded as a repeated field. A record's checksum is verified before any byte is
 /// returned. Pins database pages, and so should be short-lived. Not thread-safe; may move between threads.
 class Records {
  public:
+  Records() = default;
+  /// REQUIRES: field < 16
+  explicit Records(uint32_t field) : field_(field) {}
+
+  uint32_t field() const { return field_; }
   /// In bytes.
   size_t size() const { return size_; }
   size_t left() const { return size_ - read_; }
@@ -28,9 +35,9 @@ class Records {
   bool checked() const { return checked_; }
   /// Copies all records, and returns the end of the output. REQUIRES: checked()
   char* CopyTo(char* out) const;
-  /// Copies the next `bytes`, or skips them if `out` is null, and releases finished pieces. Verifies and
-  /// decompresses each record just before the copy, for cache locality. Errors: DataLoss.
-  /// REQUIRES: bytes <= left()
+  /// Copies the next `bytes`, or skips them if `out` is null, and releases finished pieces. Verifies each
+  /// record just before the copy, for cache locality, and decompresses whole records into `out`. Errors:
+  /// DataLoss. REQUIRES: bytes <= left()
   absl::Status Read(char* out, size_t bytes);
   /// The first record that has not been read completely.
   struct Cursor {
@@ -51,6 +58,7 @@ class Records {
  private:
   absl::Status ReadFromPieces(char* out, size_t bytes);
 
+  uint32_t field_ = kRangeKvsField;
   std::string keys_;  // encoded records without values
   absl::InlinedVector<RecordPiece, 1> pieces_;
   size_t size_ = 0;
