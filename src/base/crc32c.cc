@@ -48,12 +48,28 @@ constexpr uint32_t MultiplyPolynomials(uint32_t a, uint32_t b) {
   return product;
 }
 
-/// Element n shifts a CRC through 2^n zero bytes.
+/// Element [n][digit] shifts a CRC through digit * 256^n zero bytes.
 constexpr auto kShifts = [] {
-  std::array<uint32_t, 64> shifts{uint32_t{1} << (31 - 8)};
-  for (size_t n = 1; n < shifts.size(); ++n) shifts[n] = MultiplyPolynomials(shifts[n - 1], shifts[n - 1]);
+  constexpr uint32_t kOne = uint32_t{1} << 31;
+  std::array<std::array<uint32_t, 256>, sizeof(size_t)> shifts{};
+  uint32_t step = kOne >> CHAR_BIT;
+  for (std::array<uint32_t, 256>& row : shifts) {
+    row[0] = kOne;
+    for (size_t digit = 1; digit < row.size(); ++digit)
+      row[digit] = MultiplyPolynomials(row[digit - 1], step);
+    step = MultiplyPolynomials(row.back(), step);
+  }
   return shifts;
 }();
+
+/// As MultiplyPolynomials. Takes two bits at a time, and leaves the reduction to the processor's CRC.
+uint32_t MultiplyQuickly(uint32_t a, uint32_t b) {
+  const uint64_t once = uint64_t{b} << 1;
+  const std::array<uint64_t, 4> multiples{0, once, once << 1, once ^ (once << 1)};
+  uint64_t product = 0;
+  for (int bit = 0; bit < 32; bit += 2) product ^= multiples[(a >> bit) & 3] << bit;
+  return Extend(0, product << 32) ^ static_cast<uint32_t>(product >> 32);
+}
 
 }  // namespace
 
@@ -72,12 +88,8 @@ uint32_t Crc32c(uint32_t crc, std::string_view data) {
 
 // A CRC is linear: that of A followed by B is B's, xor A's shifted through as many zeros as B has bytes.
 uint32_t CombineCrc32c(uint32_t crc, uint32_t data_crc, size_t data_bytes) {
-  constexpr size_t kDirectBits = 12;  // up to here, real zeros are faster
-  static constexpr std::array<char, 1 << kDirectBits> kZeros{};
-  crc = ~Crc32c(~crc, {kZeros.data(), data_bytes % kZeros.size()});
-  for (size_t n = kDirectBits; (data_bytes >> n) != 0; ++n) {
-    if (((data_bytes >> n) & 1) != 0) crc = MultiplyPolynomials(kShifts[n], crc);
-  }
+  for (size_t n = 0; data_bytes != 0; ++n, data_bytes >>= CHAR_BIT)
+    crc = MultiplyQuickly(kShifts[n][data_bytes % 256], crc);
   return crc ^ data_crc;
 }
 

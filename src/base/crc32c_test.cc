@@ -28,5 +28,10 @@ RC_GTEST_PROP(BaseCrc32c, GoesOnWhereItStopped, (const std::string& a, const std
   RC_ASSERT(Crc32c(Crc32c(0, a), b) == Crc32c(0, a + b));
 }
 
+RC_GTEST_PROP(BaseCrc32c, CombinesWithoutTheData, (uint32_t crc, const std::string& text)) {
+  const std::string data = text + std::string(*rc::gen::inRange(0, 1 << *rc::gen::inRange(1, 20)), 'x');
+  RC_ASSERT(CombineCrc32c(crc, Crc32c(0, data), data.size()) == Crc32c(crc, data));
+}
+
 }  // namespace
 }  // namespace kvorum
