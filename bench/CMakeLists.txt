@@ -6,6 +6,8 @@ kvorum_program(kvorum-bench
 
 # The client library; bench/clients.py compares it with etcd's.
 kvorum_program(client_gets SRCS client_gets.cc LIBS kvorum_public_client)
+# For bench/recipes.py.
+kvorum_program(client_mirror SRCS client_mirror.cc LIBS kvorum_public_client)
 
 if(KVORUM_TESTS)
   kvorum_add_test(bench.report PART checks COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/report_test.py)

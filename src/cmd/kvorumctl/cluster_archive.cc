@@ -1,5 +1,7 @@
 #include "cmd/kvorumctl/cluster_archive.h"
 
+#include <malloc.h>
+
 #include <algorithm>
 #include <filesystem>
 #include <memory>
@@ -109,6 +111,13 @@ class RelayedTarget final : public archive::Target {
   std::vector<std::string> keys_;
 };
 
+/// Each object passes through several buffers of many megabytes. By default, malloc returns such buffers to
+/// the system, which has to clear their pages again for the next object.
+void KeepFreedMemory() {
+  mallopt(M_MMAP_THRESHOLD, 32 << 20);
+  mallopt(M_TRIM_THRESHOLD, 128 << 20);
+}
+
 /// Stops waiting without an error, because the reader explains what an archive lacks.
 absl::Status AwaitRevision(archive::Target& target, int64_t revision) {
   const MonotonicTime deadline = SystemClock().Now() + kMaxArchiveLag;
@@ -150,6 +159,7 @@ absl::Status RebuildFromArchive(
     KVORUM_RETURN_IF_ERROR(AwaitRevision(target, options.goal.revision.value_or(reach.compact_revision)));
     cli::PrintNotice(history + "; reading the cluster's archive\n");
     KVORUM_ASSIGN_OR_RETURN(const auto directory, cli::ScratchDirectory::Make());
+    KeepFreedMemory();
     cli::TerminalLogger logger(LogLevel::kWarn);
     const restore::Source source{.place = "member://",
                                  .cluster = fmt::format("{:x}", reach.cluster_id),

@@ -102,7 +102,8 @@ def test_patterns_select_keys_and_the_rules_for_leases_and_writes_stay(new_clust
     assert "~ t/a/logs/leased: left out, because its lease has ended" in preview
     assert "--exclude typo/ matches no selected key" in preview
     client.put("t/c/logs/2", "newer")
-    assert "! t/c/logs/2" in tool.run(*command[:-2], *re.search(r"use: (.*)", preview)[1].split(), status=1)
+    done = tool.run(*command[:-2], *re.search(r"use: (.*)", preview)[1].split(), status=1)
+    assert "! t/c/logs/2" in done and done.count("reading the cluster's archive") == is_compacted
     assert client.prefix("t") | client.prefix("u") == dict.fromkeys(wanted, "v") | {"t/c/logs/2": "newer"}
     assert "use --pattern 't/*/logs/'" in tool.run("rollback", "t/*/logs/", "--to", moment, "--yes", status=128)
     assert "whole segment" in tool.run("rollback", "--pattern=t/a*/", "--to", moment, status=128)

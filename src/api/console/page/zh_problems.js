@@ -1,5 +1,5 @@
 // For each problem code of src/node/health/problem.h, a title and a remedy in Simplified Chinese. Model-translated from
-// docs/guide/troubleshooting.md.
+// docs/reference/problems.md.
 export const problems = {
   'quorum-lost': ['集群已失去多数派', '用 `kvorumctl status` 找出缺失的成员，并用原有数据目录启动它们。已确认的写入不会丢失。如果过多成员已永久丢失，请按手册 guide/disaster-recovery.md 恢复。'],
   'no-leader': ['集群没有领导者', '如果持续超过几秒，请检查成员之间的 2380 端口是否畅通，并查看各成员的服务器日志。'],
