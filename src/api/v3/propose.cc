@@ -7,7 +7,7 @@
 #include "absl/container/inlined_vector.h"
 #include "api/v3/call.h"
 #include "api/v3/inner_calls.h"
-#include "api/v3/range.h"
+#include "api/v3/reserved_source.h"
 #include "api/v3/turns.h"
 
 namespace kvorum::api_v3 {
@@ -86,20 +86,20 @@ void ProposeNow(Call call, const auth::Caller& caller, const apply::Request& req
 }
 
 void ReplyWithResult(Call call, apply::Result result) {
-  if (result.deleted != nullptr) {
-    reads::ResponseBody body;
-    body.Append(result.body);
-    body.AppendDeleted(*result.deleted);
-    return ReplyFromDatabase(call, result.revision, result.term, std::move(body), /*count=*/0,
-                             Effect::kApplied);
-  }
   // The values may have grown since the response was measured.
-  if (std::ssize(result.body) > admission::ResponseMemory::kUnreservedBytes && !call.has_reservation() &&
-      call.info().client() != nullptr && call.info().client()->overdrawn()) {
+  const bool is_large =
+      result.deleted != nullptr || std::ssize(result.body) > admission::ResponseMemory::kUnreservedBytes;
+  if (is_large && !call.has_reservation() && call.info().client() != nullptr &&
+      call.info().client()->overdrawn()) {
     return call.FailWith(absl::ResourceExhaustedError(
         "etcdserver: the request was applied, but the member has no memory for its response"));
   }
-  call.ReplyWithBody(result.revision, result.term, std::move(result.body));
+  if (result.deleted == nullptr)
+    return call.ReplyWithBody(result.revision, result.term, std::move(result.body));
+  std::string fields;
+  call.core().header().Append(fields, result.revision, result.term);
+  call.Reply(SourceOf(reads::DeletionBody(fields + result.body, std::move(*result.deleted))), /*count=*/0,
+             result.revision);
 }
 
 }  // namespace

@@ -15,24 +15,16 @@ constexpr size_t kMaxSendBytes = INT32_MAX;
 
 class BodySource final : public grpc::MessageSource {
  public:
-  BodySource(reads::ResponseBody body, Effect effect) : body_(std::move(body)), effect_(effect) {}
+  explicit BodySource(reads::ResponseBody body) : body_(std::move(body)) {}
 
   size_t size() const override { return body_.size(); }
-  absl::Status Fill(char* out, size_t room) override { return Explain(body_.Read(out, room)); }
-  bool is_repeatable() const override { return effect_ == Effect::kNone; }
+  absl::Status Fill(char* out, size_t room) override { return ToClientError(body_.Read(out, room)); }
+  bool is_repeatable() const override { return true; }
   size_t held_bytes() const override { return body_.held_bytes(); }
-  absl::Status Pause() override { return Explain(body_.Pause()); }
+  absl::Status Pause() override { return ToClientError(body_.Pause()); }
 
  private:
-  absl::Status Explain(const absl::Status& status) const {
-    if (status.ok() || effect_ == Effect::kNone) return ToClientError(status);
-    // No client takes this code to mean that a write had no effect.
-    return absl::InternalError(fmt::format(
-        "etcdserver: the request was applied, but its response cannot be read: {}", ToClientError(status)));
-  }
-
   reads::ResponseBody body_;
-  const Effect effect_;
 };
 
 /// While memory is tight, only a small response is copied before the client can take it.
@@ -121,13 +113,11 @@ void ServeRange(Call call, uint64_t term, const apply::RangeRequestView& request
 
 }  // namespace
 
-void ReplyFromDatabase(Call& call, int64_t revision, uint64_t term, reads::ResponseBody body, int64_t count,
-                       Effect effect) {
+void ReplyFromDatabase(Call& call, int64_t revision, uint64_t term, reads::ResponseBody body, int64_t count) {
   std::string header;
   call.core().header().Append(header, revision, term);
   body.Prepend(header);
-  call.Reply(std::make_unique<BodySource>(std::move(body), effect), count,
-             effect == Effect::kApplied ? revision : 0);
+  call.Reply(std::make_unique<BodySource>(std::move(body)), count);
 }
 
 void Range(Call call) {

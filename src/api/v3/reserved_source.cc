@@ -24,6 +24,23 @@ class StringSource final : public grpc::MessageSource {
   size_t sent_ = 0;
 };
 
+class DeletionSource final : public grpc::MessageSource {
+ public:
+  explicit DeletionSource(reads::DeletionBody body) : body_(std::move(body)) {}
+
+  size_t size() const override { return body_.size(); }
+  absl::Status Fill(char* out, size_t bytes) override { return Explain(body_.Read(out, bytes)); }
+  absl::Status Pause() override { return Explain(body_.Pause()); }
+
+ private:
+  static absl::Status Explain(const absl::Status& read) {
+    if (read.ok()) return read;
+    return absl::InternalError("etcdserver: the request was applied, but a previous value is corrupt");
+  }
+
+  reads::DeletionBody body_;
+};
+
 class ReservedSource final : public grpc::MessageSource {
  public:
   ReservedSource(std::unique_ptr<grpc::MessageSource> source, admission::Reservation reservation,
@@ -57,6 +74,10 @@ class ReservedSource final : public grpc::MessageSource {
 
 std::unique_ptr<grpc::MessageSource> SourceOf(std::string head, std::string body) {
   return std::make_unique<StringSource>(std::move(head), std::move(body));
+}
+
+std::unique_ptr<grpc::MessageSource> SourceOf(reads::DeletionBody body) {
+  return std::make_unique<DeletionSource>(std::move(body));
 }
 
 std::unique_ptr<grpc::MessageSource> WithReservation(std::unique_ptr<grpc::MessageSource> source,

@@ -183,9 +183,9 @@ absl::Status Put(mvcc::WriteTxn& txn, const PutRequestView& request, Body& body)
   return absl::OkStatus();
 }
 
-/// With `left_out_bytes`, large prev_kvs are only measured.
+/// With `unread`, large prev_kvs go there instead of into `body`.
 absl::Status DeleteRange(mvcc::WriteTxn& txn, const DeleteRangeRequestView& request, Body& body,
-                         size_t* left_out_bytes = nullptr) {
+                         std::shared_ptr<mvcc::RangeResult>* unread = nullptr) {
   const mvcc::KeyRange range = RangeOf(request.key, request.range_end);
   mvcc::RangeResult found;
   if (request.prev_kv && body.wanted()) {
@@ -196,10 +196,9 @@ absl::Status DeleteRange(mvcc::WriteTxn& txn, const DeleteRangeRequestView& requ
   if (deleted != 0) wire::AppendUint(body.bytes(), kDeleted, static_cast<uint64_t>(deleted));
   const size_t count = found.records.size();
   KVORUM_ASSIGN_OR_RETURN(const size_t size, KvFieldsSize(found, count, /*keys_only=*/false));
-  if (left_out_bytes == nullptr || range.single() || size < DeletedRecords::kMinBytes ||
-      size > kMaxReplyBytes)
-    return body.AppendRecords(DeletedRecords::kField, found, count, /*keys_only=*/false, size);
-  *left_out_bytes = size;
+  if (unread == nullptr || size < kLargeDeletionBytes || size > kMaxReplyBytes)
+    return body.AppendRecords(kDeletePrevKvs, found, count, /*keys_only=*/false, size);
+  *unread = std::make_shared<mvcc::RangeResult>(std::move(found));
   return absl::OkStatus();
 }
 
@@ -445,12 +444,9 @@ absl::StatusOr<KvReply> ApplyDeleteRange(mvcc::Store& store, const DeleteRangeRe
                                          Want want) {
   Body body(want);
   const std::unique_ptr<mvcc::WriteTxn> txn = store.Begin();
-  size_t left_out_bytes = 0;
-  absl::StatusOr<KvReply> reply = Finish(*txn, DeleteRange(*txn, request, body, &left_out_bytes), body);
-  if (!reply.ok() || left_out_bytes == 0) return reply;
-  auto held = store.Hold(RangeOf(request.key, request.range_end), reply->revision - 1);
-  KVORUM_CHECK(held != nullptr, "revision {} was compacted during a deletion", reply->revision - 1);
-  reply->deleted = std::make_shared<const DeletedRecords>(&store, std::move(held), left_out_bytes);
+  std::shared_ptr<mvcc::RangeResult> unread;
+  absl::StatusOr<KvReply> reply = Finish(*txn, DeleteRange(*txn, request, body, &unread), body);
+  if (reply.ok()) reply->deleted = std::move(unread);
   return reply;
 }
 

@@ -11,7 +11,6 @@
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "store/apply/deleted_records.h"
 #include "store/apply/request_view.h"
 #include "store/mvcc/store.h"
 
@@ -24,10 +23,14 @@ namespace kvorum::apply {
 
 /// A request's outcome: what a reply says behind its header.
 struct KvReply {
-  std::string body;                                 ///< the encoded response without its header (field 1)
-  int64_t revision = 0;                             ///< for the header: the store's, after the request
-  std::shared_ptr<const DeletedRecords> deleted{};  ///< as in Result
+  std::string body;                              ///< the encoded response without its header (field 1)
+  int64_t revision = 0;                          ///< for the header: the store's, after the request
+  std::shared_ptr<mvcc::RangeResult> deleted{};  ///< as in Result
 };
+
+inline constexpr uint32_t kDeletePrevKvs = 3;  // of DeleteRangeResponse
+/// From this size on, a deletion leaves its prev_kvs unread, so that the next entry need not wait for them.
+inline constexpr size_t kLargeDeletionBytes = 256 << 10;
 
 /// Whether somebody waits for the reply; without one the effect is the same and the body stays empty.
 enum class Want : uint8_t { kEffectOnly, kReply };

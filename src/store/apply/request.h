@@ -13,6 +13,10 @@
 #include "store/auth/store.h"
 #include "store/v2store/store.h"
 
+namespace kvorum::mvcc {
+struct RangeResult;
+}  // namespace kvorum::mvcc
+
 namespace kvorum::apply {
 
 using RequestId = StrongInt<struct RequestIdTag, uint64_t>;
@@ -86,8 +90,6 @@ struct V2Applied {
   uint64_t raft_term = 0;   ///< of the entry
 };
 
-struct DeletedRecords;
-
 /// What became of a proposal.
 struct Result {
   /// The error, in etcd's internal text ("etcdserver: no space", "lease not found", …).
@@ -97,8 +99,10 @@ struct Result {
   uint64_t term = 0;
   /// The encoded response message without its header (field 1): a reply is a header field followed by this.
   std::string body;
-  std::shared_ptr<const DeletedRecords> deleted;  ///< follow `body`, unless null; handed on, not shared
-  std::shared_ptr<V2Applied> v2;                  ///< of a request of the v2 API; handed on, not shared
+  /// The prev_kvs of a large deletion, which follow `body`; else null. Pins the database. Handed on, not
+  /// shared.
+  std::shared_ptr<mvcc::RangeResult> deleted;
+  std::shared_ptr<V2Applied> v2;  ///< of a request of the v2 API; handed on, not shared
   /// The request's time ran out: it may still be applied.
   bool is_overdue = false;
   uint64_t index = 0;  ///< of its entry; 0 if it was not applied

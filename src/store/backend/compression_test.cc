@@ -231,6 +231,7 @@ TEST_F(CompressedDatabase, ADictionaryFromBeforeACompactionDoesNotReturn) {
 TEST_F(CompressedDatabase, ADefragmentationKeepsAFrameUntilACompactionMayHaveRemovedSamples) {
   const std::string frame = PutOffered(1);
   const std::string dictionary(compression::testing::DictionaryOf(1)->content().substr(0, 1000));
+  Reopen(true);
   Defragment();
   EXPECT_TRUE(File().contains(frame) && File().contains(dictionary));
   ExpectAllIn(*backend_->NewReadView());

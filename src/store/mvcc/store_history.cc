@@ -95,8 +95,10 @@ absl::StatusOr<Revision> StoreImpl::ReadChanges(backend::ReadView& view, Revisio
                                                 std::vector<HistoryChange>* changes) {
   ChangeBatch batch(&view, max_records, split, changes);
   std::optional<IndexedChanges> indexed;
+  uint64_t indexed_generation = 0;
   if (!wanted.empty()) {
     const absl::ReaderMutexLock lock(&mutex_);
+    indexed_generation = generation_.load(std::memory_order_acquire);
     indexed = FindChanges(index_, wanted, from.main, to, max_records);
   }
   if (!indexed) return ScanChanges(view, from, to, batch);
@@ -105,8 +107,15 @@ absl::StatusOr<Revision> StoreImpl::ReadChanges(backend::ReadView& view, Revisio
     const ParsedRevision at{.revision = item.revision(), .tombstone = item.tombstone != 0};
     KVORUM_ASSIGN_OR_RETURN(const std::optional<std::string_view> stored,
                             ReadStored(view, RevisionKey(at.revision, at.tombstone)));
-    if (!stored && item.main >= compact_revision()) return ReportMissing(item.main);
     if (stored && !batch.Add(at, *stored)) return MalformedChangeError();
+    if (stored || item.main < compact_revision()) continue;
+    // The view may be from before a reload, and the index from after.
+    uint64_t generation = 0;
+    const std::unique_ptr<backend::ReadView> current = NewView(&generation);
+    KVORUM_ASSIGN_OR_RETURN(const auto again, ReadStored(*current, RevisionKey(at.revision, at.tombstone)));
+    if (!again && generation == indexed_generation && item.main >= compact_revision())
+      return ReportMissing(item.main);
+    return ScanChanges(view, at.revision, to, batch);
   }
   return batch.Next(indexed->to);
 }

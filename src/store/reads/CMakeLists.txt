@@ -1,5 +1,6 @@
 kvorum_library(reads
   SRCS
+    deletion_body.cc
     disk_reads.cc
     key_tree.cc
     range_body.cc
@@ -13,6 +14,7 @@ kvorum_library(reads
     watch_stream.cc
   USES base backend mvcc auth apply undo
   TESTS
+    deletion_body_test.cc
     range_body_test.cc
     records_test.cc
   TEST_LIBS kvorum_proto)

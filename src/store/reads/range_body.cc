@@ -39,7 +39,7 @@ absl::Status RangeBody::Pause() {
     sent_bytes_ = cursor.read_bytes;
   }
   // An assignment would keep the memory of the strings.
-  const Records dropped = std::exchange(records_, Records(records_.field()));
+  const Records dropped = std::exchange(records_, {});
   return absl::OkStatus();
 }
 
@@ -64,7 +64,7 @@ absl::Status RangeBody::ReadNextPiece(size_t bytes) {
   position_ += count;
   for (size_t i = 0; i < count && origin_.keys_only; ++i)
     KVORUM_RETURN_IF_ERROR(mvcc::CheckWithoutValue(found, i));
-  records_ = Records(records_.field());
+  records_ = {};
   records_.Add({.found = std::move(found), .count = count, .cold = {}}, origin_.keys_only);
   if (sent_bytes_ >= records_.size()) return mvcc::CompactedError();
   return records_.Read(nullptr, std::exchange(sent_bytes_, 0));

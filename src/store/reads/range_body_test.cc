@@ -4,7 +4,6 @@
 
 #include "base/random.h"
 #include "base/testing/manual_gauge.h"
-#include "base/wire.h"
 #include "fmt/format.h"
 #include "store/backend/memory_backend.h"
 #include "store/reads/read_view.h"
@@ -117,26 +116,6 @@ TEST_F(RangeBodyTest, ALongTransactionHasTheBytesOfAShortOneDespiteLaterCompacti
     ASSERT_EQ(ReadSlowly(answer->body, random, round % 30), expected->body) << "round " << round;
   }
   EXPECT_GT(streamed, 50);
-}
-
-TEST_F(RangeBodyTest, ALargeDeletionSendsItsPreviousValuesDespiteLaterWritesAndCompactions) {
-  Random random(4);
-  for (int round = 0; round < 20; ++round) {
-    for (int i = 0; i < 200; ++i) ChangeAKey(random);
-    store_->Begin()->Put("k050", std::string(apply::DeletedRecords::kMinBytes, 'v'), LeaseId(0));
-    const apply::DeleteRangeRequestView request{.key = "k01", .range_end = "k09", .prev_kv = true};
-    const mvcc::RangeResult before = store_->Range({.range = {request.key, request.range_end}}).value();
-    std::string expected;
-    wire::AppendUint(expected, 2, before.records.size());
-    for (const std::string_view record : before.records) wire::AppendBytes(expected, 3, record);
-    const apply::KvReply reply = apply::ApplyDeleteRange(*store_, request, apply::Want::kReply).value();
-    ASSERT_NE(reply.deleted, nullptr);
-    ASSERT_EQ(store_->StartCompaction(reply.revision), absl::OkStatus());
-    ResponseBody body;
-    body.Append(reply.body);
-    body.AppendDeleted(*reply.deleted);
-    ASSERT_EQ(ReadSlowly(body, random, round), expected) << "round " << round;
-  }
 }
 
 TEST_F(RangeBodyTest, APausedRangeHoldsNothingAndFailsAfterACompactionIfMemoryIsShort) {

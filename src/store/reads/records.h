@@ -24,7 +24,6 @@ class Records {
   /// REQUIRES: field < 16
   explicit Records(uint32_t field) : field_(field) {}
 
-  uint32_t field() const { return field_; }
   /// In bytes.
   size_t size() const { return size_; }
   size_t left() const { return size_ - read_; }

@@ -5,7 +5,6 @@
 
 #include "base/status.h"
 #include "base/wire.h"
-#include "store/mvcc/held_range.h"
 
 namespace kvorum::reads {
 
@@ -22,25 +21,10 @@ void ResponseBody::Append(std::string_view fields) {
 absl::Status ResponseBody::AppendRecords(RangeAnswer& answer) {
   auto records = std::make_unique<RangeBody>(std::move(answer.records), std::move(answer.origin));
   if (has_ranges()) KVORUM_RETURN_IF_ERROR(records->Pause());
-  Append(std::move(records));
-  return absl::OkStatus();
-}
-
-void ResponseBody::AppendDeleted(const apply::DeletedRecords& deleted) {
-  const mvcc::HeldRange& held = *deleted.held;
-  Append(std::make_unique<RangeBody>(Records(apply::DeletedRecords::kField),
-                                     RangeOrigin{.store = deleted.store,
-                                                 .range = {held.key, held.end},
-                                                 .revision = held.revision,
-                                                 .next_key = held.key,
-                                                 .rest_bytes = deleted.bytes,
-                                                 .held = deleted.held}));
-}
-
-void ResponseBody::Append(std::unique_ptr<RangeBody> records) {
   size_ += records->size();
   parts_.back().records = std::move(records);
   parts_.emplace_back();
+  return absl::OkStatus();
 }
 
 absl::Status ResponseBody::Read(char* out, size_t bytes) {

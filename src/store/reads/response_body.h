@@ -8,7 +8,6 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "store/apply/deleted_records.h"
 #include "store/reads/range_body.h"
 
 namespace kvorum::reads {
@@ -17,15 +16,12 @@ namespace kvorum::reads {
 /// database until they are read. Holds the database's pages for at most one range. Not thread-safe.
 class ResponseBody {
  public:
-  // REQUIRES, of these four: nothing was read yet
+  // REQUIRES, of these three: nothing was read yet
 
   void Prepend(std::string_view fields);
   void Append(std::string_view fields);
   /// Takes the answer's records. Errors: DataLoss. REQUIRES: as the constructor of RangeBody
   absl::Status AppendRecords(RangeAnswer& answer);
-
-  /// REQUIRES: the body has no other records
-  void AppendDeleted(const apply::DeletedRecords& deleted);
 
   size_t size() const { return size_; }
   /// Whether any records are left in the database. Otherwise Read cannot fail.
@@ -43,7 +39,6 @@ class ResponseBody {
     std::unique_ptr<RangeBody> records{};  ///< follow the fields; null in the last part, and once read
   };
 
-  void Append(std::unique_ptr<RangeBody> records);
   /// The records that Read has reached, or reaches next; null if there are none.
   RangeBody* active() const { return part_ < parts_.size() ? parts_[part_].records.get() : nullptr; }
 
