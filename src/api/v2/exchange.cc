@@ -12,38 +12,34 @@ class GatedSink final : public http::RequestSink {
  public:
   GatedSink(const RoutedRequest& call, const Gate& gate, Serve serve)
       : writer_(call.writer),
-        body_limit_(gate.body_limit),
+        request_(call.request),
+        gate_(gate),
         exchange_(std::make_shared<Exchange>(call.writer)),
         serve_(std::move(serve)),
-        has_body_(gate.body_limit == 0),
-        allowed_(gate.access == nullptr),
-        is_checked_(gate.access != nullptr && gate.access->enabled()) {}
+        has_body_(gate.body_limit == 0) {}
   ~GatedSink() override {
     exchange_->Gone();
     Release();
   }
 
-  void Begin(const http::Request& request, AccessControl* access) {
-    if (access == nullptr) return ServeIfReady();
-    ticket_ = access->CheckRoot(request, writer_, [this](Verdict verdict) { OnVerdict(verdict); });
-  }
-
-  void BeginWithV3(const http::Request& request, const Gate& gate) {
-    http::CheckRoot(
-        *gate.v3, request, writer_.loop(),
-        [this, alive = alive_.handle(), &request, access = gate.access](http::RootVerdict verdict) {
-          if (!alive || !serve_) return;
-          if (verdict == http::RootVerdict::kOpen) return Begin(request, access);
-          if (verdict == http::RootVerdict::kUnknown) {
-            return Refuse(kUnavailable, "the credentials cannot be checked now, try again");
-          }
-          OnVerdict(verdict == http::RootVerdict::kRoot ? Verdict::kAllowed : Verdict::kDenied);
-        });
+  void Check() {
+    allowed_ = gate_.access == nullptr;
+    is_checked_ = gate_.access != nullptr && gate_.access->enabled();
+    if (gate_.v3 == nullptr) return CheckV2();
+    http::CheckRoot(*gate_.v3, request_, writer_.loop(),
+                    [this, alive = alive_.handle()](http::RootVerdict verdict) {
+                      if (!alive || !serve_) return;
+                      if (verdict == http::RootVerdict::kOpen) return CheckV2();
+                      if (verdict == http::RootVerdict::kUnknown) {
+                        return Refuse(kUnavailable, "the credentials cannot be checked now, try again");
+                      }
+                      OnVerdict(verdict == http::RootVerdict::kRoot ? Verdict::kAllowed : Verdict::kDenied);
+                    });
   }
 
   void OnData(std::string_view data) override {
     if (!serve_ || has_body_) return;
-    if (data.size() > body_limit_ - body_.size()) return Refuse(kTooLarge, "request body too large");
+    if (data.size() > gate_.body_limit - body_.size()) return Refuse(kTooLarge, "request body too large");
     if (!writer_.Keep(static_cast<ptrdiff_t>(data.size()))) {
       return Refuse(kUnavailable, "too many request bytes on this connection");
     }
@@ -51,8 +47,9 @@ class GatedSink final : public http::RequestSink {
     kept_ += data.size();
   }
   void OnEnd() override {
-    has_body_ = true;
-    ServeIfReady();
+    // A client can hold its body back until long after its user was removed.
+    const bool is_verdict_old = !std::exchange(has_body_, true) && allowed_ && serve_;
+    is_verdict_old ? Check() : ServeIfReady();
   }
   void OnAbort() override {
     exchange_->Gone();
@@ -61,6 +58,10 @@ class GatedSink final : public http::RequestSink {
   }
 
  private:
+  void CheckV2() {
+    if (gate_.access == nullptr) return ServeIfReady();
+    ticket_ = gate_.access->CheckRoot(request_, writer_, [this](Verdict verdict) { OnVerdict(verdict); });
+  }
   void OnVerdict(Verdict verdict) {
     if (!serve_) return;
     switch (verdict) {
@@ -91,12 +92,13 @@ class GatedSink final : public http::RequestSink {
   }
 
   http::ResponseWriter& writer_;
-  const size_t body_limit_;
+  const http::Request& request_;
+  const Gate gate_;
   const ExchangePtr exchange_;
   Serve serve_;  // empty once served or refused
   bool has_body_;
-  bool allowed_;
-  const bool is_checked_;
+  bool allowed_ = false;
+  bool is_checked_ = false;
   std::string body_;
   size_t kept_ = 0;  // bytes that the connection accounts for
   std::unique_ptr<AccessControl::Ticket> ticket_;
@@ -138,7 +140,7 @@ void AddClusterId(Exchange& exchange, ClusterId id) {
 
 std::unique_ptr<http::RequestSink> StartGated(const RoutedRequest& call, const Gate& gate, Serve serve) {
   auto sink = std::make_unique<GatedSink>(call, gate, std::move(serve));
-  gate.v3 != nullptr ? sink->BeginWithV3(call.request, gate) : sink->Begin(call.request, gate.access);
+  sink->Check();
   return sink;
 }
 

@@ -31,7 +31,19 @@ void Add(const auth::RangeSet& keys, Ranges* ranges) {
   }
 }
 
+/// The client no longer has the token, so only this member can finish a logout that found no quorum.
+void RepeatLogout(member::Member& member, http::Loop& loop, uint32_t id, int attempts) {
+  loop.PostAfter(std::chrono::seconds(1), [&member, &loop, id, attempts] {
+    member.writes().ProposeControl(apply::Logout{id}, member::Leader::kAny,
+                                   [&member, &loop, id, attempts](const apply::Result& result) {
+                                     if (!result.status.ok() && attempts > 1)
+                                       RepeatLogout(member, loop, id, attempts - 1);
+                                   });
+  });
+}
+
 void Logout(Call call) {
+  constexpr int kMaxAttempts = 3600;
   const absl::StatusOr<auth::Identity> caller = call.Identify();
   if (!caller.ok()) return call.Fail(caller.status());
   kvorumpb::LogoutResponse response;
@@ -44,9 +56,14 @@ void Logout(Call call) {
   const uint32_t id = auth::SimpleTokens::IdOf(TokenOf(call.info()).value_or(""));
   member.tokens().Forget(id);  // also without a quorum
   if (!member.profile().affects_cluster()) return reply(std::move(call), absl::OkStatus());
-  member.writes().ProposeControl(apply::Logout{id}, member::Leader::kAny,
-                                 [answer = AnswerOnLoop<absl::Status>(std::move(call), reply)](
-                                     const apply::Result& result) mutable { answer(result.status); });
+  http::Loop& loop = call.loop();
+  member.writes().ProposeControl(
+      apply::Logout{id}, member::Leader::kAny,
+      [&member, &loop, id,
+       answer = AnswerOnLoop<absl::Status>(std::move(call), reply)](const apply::Result& result) mutable {
+        if (!result.status.ok()) RepeatLogout(member, loop, id, kMaxAttempts);
+        answer(result.status);
+      });
 }
 
 void Session(Call call) {
