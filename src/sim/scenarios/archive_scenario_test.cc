@@ -104,6 +104,41 @@ TEST(ArchiveScenario, WhatIsLeftOfAnAbandonedClusterBeginsNoTimeline) {
   }
 }
 
+TEST(ArchiveScenario, AForcedSurvivorIsNotToldThatItLacksItsOwnWrites) {
+  Vault vault;
+  Scene scene({.vault = &vault});
+  scene.ForgetHistory();  // the checkers cannot follow two clusters
+  scene.Put(scene.Leader(), "k", "both");
+  scene.Let(10 * kSecond);
+  for (Node* node : scene.nodes()) node->Kill(false);
+  Node& forced = scene.node(0);
+  forced.SetForceNewCluster(true);
+  scene.Start(forced);
+  scene.Put(forced, "k", "forced");
+  scene.Let(10 * kSecond);
+  forced.Kill(false);
+  forced.SetForceNewCluster(false);
+
+  for (const size_t old : {size_t{1}, size_t{2}}) ASSERT_TRUE(scene.node(old).Start().ok());
+  scene.Let(60 * kSecond);
+  scene.Put(scene.node(1), "k", "old");
+  scene.Let(10 * kSecond);
+  for (const size_t old : {size_t{1}, size_t{2}}) scene.node(old).Kill(false);
+  const std::unique_ptr<archive::Target> target = vault.NewTarget();
+  const auto newest = [&] {
+    return archive::ReadHead(*target, archive::ReadCatalogs(*target)->back()).value();
+  };
+  ASSERT_TRUE(newest().has_undecided());
+
+  scene.Start(forced);
+  for (int minute = 0; minute < 7; ++minute) {
+    scene.Put(forced, "k", "later");
+    scene.Let(60 * kSecond);
+  }
+  EXPECT_EQ(archive::ReadCatalogs(*target)->size(), 4U);
+  EXPECT_FALSE(newest().has_undecided());
+}
+
 TEST(ArchiveScenario, MembersThatComeBackLateBeginOneTimeline) {
   for (Instant late = 14 * kSecond; late < 34 * kSecond; late += 5 * kSecond) {
     Vault vault;

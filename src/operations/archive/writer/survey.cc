@@ -168,6 +168,8 @@ absl::StatusOr<Timeline> Survey::Fork() {
     next.head.mutable_undecided()->set_revision(HighestRevision(std::span(&ahead, 1)));
   } else if (const auto& last = (superseded_ ? *superseded_ : newest_).head;
              last.has_undecided() && IsOfOwnHistory(last)) {
+    // What the superseded timeline lacked is this member's own data.
+    if (superseded_ && last.undecided().timeline() == parting.parent()) return next;
     *next.head.mutable_undecided() = last.undecided();
   }
   return next;
