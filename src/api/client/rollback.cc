@@ -56,7 +56,7 @@ class Restorer {
     if (steps_.size() >= max_steps || bytes_ + bytes > kMaxBytes) KVORUM_RETURN_IF_ERROR(Flush());
     bytes_ += bytes;
     steps_.push_back({.key = key,
-                      .revision = now != nullptr ? now->mod_revision : 0,
+                      .revision = now != nullptr ? std::min(now->mod_revision, scope_.start_revision) : 0,
                       .then = then != nullptr ? std::optional(*then) : std::nullopt});
     return absl::OkStatus();
   }

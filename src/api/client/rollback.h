@@ -32,6 +32,8 @@ struct RollbackScope {
   /// Called before a transaction that the member has refused is split.
   std::function<void()> on_split{};
   bool spares_leased_keys = false;
+  /// A key that was written after this revision is a conflict. For callers that prepare for a long time.
+  int64_t start_revision = INT64_MAX;
 };
 
 /// kvorum::Rollback for any scope. With `read_earlier`, `revision` is ignored.

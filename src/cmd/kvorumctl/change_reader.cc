@@ -77,9 +77,15 @@ absl::StatusOr<HistoryReach> ReachForChanges(cli::Connection& connection) {
 absl::Status ReadChanges(cli::Connection& connection, const std::string& key_file, HistoryReach reach,
                          const std::string& value_prefix, archive::ChangeWindow& window,
                          absl::Status& archive_error) {
+  constexpr int kMaxReplays = 10;
+  int replays = 0;
   for (int64_t replayed_for = 0;;) {
     if (archive_error.ok() && replayed_for != reach.compact_revision &&
         window.Lacks(reach.compact_revision, reach.compact_unix_seconds)) {
+      if (++replays > kMaxReplays) {
+        return cli::ExitWith(cli::kExitError, "the history is compacted faster than the archive can be read",
+                             "Let the compaction keep more history, or pause it, and repeat the command.");
+      }
       replayed_for = reach.compact_revision;
       archive_error = RebuildFromArchive(
           connection, key_file, reach, {.changes = &window},

@@ -126,9 +126,20 @@ absl::Status ImportFolder(Session& session) {
     if (!std::exchange(is_known, true))
       cli::PrintNotice("This is not atomic: the member's limits need several transactions.\n");
   };
-  if (!is_dry_run && result->changed > 0) result = run(/*dry_run=*/false);
+  const bool writes = !is_dry_run && result->changed > 0;
+  if (writes) result = run(/*dry_run=*/false);
   constexpr std::string_view kAdvice = "Some keys may have been written. Repeat the command to finish.";
   if (!result.ok()) return cli::WithAdvice(connection->Explain(result.status()), kAdvice);
+  if (writes && result->conflicts.empty()) {
+    // The transactions have not compared the keys that needed no change.
+    RollbackOptions check;
+    check.dry_run = true;
+    check.on_change = [&result](const KeyValue* now, const KeyValue* wanted) {
+      result->conflicts.push_back((now != nullptr ? now : wanted)->key);
+    };
+    if (const auto checked = client::RollBack(*ClientOf(*connection), scope, 0, check); !checked.ok())
+      return cli::WithAdvice(connection->Explain(checked.status()), kAdvice);
+  }
   if (!result->conflicts.empty()) {
     return cli::ExitWith(
         cli::kExitError,

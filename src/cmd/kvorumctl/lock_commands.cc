@@ -10,6 +10,8 @@
 #include "api/lock/queue_place.h"
 #include "base/status.h"
 #include "cmd/cli/ending.h"
+#include "cmd/cli/readable.h"
+#include "cmd/kvorumctl/batch.h"
 #include "cmd/kvorumctl/command.h"
 #include "cmd/kvorumctl/guarded_program.h"
 #include "cmd/kvorumctl/history_commands.h"
@@ -36,10 +38,7 @@ class LockHolder : public std::enable_shared_from_this<LockHolder> {
     signals.Handle(std::bind_front(&LockHolder::OnSignal, shared_from_this()));
     absl::StatusOr<Lock> lock =
         Lock::TryAcquire(*client_, session_.words()[0], ttl, timeout, value, stop_.get_token()).Wait();
-    // Under cron, any output would be mailed.
-    if (absl::IsAlreadyExists(lock.status()))
-      return cli::ExitWith(cli::kExitLockHeld,
-                           cli::IsTerminal(STDERR_FILENO) ? MessageView(lock.status()) : "");
+    if (absl::IsAlreadyExists(lock.status())) return ExplainHeld(lock.status());
     if (!lock.ok()) return cli::ExitWith(cli::kExitError, MessageView(lock.status()));
     lock_ = std::make_unique<Lock>(*std::move(lock));
     lock_->OnLost(
@@ -62,9 +61,10 @@ class LockHolder : public std::enable_shared_from_this<LockHolder> {
     absl::Status status = Start(words, kill_after.has_value());
     const bool has_started = status.ok();
     if (has_started) status = Await(kill_after);
+    const bool was_held = lock_->held();  // the read may wait through an outage
     // The watch may not have reported a deletion yet.
     const absl::StatusOr<etcdserverpb::RangeResponse> key = ReadKey();
-    const bool is_lost = !lock_->held() || (key.ok() && key->kvs().empty());
+    const bool is_lost = !was_held || (key.ok() && key->kvs().empty());
     if (has_started && !is_lost) HoldUntil(start + hold_for);
     const absl::Status released = Release();
     if (!released.ok()) cli::PrintNotice(fmt::format("Warning: {}\n", released));
@@ -74,6 +74,24 @@ class LockHolder : public std::enable_shared_from_this<LockHolder> {
   }
 
  private:
+  absl::Status ExplainHeld(const absl::Status& held) {
+    const std::string prefix = session_.words()[0] + '/';
+    etcdserverpb::RangeRequest request = PrefixRange(prefix);
+    request.set_sort_target(etcdserverpb::RangeRequest::CREATE);
+    request.set_sort_order(etcdserverpb::RangeRequest::ASCEND);
+    request.set_limit(1);
+    const auto first = session_.Read<etcdserverpb::RangeResponse>("/etcdserverpb.KV/Range", request);
+    if (first.ok() && !first->kvs().empty() && first->kvs(0).lease() == 0) {
+      return cli::ExitWith(
+          cli::kExitError,
+          fmt::format("the key {} has no lease, and blocks the lock for ever",
+                      cli::ReadableKey(first->kvs(0).key())),
+          fmt::format("Keep other keys out of {}, or give the lock another name.", cli::ReadableKey(prefix)));
+    }
+    // Under cron, any output would be mailed.
+    return cli::ExitWith(cli::kExitLockHeld, cli::IsTerminal(STDERR_FILENO) ? MessageView(held) : "");
+  }
+
   void OnSignal(Signals::Signal signal) {
     const absl::MutexLock lock(&mutex_);
     // A signal that makes the program reload would end the program's children.

@@ -215,6 +215,7 @@ class RollbackRun {
   }
 
   absl::Status FromArchive(const HistoryReach& reach, const archive::Goal& goal) {
+    scope_.start_revision = reach.current_revision;
     const auto use = [&](backend::Backend& database, const restore::RebuiltPoint& reached) -> absl::Status {
       const std::unique_ptr<backend::ReadView> view = database.NewReadView();
       const auto is_wanted = [this](std::string_view key) {
@@ -244,6 +245,7 @@ class RollbackRun {
     const std::string highest = scope_.ranges.back().begin();
     const bool is_exact = session_.IsOn("exact");
     absl::Status archive_error;
+    absl::Status gap;
     archive::ChangeWindow window(
         {.first = {.revision = first},
          .prefix = lowest == std::string(1, '\0')
@@ -260,13 +262,18 @@ class RollbackRun {
              },
          .on_gap =
              [&](int64_t revision, int64_t unix_seconds) {
-               if (!archive_error.ok()) return archive_error;
-               return cli::ExitWith(cli::kExitError,
-                                    fmt::format("the history and the archive are complete only after {}",
-                                                PointText(revision, unix_seconds)));
+               gap = !archive_error.ok()
+                         ? archive_error
+                         : cli::ExitWith(cli::kExitError,
+                                         fmt::format("the history and the archive are complete only after {}",
+                                                     PointText(revision, unix_seconds)),
+                                         "If a recovery has begun a new timeline since, use --to with an "
+                                         "earlier revision.");
+               return gap;
              }});
     KVORUM_RETURN_IF_ERROR(
         ReadChanges(*connection_, session_.Text(kArchiveKeyFlag.name), reach, "", window, archive_error));
+    KVORUM_RETURN_IF_ERROR(gap);
     if (plan.steps().empty())
       return cli::ExitWith(cli::kExitError, "these revisions have deleted none of the selected keys");
     scope_.read_earlier = [&plan](const KeyRange& range) {

@@ -4,14 +4,16 @@ import json
 import re
 import shlex
 import shutil
+import signal
 import subprocess
 from pathlib import Path
 
 import pytest
 from archives import archived, passing_second, run
 from calls import fields, grpc, request, secure
+from cluster import PATIENCE
 from stored_files import ran_in_own_network
-from tool import Tool
+from tool import KVORUMCTL, Tool
 
 ROOT, ANN = "--user=root:root", "--user=ann:ann"
 
@@ -38,6 +40,42 @@ def listed(text):
 
 def undo_commands(text):
     return [shlex.split(command) for command in re.findall(r"(?m)^  kvorumctl (rollback .*)", text)]
+
+
+def test_a_write_while_the_archive_is_read_survives_the_rollback(new_cluster):
+    tool, client, _ = start(new_cluster)
+    client.put("app/b", "good")
+    client.put("app/a", "good")
+    intact = client.revision()
+    for key in ("app/a", "app/b"):
+        client.put(key, "bad")
+    compact(tool)
+    command = [KVORUMCTL, f"--endpoints=127.0.0.1:{client.port}", "rollback", "app/", f"--to={intact}", "--yes"]
+    with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as rollback:
+        assert "reading the cluster's archive" in rollback.stdout.readline()
+        rollback.send_signal(signal.SIGSTOP)
+        client.put("app/b", "mine")
+        client.put("app/c", "mine")
+        rollback.send_signal(signal.SIGCONT)
+        rollback.communicate(timeout=PATIENCE)
+    assert client.prefix("app/") == {"app/a": "good", "app/b": "mine", "app/c": "mine"}
+
+
+def test_an_undo_is_refused_if_the_archive_begins_within_the_deletion(new_cluster):
+    tool, client, place = start(new_cluster, has_archive=False)
+    for key in ("app/a", "app/b"):
+        client.put(key, "v")
+    tool.run("del", "app/a")
+    first = client.revision()
+    compact(tool)
+    (member,) = tool.members
+    member.stop()
+    member.flags.append(f"--archive={place}")
+    member.start()
+    archived(place, first + 1)
+    tool.run("del", "app/b")
+    assert "complete only after" in tool.run("rollback", "app/", f"--deleted={first}-{first + 2}", "--yes", status=1)
+    assert not member.client().prefix("app/")
 
 
 def test_a_deletion_is_found_and_undone_before_and_after_a_compaction(new_cluster, tmp_path):

@@ -55,6 +55,18 @@ def test_a_folder_survives_the_round_trip_in_one_revision(tool):
 
 
 @on_both
+def test_two_imports_at_once_do_not_both_succeed_with_a_mixture(tool):
+    contents = {"old": {"f1": b"0", "f2": b"0"}, "a": {"f1": b"a", "f2": b"0"}, "b": {"f1": b"0", "f2": b"b"}}
+    for name, files in contents.items():
+        write(Path(tool.folder, name), files)
+    for _ in range(20):
+        tool.run("import", "old", "--prefix=app/")
+        with tool.running("import", "a", "--prefix=app/") as first, tool.running("import", "b", "--prefix=app/") as second:
+            statuses = {first.wait(), second.wait()}
+        assert 1 in statuses or tool.members[0].client().prefix("app/") != {"app/f1": "a", "app/f2": "b"}
+
+
+@on_both
 def test_delete_spares_leases_hidden_keys_and_other_prefixes(tool):
     client, config = tool.members[0].client(), Path(tool.folder, "config")
     write(config, {"main.yaml": b"a: 1\nb: 3\n", "new": b"v"})

@@ -260,6 +260,12 @@ def test_a_lock_is_held_through_an_outage_after_the_job(tool):
 
 
 @on_both
+def test_a_plain_key_that_blocks_a_lock_is_named(tool):
+    tool.run("put", "job/last-run", "today")
+    assert "job/last-run has no lease" in tool.run("lock", "job", "--timeout=0", "--", "true", status=1)
+
+
+@on_both
 def test_an_unreachable_cluster_is_not_taken_for_a_held_lock(tool):
     with tool.running("lock", "job") as holder:
         holder.wait_for("job/")
