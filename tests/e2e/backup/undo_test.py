@@ -69,9 +69,8 @@ def test_an_undo_is_refused_if_the_archive_begins_within_the_deletion(new_cluste
     first = client.revision()
     compact(tool)
     (member,) = tool.members
-    member.stop()
-    member.flags.append(f"--archive={place}")
-    member.start()
+    member.kill()
+    member.start(extra=[f"--archive={place}"])
     archived(place, first + 1)
     tool.run("del", "app/b")
     assert "complete only after" in tool.run("rollback", "app/", f"--deleted={first}-{first + 2}", "--yes", status=1)

@@ -54,13 +54,13 @@ def test_v3_authentication_leaves_v2_to_its_users_the_guest_and_root(new_cluster
 def test_a_request_whose_body_comes_after_its_user_was_deleted_is_refused(new_cluster):
     (member,) = new_cluster(["kvorum"], flags=CHEAP).start().members
     secure(member)
-    call(member, "auth/user/grant", {"user": "ann", "role": "root"}, ROOT)
+    call(member, "auth/user/grant", {"user": "ann", "role": "root"}, login(member, "root"))
     body = json.dumps({"user": "back", "password": "door", "roles": ["root"]}).encode()
     with contextlib.closing(member.client().connect(cluster.PATIENCE)) as held:
         held.request("PUT", "/v2/auth/users/back", body[:1],
                      {"Authorization": basic("ann", "ann"), "Content-Type": "application/json", "Content-Length": str(len(body))})
         assert status(member, "GET", "/v2/auth/users", basic("ann", "ann")) == 200
-        call(member, "auth/user/delete", {"name": "ann"}, ROOT)
+        call(member, "auth/user/delete", {"name": "ann"}, login(member, "root"))
         held.send(body[1:])
         assert held.getresponse().status == 401
 
