@@ -42,7 +42,7 @@ class AbortableView final : public backend::ReadView {
     return view_->Get(bucket, key);
   }
   absl::StatusOr<std::string_view> Decompress(backend::Bucket bucket, std::string_view key,
-                                              std::string_view value, backend::Destination buffer) override {
+                                              std::string_view value, std::string& buffer) override {
     return view_->Decompress(bucket, key, value, buffer);
   }
   size_t PlainSize(std::string_view value) const override { return view_->PlainSize(value); }

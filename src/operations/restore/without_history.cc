@@ -67,7 +67,7 @@ class LiveView final : public backend::ReadView {
     return value && IsHidden(bucket, key, *value) ? std::nullopt : value;
   }
   absl::StatusOr<std::string_view> Decompress(Bucket bucket, std::string_view key, std::string_view value,
-                                              backend::Destination buffer) override {
+                                              std::string& buffer) override {
     return view_->Decompress(bucket, key, value, buffer);
   }
   size_t PlainSize(std::string_view value) const override { return view_->PlainSize(value); }

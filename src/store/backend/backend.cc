@@ -1,7 +1,5 @@
 #include "store/backend/backend.h"
 
-#include <algorithm>
-
 #include "base/check.h"
 #include "base/status.h"
 
@@ -50,16 +48,8 @@ absl::Status ReadView::LocateScattered(std::span<const std::string_view> keys,
 absl::Status ReadView::Check(Bucket, std::string_view, std::string_view) { return absl::OkStatus(); }
 
 absl::StatusOr<std::string_view> ReadView::Decompress(Bucket, std::string_view, std::string_view value,
-                                                      Destination) {
+                                                      std::string&) {
   return value;
-}
-
-absl::Status ReadView::WritePlain(std::string_view key, std::string_view value, std::span<char> out) {
-  KVORUM_ASSIGN_OR_RETURN(const std::string_view record,
-                          Decompress(Bucket::kKey, key, value, Destination(out)));
-  if (record.size() != out.size()) return absl::DataLossError("a record has changed its size");
-  if (record.data() != out.data()) std::ranges::copy(record, out.begin());
-  return absl::OkStatus();
 }
 
 absl::StatusOr<std::string_view> ReadView::Open(Bucket bucket, std::string_view key, std::string_view value) {

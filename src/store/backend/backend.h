@@ -18,7 +18,6 @@
 #include "base/record_room.h"
 #include "store/backend/cold_values.h"
 #include "store/backend/compressed_wal_mark.h"
-#include "store/backend/destination.h"
 #include "store/backend/record_compression.h"
 #include "store/backend/record_pack.h"
 
@@ -75,10 +74,7 @@ class ReadView {
   /// The record that a value of Locate stands for: itself, or a copy in `buffer`. Errors: DataLoss. REQUIRES:
   /// it was checked
   virtual absl::StatusOr<std::string_view> Decompress(Bucket bucket, std::string_view key,
-                                                      std::string_view value, Destination buffer);
-  /// The same for Bucket::kKey, but the record is always written to `out`. REQUIRES: `out` has PlainSize
-  /// bytes
-  absl::Status WritePlain(std::string_view key, std::string_view value, std::span<char> out);
+                                                      std::string_view value, std::string& buffer);
   /// The size of that record, for a value of Bucket::kKey. Needs no check, and may touch the value's
   /// beginning.
   virtual size_t PlainSize(std::string_view value) const { return value.size(); }

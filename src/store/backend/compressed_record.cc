@@ -59,19 +59,18 @@ void CompressedRecord::AppendTo(std::string& out) const {
 }
 
 absl::StatusOr<std::string_view> CompressedRecord::Decompress(const compression::Dictionary* with,
-                                                              Destination buffer) const {
+                                                              std::string& buffer) const {
   const std::string_view before = summary.substr(0, value_at);
   const std::string_view after = summary.substr(value_at);
-  const std::span<char> out = buffer.Resize(plain_bytes);
-  if (out.size() != plain_bytes ||
-      !compression::Decompress(with, frame, out.subspan(before.size(), plain_bytes - summary.size())))
+  const size_t field_bytes = plain_bytes - summary.size();
+  buffer.resize(plain_bytes);
+  char* const field = buffer.data() + before.copy(buffer.data(), before.size());
+  if (!compression::Decompress(with, frame, {field, field_bytes}))
     return absl::DataLossError("undecodable compressed record");
-  std::ranges::copy(before, out.begin());
-  std::ranges::copy(after, out.last(after.size()).begin());
-  const std::string_view plain(out);
-  if (plain_crc && Crc32c(0, plain) != plain_crc)
+  after.copy(field + field_bytes, after.size());
+  if (plain_crc && Crc32c(0, buffer) != plain_crc)
     return absl::DataLossError("checksum mismatch in a decompressed record");
-  return plain;
+  return buffer;
 }
 
 std::string_view ValueField(std::string_view record) {

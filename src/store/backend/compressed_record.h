@@ -8,7 +8,6 @@
 
 #include "absl/status/statusor.h"
 #include "base/compression/dictionary.h"
-#include "store/backend/destination.h"
 
 namespace kvorum::backend {
 
@@ -38,7 +37,7 @@ struct CompressedRecord {
   std::optional<uint32_t> ExtendCrc(uint32_t crc) const;
   void AppendTo(std::string& out) const;
   /// The plain record, in `buffer`. `with` is the dictionary. Errors: DataLoss.
-  absl::StatusOr<std::string_view> Decompress(const compression::Dictionary* with, Destination buffer) const;
+  absl::StatusOr<std::string_view> Decompress(const compression::Dictionary* with, std::string& buffer) const;
 };
 
 /// The user's value in a plain record, with its tag and length. Empty if the record has none.

@@ -26,7 +26,7 @@ class FileView final : public ReadView {
   }
 
   absl::StatusOr<std::string_view> Decompress(Bucket bucket, std::string_view key, std::string_view value,
-                                              Destination buffer) override {
+                                              std::string& buffer) override {
     return DecompressRecord(env_->TableOf(txn_, bucket), key, value, buffer);
   }
 

@@ -32,7 +32,8 @@ std::optional<uint8_t> Dictionaries::NumberFor(const compression::SharedDictiona
   return size();
 }
 
-absl::StatusOr<std::string_view> Dictionaries::Decompress(std::string_view stored, Destination buffer) const {
+absl::StatusOr<std::string_view> Dictionaries::Decompress(std::string_view stored,
+                                                          std::string& buffer) const {
   if (!CompressedRecord::Is(stored)) return stored;
   const std::optional<CompressedRecord> record = CompressedRecord::Parse(stored);
   if (!record) return absl::DataLossError("malformed compressed record");

@@ -51,7 +51,7 @@ class Dictionaries {
   std::optional<uint8_t> NumberFor(const compression::SharedDictionary& dictionary);
 
   /// Returns the plain record: `stored` itself if uncompressed, else a copy in `buffer`. Errors: DataLoss.
-  absl::StatusOr<std::string_view> Decompress(std::string_view stored, Destination buffer) const;
+  absl::StatusOr<std::string_view> Decompress(std::string_view stored, std::string& buffer) const;
 
  private:
   void Append(compression::SharedDictionary dictionary);

@@ -126,7 +126,7 @@ absl::StatusOr<std::string_view> FileCompression::Adopt(const Table& keys, std::
 
 absl::StatusOr<std::string_view> FileCompression::Decompress(const Table& keys, std::string_view key,
                                                              std::string_view stored,
-                                                             Destination buffer) const {
+                                                             std::string& buffer) const {
   if (!is_used()) return stored;
   absl::StatusOr<std::string_view> record = dictionaries_.Decompress(stored, buffer);
   if (record.ok()) return record;

@@ -45,7 +45,7 @@ class FileCompression {
                                          const compression::SharedDictionary& dictionary);
   /// As Dictionaries::Decompress. REQUIRES: the checksum of `stored` is valid
   absl::StatusOr<std::string_view> Decompress(const Table& keys, std::string_view key,
-                                              std::string_view stored, Destination buffer) const;
+                                              std::string_view stored, std::string& buffer) const;
   /// Reads use the dictionaries in memory, so only this check finds corruption on disk. Errors: DataLoss.
   absl::Status CheckDictionaries(const Table& keys) const;
 

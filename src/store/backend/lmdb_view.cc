@@ -109,7 +109,7 @@ absl::Status LmdbView::Check(Bucket bucket, std::string_view key, std::string_vi
 }
 
 absl::StatusOr<std::string_view> LmdbView::Decompress(Bucket bucket, std::string_view key,
-                                                      std::string_view value, Destination buffer) {
+                                                      std::string_view value, std::string& buffer) {
   if (!CompressedRecord::Is(value)) return value;
   absl::StatusOr<std::string_view> record =
       DecompressRecord(state_->env->TableOf(*txn_, bucket), key, value, buffer);

@@ -45,7 +45,7 @@ class LmdbView final : public ReadView {
                                std::span<std::optional<Located>> records) override;
   absl::Status Check(Bucket bucket, std::string_view key, std::string_view value) override;
   absl::StatusOr<std::string_view> Decompress(Bucket bucket, std::string_view key, std::string_view value,
-                                              Destination buffer) override;
+                                              std::string& buffer) override;
   size_t PlainSize(std::string_view value) const override;
   std::optional<std::string_view> SummaryOf(std::string_view key, std::string_view value) override;
   std::optional<uint32_t> ChecksumOf(std::string_view value) const override;

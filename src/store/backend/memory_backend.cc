@@ -77,7 +77,7 @@ class MemoryView final : public ReadView {
   }
 
   absl::StatusOr<std::string_view> Decompress(Bucket bucket, std::string_view, std::string_view value,
-                                              Destination buffer) override {
+                                              std::string& buffer) override {
     if (!IsCompressed(bucket, value)) return value;
     return compression_->dictionaries.Decompress(value, buffer);
   }

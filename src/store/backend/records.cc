@@ -279,7 +279,7 @@ absl::Status CheckRecord(const Table& table, std::string_view key, std::string_v
 }
 
 absl::StatusOr<std::string_view> DecompressRecord(const Table& table, std::string_view key,
-                                                  std::string_view stored, Destination buffer) {
+                                                  std::string_view stored, std::string& buffer) {
   if (table.bucket != Bucket::kKey || !CompressedRecord::Is(stored)) return stored;
   return table.compression->Decompress(table, key, stored, buffer);
 }

@@ -90,7 +90,7 @@ uint32_t StoredChecksum(std::string_view value);
 /// The record that `stored` stands for: itself, or its decompressed copy in `buffer`. REQUIRES: it was
 /// checked
 absl::StatusOr<std::string_view> DecompressRecord(const Table& table, std::string_view key,
-                                                  std::string_view stored, Destination buffer);
+                                                  std::string_view stored, std::string& buffer);
 
 /// Walks over the records of a table in key order.
 class RecordCursor {

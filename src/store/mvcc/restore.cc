@@ -58,7 +58,7 @@ class FrozenContent {
       return content_->view_->Check(bucket, key, value);
     }
     absl::StatusOr<std::string_view> Decompress(Bucket bucket, std::string_view key, std::string_view value,
-                                                backend::Destination buffer) override {
+                                                std::string& buffer) override {
       if (!backend::CompressedRecord::Is(value)) return value;  // a visitor of Scan calls this under the lock
       absl::MutexLock lock(&content_->mutex_);
       return content_->view_->Decompress(bucket, key, value, buffer);

@@ -65,7 +65,8 @@ absl::StatusOr<Bytes> RevisionReader::EncodeEvent(const EventSelection& selectio
   if (selection.with_previous && !change.creates) {
     KVORUM_ASSIGN_OR_RETURN(previous, history_.StoredRecordAt(view, change.key, selection.revision - 1));
   }
-  return EncodeChange(view, change, previous);
+  std::string buffer;
+  return EncodeChange(view, change, previous, buffer);
 }
 
 }  // namespace kvorum::mvcc

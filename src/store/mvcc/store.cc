@@ -304,16 +304,6 @@ absl::StatusOr<std::string_view> RangeResult::Read(size_t i, std::string& buffer
   return pin->Decompress(backend::Bucket::kKey, key.view(), records[i], buffer);
 }
 
-absl::Status RangeResult::Write(size_t i, std::span<char> out) const {
-  if (unchecked[i] == Revision{}) {
-    std::ranges::copy(records[i], out.first(records[i].size()).begin());
-    return absl::OkStatus();
-  }
-  const RevisionKey key(unchecked[i]);
-  KVORUM_RETURN_IF_ERROR(pin->Check(backend::Bucket::kKey, key.view(), records[i]));
-  return pin->WritePlain(key.view(), records[i], out);
-}
-
 absl::Status StoreImpl::StartCompaction(int64_t revision) {
   KVORUM_CHECK(!in_txn_);
   if (revision <= compact_revision()) return CompactedError();

@@ -77,8 +77,6 @@ struct RangeResult {
   absl::Status Check(size_t i);
   /// The same without keeping it: it may be in `buffer`.
   absl::StatusOr<std::string_view> Read(size_t i, std::string& buffer) const;
-  /// The same, straight into `out`. REQUIRES: `out` has SizeOf(i) bytes
-  absl::Status Write(size_t i, std::span<char> out) const;
   /// The size that it has then.
   size_t SizeOf(size_t i) const {
     return unchecked[i] == Revision{} ? records[i].size() : pin->PlainSize(records[i]);

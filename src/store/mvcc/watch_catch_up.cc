@@ -87,6 +87,7 @@ struct WatchHubImpl::Turn {
     }
   }
 
+  std::string decompressed;      ///< the record that is being served
   std::vector<KeyRange> ranges;  ///< of the groups in `table`
   std::vector<Entry> entries;
   size_t memory_bytes = 0;  ///< of the events that were read; a shared one counts once
@@ -229,11 +230,11 @@ void WatchHubImpl::ServeLargeRevision(Turn* turn, int64_t main) {
 void WatchHubImpl::ServeChange(Turn* turn, backend::ReadView& view, const HistoryChange& change) {
   const int64_t main = change.revision.main;
   const auto encode = [&](bool has_previous) -> absl::StatusOr<Bytes> {
-    if (!has_previous) return EncodeChange(view, change, std::nullopt);
+    if (!has_previous) return EncodeChange(view, change, std::nullopt, turn->decompressed);
     const int64_t before = IsPlanted(PlantedBug::kPrevKvOfNow) ? main : main - 1;
     KVORUM_ASSIGN_OR_RETURN(const std::optional<StoredPut> previous,
                             history_->RecordAt(view, change.key, before));
-    return EncodeChange(view, change, previous);
+    return EncodeChange(view, change, previous, turn->decompressed);
   };
   std::optional<absl::StatusOr<Bytes>> plain;
   std::optional<absl::StatusOr<Bytes>> with_previous;

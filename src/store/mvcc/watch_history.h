@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <optional>
 #include <span>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -30,10 +31,10 @@ struct StoredPut {
   std::string_view stored;  ///< checked, but perhaps compressed
 };
 
-/// The event of a change, as EncodeEvent makes it. Each record is copied or decompressed once, straight from
-/// `view`. Errors: DataLoss.
+/// The event of a change, as EncodeEvent makes it. The records are copied straight from `view`, or else
+/// decompressed in `buffer`. Errors: DataLoss.
 absl::StatusOr<Bytes> EncodeChange(backend::ReadView& view, const HistoryChange& change,
-                                   const std::optional<StoredPut>& previous);
+                                   const std::optional<StoredPut>& previous, std::string& buffer);
 
 /// What the watch hub reads of the store's past. Thread-safe.
 class WatchHistory {

@@ -22,17 +22,19 @@ constexpr size_t kPrefetchBytes = 2048;
 constexpr size_t kPrefetchKeys = 8;
 
 /// Writes the tag and the length that precede a record.
-char* PutFrame(char* out, uint32_t field, size_t record_bytes) {
+char* PutFrame(char* out, uint32_t field, std::string_view record) {
   *out++ = static_cast<char>(wire::Tag(field, wire::Type::kLength));
-  return wire::PutVarint(out, record_bytes);
+  return wire::PutVarint(out, record.size());
 }
 
-size_t FramedBytes(size_t record_bytes) { return 1 + wire::VarintSize(record_bytes) + record_bytes; }
+void CopyFramed(uint32_t field, std::string_view record, char* out) {
+  std::memcpy(PutFrame(out, field, record), record.data(), record.size());
+}
 
 /// Fills `out` from `offset` on, which counts the tag and the length too.
 void CopyPartOfFramed(uint32_t field, std::string_view record, size_t offset, std::span<char> out) {
   char buffer[16];
-  const std::string_view frame(buffer, PutFrame(buffer, field, record.size()) - buffer);
+  const std::string_view frame(buffer, PutFrame(buffer, field, record) - buffer);
   const size_t head = offset < frame.size() ? frame.copy(out.data(), out.size(), offset) : 0;
   if (head < out.size()) record.copy(&out[head], out.size() - head, offset + head - frame.size());
 }
@@ -68,7 +70,7 @@ char* Records::CopyTo(char* out) const {
   out = std::ranges::copy(keys_, out).out;
   for (const RecordPiece& piece : pieces_) {
     for (const std::string_view record : piece.records()) {
-      out = PutFrame(out, field_, record.size());
+      out = PutFrame(out, field_, record);
       std::memcpy(out, record.data(), record.size());
       out += record.size();
     }
@@ -123,22 +125,14 @@ absl::Status Records::ReadFromPieces(char* out, size_t bytes) {
         const std::string_view later = piece.found.records[record_ + kPrefetchRecords];
         Prefetch(later.data(), std::min(later.size(), kPrefetchBytes));
       }
-      const size_t record_bytes = piece.found.SizeOf(record_);
-      if (out != nullptr && FramedBytes(record_bytes) <= bytes) {
-        out = PutFrame(out, field_, record_bytes);
-        KVORUM_RETURN_IF_ERROR(piece.found.Write(record_, {out, record_bytes}));
-        out += record_bytes;
-        bytes -= FramedBytes(record_bytes);
-        ++record_;
-        ++finished_;
-        continue;
-      }
       KVORUM_ASSIGN_OR_RETURN(current_, piece.found.Read(record_, decompressed_));
     }
-    const size_t framed_bytes = FramedBytes(current_.size());
+    const std::string_view record = current_;
+    const size_t framed_bytes = 1 + wire::VarintSize(record.size()) + record.size();
     const size_t copied = std::min(bytes, framed_bytes - offset_);
     if (out != nullptr) {
-      CopyPartOfFramed(field_, current_, offset_, {out, copied});
+      copied == framed_bytes ? CopyFramed(field_, record, out)
+                             : CopyPartOfFramed(field_, record, offset_, {out, copied});
       out += copied;
     }
     bytes -= copied;

@@ -34,8 +34,8 @@ class Records {
   bool checked() const { return checked_; }
   /// Copies all records, and returns the end of the output. REQUIRES: checked()
   char* CopyTo(char* out) const;
-  /// Copies the next `bytes`, or skips them if `out` is null, and releases finished pieces. Verifies each
-  /// record just before the copy, for cache locality, and decompresses whole records into `out`. Errors:
+  /// Copies the next `bytes`, or skips them if `out` is null, and releases finished pieces. Verifies and
+  /// decompresses each record just before the copy, for cache locality. Errors:
   /// DataLoss. REQUIRES: bytes <= left()
   absl::Status Read(char* out, size_t bytes);
   /// The first record that has not been read completely.
