@@ -11,9 +11,10 @@ from pathlib import Path
 import pytest
 from archives import archived, passing_second, run
 from calls import fields, grpc, request, secure
-from cluster import PATIENCE
 from stored_files import ran_in_own_network
 from tool import KVORUMCTL, Tool
+
+from cluster import PATIENCE
 
 ROOT, ANN = "--user=root:root", "--user=ann:ann"
 
