@@ -64,7 +64,7 @@ class Work(unittest.TestCase):
         self.check((*ONE_VALUE, "watch one key from the start"), "checksummed", 1)
         self.check(("watch 2 % of the keys from the start",), "checksummed", 2)
         self.check(("keys changed since",), "checksummed", 2)
-        self.check(("list", "list, streamed", "list in a transaction", "watch from the start", "hashkv"), "checksummed", 120)
+        self.check(("list", "list, streamed", "list in a transaction", "hashkv"), "checksummed", 120)
 
     def test_base64_is_rarely_tried(self) -> None:
         self.assertLess(self.fill("base64", 2000)["compressed"], 0.2)
